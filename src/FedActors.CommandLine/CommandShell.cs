@@ -147,7 +147,7 @@ public sealed class CommandShell
         [
             .. unknown.Select(word =>
             {
-                var nearest = SpellingSuggestion.Of(word.Split('=')[0], NamesIn(command));
+                var nearest = SpellingSuggestion.FindClosest(word.Split('=')[0], NamesIn(command));
                 return new Fault(
                     InputFaults.Usage, $"'{word}' is not a known option or command.", "command line",
                     nearest is null ? see : $"Did you mean '{nearest}'? {see}");

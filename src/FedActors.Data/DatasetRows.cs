@@ -65,10 +65,10 @@ public sealed record DatasetRows(Table Table, PatientSource Source, DataDictiona
     private static List<string> Advise(Cohort whole, Cohort declared)
     {
         var table = declared.Table;
-        List<string> notes = [.. whole.Notes, .. ColumnChecks.Useless(declared.Hospitals[0].Train)];
-        notes.AddRange(table.Columns.Select(column => NumberChecks.Concern(column, table.Rows)).OfType<string>());
+        List<string> notes = [.. whole.Notes, .. ColumnChecks.ListUselessColumnWarnings(declared.Hospitals[0].Train)];
+        notes.AddRange(table.Columns.Select(column => NumberChecks.FindWarning(column, table.Rows)).OfType<string>());
         if (!whole.HasPatientIds)
-            notes.AddRange(HospitalChecks.RepeatedIds(whole.Table));
+            notes.AddRange(HospitalChecks.ListRepeatedIdWarnings(whole.Table));
         if (whole.Table.Columns.Except(table.Columns).Select(column => column.Name).ToList() is [_, ..] hidden)
             notes.Add($"No job can reach these columns, because they are not declared: {TruncatedList.Of(hidden)}.");
         return notes;

@@ -45,9 +45,9 @@ public sealed class FindingStore(SnapshotFolder folder)
         {
             var all = ReadFindings(snapshot);
             var subject = finding.Column ?? job;
-            if (!all.Exists(one => one.Subject == subject))
+            if (!all.Exists(storedFinding => storedFinding.Subject == subject))
                 all.Add(new StoredFinding(subject, Kinds: [], Jobs: []));
-            var index = all.FindIndex(one => one.Subject == subject);
+            var index = all.FindIndex(storedFinding => storedFinding.Subject == subject);
             var kept = all[index];
             var isNew = !kept.Kinds.Any(known => known.Text == finding.Text);
             if (!isNew && kept.Jobs.Contains(job))

@@ -18,18 +18,18 @@ public sealed class Snapshot
     private const string Format = "fedactors.snapshot/3";
 
     private readonly Header _header;
-    private readonly HospitalRecords _defaults;
-    private readonly PatientRecords _all;
+    private readonly HospitalRecords _defaultSplit;
+    private readonly PatientRecords _allRecords;
     // For each row, a pseudorandom number from 0 to 1. A row is held out if its number is below the held-out
     // proportion. Null if the column held_out decides.
-    private readonly double[]? _places;
+    private readonly double[]? _holdoutRanks;
 
     private Snapshot(Header header, HospitalRecords defaultSplit, PatientRecords allRecords, double[]? holdoutRanks)
     {
         _header = header;
-        _defaults = defaultSplit;
-        _all = allRecords;
-        _places = holdoutRanks;
+        _defaultSplit = defaultSplit;
+        _allRecords = allRecords;
+        _holdoutRanks = holdoutRanks;
         Dictionary = new DataDictionary(header.Dictionary);
         Source = new PatientSource(header.Query, header.Where) { Folders = header.Folders };
     }
@@ -42,9 +42,9 @@ public sealed class Snapshot
 
     public bool HasPatientIds => _header.HasPatientIds;
 
-    public int Patients => _all.Count;
+    public int Patients => _allRecords.Count;
 
-    public Table Table => _all.Table;
+    public Table Table => _allRecords.Table;
 
     /// <summary>Null if the snapshot was read from a file.</summary>
     public PatientFingerprints? Fingerprints { get; private init; }
@@ -61,7 +61,7 @@ public sealed class Snapshot
         var header = new Header(
             study.Name, rows.Dictionary.Entries, source.Query, source.Where, source.Folders,
             defaultSplit.HasPatientIds);
-        var records = defaultSplit.Hospitals[0].Select(one => one, table);
+        var records = defaultSplit.Hospitals[0].Select(patientRecords => patientRecords, table);
         return new Snapshot(header, records, allRecords with { Table = table }, defaultSplit.Places?.Value)
         {
             Fingerprints = PatientFingerprints.Compute(allRecords),
@@ -74,15 +74,15 @@ public sealed class Snapshot
     public HospitalRecords HoldOut(double share)
     {
         if (share == KeyedHoldout.DefaultShare)
-            return _defaults;
+            return _defaultSplit;
         if (share == 0)
-            return _defaults with { Train = _all, Test = new PatientRecords(Table, [], []) };
-        if (_places is null)
+            return _defaultSplit with { Train = _allRecords, Test = new PatientRecords(Table, [], []) };
+        if (_holdoutRanks is null)
             throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
                 "evaluation.held-out has no effect, because the hospital's column held_out decides who is held out.",
                 "job.evaluation.held-out", "Remove one of them."));
-        var train = _all.Where(row => _places[row] >= share);
-        return _defaults with { Train = train, Test = _all.Where(row => _places[row] < share) };
+        var train = _allRecords.Where(row => _holdoutRanks[row] >= share);
+        return _defaultSplit with { Train = train, Test = _allRecords.Where(row => _holdoutRanks[row] < share) };
     }
 
     /// <summary>The snapshot of the same dataset, if it had no patients.</summary>
@@ -90,9 +90,9 @@ public sealed class Snapshot
     {
         var noRecords = new PatientRecords(Table.WithoutRows(), [], []);
         // Keep only whether the ranks exist. That depends on the query's columns, and not on any patient.
-        double[]? holdoutRanks = _places is null ? null : [];
+        double[]? holdoutRanks = _holdoutRanks is null ? null : [];
         return new Snapshot(
-            _header, new HospitalRecords(_defaults.Hospital, noRecords, noRecords), noRecords, holdoutRanks)
+            _header, new HospitalRecords(_defaultSplit.Hospital, noRecords, noRecords), noRecords, holdoutRanks)
         {
             Fingerprints = PatientFingerprints.Compute(noRecords),
         };
@@ -110,7 +110,7 @@ public sealed class Snapshot
 
     /// <summary>Whether both hold out the same rows. Without patient ids, a new column can change that.</summary>
     public bool HasSameHoldout(Snapshot other) =>
-        HasSameHashes(other) && _defaults.Test.Rows.Order().SequenceEqual(other._defaults.Test.Rows.Order());
+        HasSameHashes(other) && _defaultSplit.Test.Rows.Order().SequenceEqual(other._defaultSplit.Test.Rows.Order());
 
     private bool HasSameHashes(Snapshot other) =>
         Table.PatientHashes!.Value.SequenceEqual(other.Table.PatientHashes!.Value);
@@ -145,13 +145,13 @@ public sealed class Snapshot
         writer.Write(JsonSerializer.Serialize(_header));
         WriteArray(writer, Table.PatientHashes!.Value);
         WriteArray(writer, Table.ValidationHashes!.Value);
-        WriteArray(writer, _places ?? []);
+        WriteArray(writer, _holdoutRanks ?? []);
         writer.Write(Table.Columns.Length);
         int[] rows = [.. Enumerable.Range(0, Table.Rows)];
         var numbers = new double[Table.Rows];
         foreach (var column in Table.Columns)
             WriteColumn(writer, column, rows, numbers);
-        foreach (var records in (PatientRecords[])[_defaults.Train, _defaults.Test, _all])
+        foreach (var records in (PatientRecords[])[_defaultSplit.Train, _defaultSplit.Test, _allRecords])
         {
             WriteArray(writer, records.Rows);
             WriteArray(writer, records.Patients);
@@ -164,7 +164,7 @@ public sealed class Snapshot
         writer.Write((int)(column.Declared ?? ColumnType.Number));
         if (!column.IsText)
         {
-            column.Numbers(rows, numbers);
+            column.CopyNumbers(rows, numbers);
             WriteArray(writer, numbers);
             return;
         }

@@ -28,9 +28,9 @@ public sealed class SnapshotStore(SnapshotFolder folder)
     {
         try
         {
-            if (Hash(Name(hash, "rows")) != hash)
+            if (HashFile(GetPath(hash, "rows")) != hash)
                 throw new InvalidDataException("The snapshot has changed.");
-            using var reader = new BinaryReader(File.OpenRead(Name(hash, "rows")));
+            using var reader = new BinaryReader(File.OpenRead(GetPath(hash, "rows")));
             return Snapshot.Read(reader);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
@@ -41,7 +41,7 @@ public sealed class SnapshotStore(SnapshotFolder folder)
         }
     }
 
-    public bool Holds(Digest hash) => File.Exists(Name(hash, "rows"));
+    public bool Contains(Digest hash) => File.Exists(GetPath(hash, "rows"));
 
     /// <summary>The name that a snapshot would get.</summary>
     public static Digest ComputeHash(Snapshot snapshot)
@@ -53,11 +53,11 @@ public sealed class SnapshotStore(SnapshotFolder folder)
     }
 
     /// <summary>Returns the snapshot's patient fingerprints, or null if their file is missing or damaged.</summary>
-    public PatientFingerprints? FindMarks(Digest hash)
+    public PatientFingerprints? FindFingerprints(Digest hash)
     {
         try
         {
-            using var reader = new BinaryReader(File.OpenRead(Name(hash, "marks")));
+            using var reader = new BinaryReader(File.OpenRead(GetPath(hash, "marks")));
             return PatientFingerprints.Read(reader);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
@@ -68,10 +68,10 @@ public sealed class SnapshotStore(SnapshotFolder folder)
 
     /// <summary>Saves the evaluation of a job's final model on this hospital's patients.</summary>
     /// <exception cref="IOException">The folder cannot be written.</exception>
-    public void KeepEvaluation(string job, LocalEvaluation evaluation) => WriteJson(NameEvaluation(job), evaluation);
+    public void SaveEvaluation(string job, LocalEvaluation evaluation) => WriteJson(GetEvaluationPath(job), evaluation);
 
     /// <summary>Null if the job has tested no model here, or if the file is damaged.</summary>
-    public LocalEvaluation? FindEvaluation(string job) => ReadJson<LocalEvaluation>(NameEvaluation(job));
+    public LocalEvaluation? FindEvaluation(string job) => ReadJson<LocalEvaluation>(GetEvaluationPath(job));
 
     /// <summary>Writes a new snapshot. No job can open it before <see cref="Draft.Publish"/>.</summary>
     /// <exception cref="IOException">The folder cannot be written.</exception>
@@ -85,8 +85,8 @@ public sealed class SnapshotStore(SnapshotFolder folder)
         try
         {
             WriteFile(draft.Part, snapshot.Write);
-            draft.Hash = Hash(draft.Part);
-            WriteFile(Name(draft.Hash, "marks"), snapshot.Fingerprints!.Write);
+            draft.Hash = HashFile(draft.Part);
+            WriteFile(GetPath(draft.Hash, "marks"), snapshot.Fingerprints!.Write);
             return draft;
         }
         catch
@@ -99,8 +99,8 @@ public sealed class SnapshotStore(SnapshotFolder folder)
     /// <exception cref="IOException">The file cannot be deleted.</exception>
     public void Delete(Digest hash)
     {
-        if (Holds(hash))
-            File.Delete(Name(hash, "rows"));
+        if (Contains(hash))
+            File.Delete(GetPath(hash, "rows"));
         Findings.Delete(hash);
     }
 
@@ -113,7 +113,7 @@ public sealed class SnapshotStore(SnapshotFolder folder)
         if (!Directory.Exists(folder.Path))
             return [];
         var unreferenced = Directory.GetFiles(folder.Path, "*.rows")
-            .Except(referencedHashes.Select(hash => Name(hash, "rows")));
+            .Except(referencedHashes.Select(hash => GetPath(hash, "rows")));
         var leftovers = unreferenced.Concat(Directory.GetFiles(folder.Path, "*.part"))
             .Where(file => confirmedTime.UtcDateTime - File.GetLastWriteTimeUtc(file) > LeftoverAge).ToList();
         leftovers.ForEach(File.Delete);
@@ -130,15 +130,15 @@ public sealed class SnapshotStore(SnapshotFolder folder)
         file.Flush(flushToDisk: true);
     }
 
-    private static Digest Hash(string path)
+    private static Digest HashFile(string path)
     {
         using var file = new BufferedStream(File.OpenRead(path), 1 << 16);
         return new Digest(SHA256.HashData(file));
     }
 
-    private string Name(Digest hash, string extension) => Path.Combine(folder.Path, $"{hash}.{extension}");
+    private string GetPath(Digest hash, string extension) => Path.Combine(folder.Path, $"{hash}.{extension}");
 
-    private string NameEvaluation(string job) => Path.Combine(folder.Path, $"{job}.test.json");
+    private string GetEvaluationPath(string job) => Path.Combine(folder.Path, $"{job}.test.json");
 
     // A reader in another process never sees half a file.
     internal static void WriteJson<T>(string path, T content)
@@ -162,7 +162,7 @@ public sealed class SnapshotStore(SnapshotFolder folder)
 
     private void Publish(Draft draft)
     {
-        File.Move(draft.Part, Name(draft.Hash, "rows"), overwrite: true);
+        File.Move(draft.Part, GetPath(draft.Hash, "rows"), overwrite: true);
         folder.Flush(draft.Part);
         folder.Flush(folder.Path);
     }

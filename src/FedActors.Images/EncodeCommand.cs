@@ -13,10 +13,10 @@ namespace FedActors.Images;
 /// <summary><c>encode</c>: computes a table of embeddings from a folder or zip of images.</summary>
 internal static class EncodeCommand
 {
-    private static readonly TimeSpan BetweenLines = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(10);
 
     /// <summary>The program's command line.</summary>
-    public static CommandShell Shell(Terminal terminal)
+    public static CommandShell CreateShell(Terminal terminal)
     {
         var json = CommandShell.Json();
         var root = new RootCommand("Turns medical images into tables that FedActors can train on.")
@@ -59,14 +59,14 @@ internal static class EncodeCommand
         using var files = new ImageFiles(images, excludedOutput: path);
         using var encoder = new Encoder(
             parsed.GetValue(options.Model),
-            scale => ScaleOf(scale, parsed.GetValue(options.Mean), parsed.GetValue(options.Deviation)),
+            scale => WithScaleOptions(scale, parsed.GetValue(options.Mean), parsed.GetValue(options.Deviation)),
             parsed.GetValue(options.Size));
-        var window = WindowOf(parsed.GetValue(options.Window));
+        var window = ParseWindow(parsed.GetValue(options.Window));
         var result =
-            ImageEncoding.Run(files, encoder, window, path, Progress(terminal, files.Names.Length), cancellationToken);
+            ImageEncoding.Run(files, encoder, window, path, CreateProgressReporter(terminal, files.Names.Length), cancellationToken);
         if (result.Rows == 0)
         {
-            Tell(terminal.ProgressText, result);
+            PrintSummary(terminal.ProgressText, result);
             throw new FaultException(new Fault(ImageFaults.NoImageEncoded,
                 $"None of the {files.Names.Length:#,0} files is an image that can be read.", images,
                 "Give a folder or zip with JPEG, PNG, TIFF or DICOM files."));
@@ -79,7 +79,7 @@ internal static class EncodeCommand
             {
                 Out = path,
                 result.Rows,
-                Numbers = encoder.Numbers,
+                Numbers = encoder.EmbeddingLength,
                 Encoder = new { File = encoder.Name, Sha256 = $"{encoder.Sha256}", Declaration = declaration },
                 result.Kept,
                 BurntIn = result.Encoded.Count(file => file.Facts.HasBurntInText),
@@ -91,15 +91,15 @@ internal static class EncodeCommand
             terminal.OutputText.WriteLine(JsonSerializer.Serialize(document, ResultJson.Indented));
             return;
         }
-        terminal.OutputText.WriteLine($"{path} has {result.Rows:#,0} images with {encoder.Numbers:#,0} numbers each.");
+        terminal.OutputText.WriteLine($"{path} has {result.Rows:#,0} images with {encoder.EmbeddingLength:#,0} numbers each.");
         terminal.OutputText.WriteLine($"Encoder: {encoder.Name}, SHA-256 {encoder.Sha256}");
         terminal.OutputText.WriteLine($"A dictionary declares it for these numbers as: encoder = \"{declaration}\"");
-        Tell(terminal.OutputText, result);
+        PrintSummary(terminal.OutputText, result);
         if (check is not null)
             Tell(terminal.OutputText, check);
     }
 
-    private static void Tell(TextWriter writer, EncodingResult result)
+    private static void PrintSummary(TextWriter writer, EncodingResult result)
     {
         if (result.Kept > 0)
             writer.WriteLine($"Files kept from an interrupted command: {result.Kept:#,0}");
@@ -108,25 +108,25 @@ internal static class EncodeCommand
         if (result.Skipped.Length > 0)
             writer.WriteLine($"Files skipped: {result.Skipped.Length:#,0}");
         foreach (var group in result.Skipped.GroupBy(file => file.Reason).OrderByDescending(group => group.Count()))
-            writer.WriteLine($"  {group.Count():#,0} x {group.Key}: {FirstOf([.. group.Select(file => file.File)])}");
+            writer.WriteLine($"  {group.Count():#,0} x {group.Key}: {FormatFirstNames([.. group.Select(file => file.File)])}");
     }
 
     private static void Tell(TextWriter writer, LabelCheck check)
     {
-        writer.WriteLine($"Images without a label: {Counted(check.ImagesWithoutLabel)}");
-        writer.WriteLine($"Labels without an image: {Counted(check.LabelsWithoutImage)}");
+        writer.WriteLine($"Images without a label: {FormatCountAndNames(check.ImagesWithoutLabel)}");
+        writer.WriteLine($"Labels without an image: {FormatCountAndNames(check.LabelsWithoutImage)}");
     }
 
     private static IEnumerable<string> NotesOf(EncodingResult result) =>
-        result.Rows == 0 ? [] : Notes(result.Encoded);
+        result.Rows == 0 ? [] : ListNotes(result.Encoded);
 
-    private static Action<int> Progress(Terminal terminal, int files)
+    private static Action<int> CreateProgressReporter(Terminal terminal, int files)
     {
         var started = terminal.Clock.GetTimestamp();
         var lastPrinted = terminal.Clock.GetTimestamp();
         return done =>
         {
-            if (terminal.Clock.GetElapsedTime(lastPrinted) < BetweenLines || done == files)
+            if (terminal.Clock.GetElapsedTime(lastPrinted) < ProgressInterval || done == files)
                 return;
             lastPrinted = terminal.Clock.GetTimestamp();
             var remaining = terminal.Clock.GetElapsedTime(started) * ((double)(files - done) / done);
@@ -135,22 +135,22 @@ internal static class EncodeCommand
         };
     }
 
-    private static PixelScale ScaleOf(PixelScale scale, string? mean, string? deviation) => scale with
+    private static PixelScale WithScaleOptions(PixelScale scale, string? mean, string? deviation) => scale with
     {
-        Mean = Numbers("--mean", mean, _ => true, 1, 3) ?? scale.Mean,
-        Deviation = Numbers("--deviation", deviation, number => number > 0, 1, 3) ?? scale.Deviation,
+        Mean = ParseNumbers("--mean", mean, _ => true, 1, 3) ?? scale.Mean,
+        StandardDeviation = ParseNumbers("--deviation", deviation, number => number > 0, 1, 3) ?? scale.StandardDeviation,
     };
 
-    private static GreyWindow? WindowOf(string? window)
+    private static GreyWindow? ParseWindow(string? window)
     {
-        if (Numbers("--window", window, _ => true, 2) is not [var centre, var width])
+        if (ParseNumbers("--window", window, _ => true, 2) is not [var centre, var width])
             return null;
         if (width > 0)
             return new GreyWindow(centre, width);
-        throw Wrong("--window", window!, "a centre and a width above 0");
+        throw CreateUsageFault("--window", window!, "a centre and a width above 0");
     }
 
-    private static float[]? Numbers(
+    private static float[]? ParseNumbers(
         string option, string? text, Func<float, bool> isAllowed, params int[] allowedCounts)
     {
         if (text is null)
@@ -158,13 +158,13 @@ internal static class EncodeCommand
         var numbers = text.Split(',').Select(part =>
             float.TryParse(part, CultureInfo.InvariantCulture, out var number) && isAllowed(number)
                 ? number
-                : throw Wrong(option, text, "numbers with commas between them")).ToArray();
+                : throw CreateUsageFault(option, text, "numbers with commas between them")).ToArray();
         return allowedCounts.Contains(numbers.Length)
             ? numbers
-            : throw Wrong(option, text, $"{string.Join(" or ", allowedCounts)} numbers");
+            : throw CreateUsageFault(option, text, $"{string.Join(" or ", allowedCounts)} numbers");
     }
 
-    private static FaultException Wrong(string option, string text, string expected) => new(new Fault(InputFaults.Usage,
+    private static FaultException CreateUsageFault(string option, string text, string expected) => new(new Fault(InputFaults.Usage,
         $"'{option} {text}': the value must be {expected}.", "command line", "See 'fedactors-images encode --help'."));
 
     private sealed class Options

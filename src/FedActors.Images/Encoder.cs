@@ -13,12 +13,12 @@ namespace FedActors.Images;
 /// <summary>The normalisation that an encoder expects for each pixel: (value - mean) / standard deviation, where value
 /// is 0 for black and 1 for white.</summary>
 /// <param name="Mean">One for all channels, or one each for red, green and blue.</param>
-/// <param name="Deviation">Like <paramref name="Mean"/>.</param>
+/// <param name="StandardDeviation">Like <paramref name="Mean"/>.</param>
 /// <param name="IsBlueFirst">The order of the channels is blue, green, red.</param>
-internal sealed record PixelScale(float[] Mean, float[] Deviation, bool IsBlueFirst = false)
+internal sealed record PixelScale(float[] Mean, float[] StandardDeviation, bool IsBlueFirst = false)
 {
     /// <summary>ImageNet's normalisation, which most published encoders use.</summary>
-    public static PixelScale Usual { get; } = new([.485f, .456f, .406f], [.229f, .224f, .225f]);
+    public static PixelScale ImageNet { get; } = new([.485f, .456f, .406f], [.229f, .224f, .225f]);
 
     /// <summary>What the default encoder was trained with: 0 to 255, less ImageNet's mean colour.</summary>
     public static PixelScale ResNet18 { get; } =
@@ -28,7 +28,7 @@ internal sealed record PixelScale(float[] Mean, float[] Deviation, bool IsBlueFi
     /// <param name="channels">The encoder's number of channels: 1 or 3. A greyscale encoder gets the average of the
     /// three channels.</param>
     public (float Mean, float Deviation) Of(int channel, int channels) =>
-        (Of(Mean, channel, channels), Of(Deviation, channel, channels));
+        (Of(Mean, channel, channels), Of(StandardDeviation, channel, channels));
 
     private static float Of(float[] numbers, int channel, int channels)
     {
@@ -43,7 +43,7 @@ internal sealed record PixelScale(float[] Mean, float[] Deviation, bool IsBlueFi
 /// <summary>Computes image embeddings with an ONNX model. Thread-safe.</summary>
 internal sealed class Encoder : IDisposable
 {
-    private const int UsualSize = 224;
+    private const int DefaultImageSize = 224;
 
     /// <summary>SHA-256 of the ResNet-18 of the package Microsoft.ML.DnnImageFeaturizer.ResNet18.</summary>
     public static readonly Digest ResNet18 =
@@ -51,15 +51,15 @@ internal sealed class Encoder : IDisposable
 
     private readonly string _path;
     private readonly InferenceSession _session;
-    private readonly RunOptions _run = new();
-    private readonly string _input;
-    private readonly string[] _outputs;
+    private readonly RunOptions _runOptions = new();
+    private readonly string _inputName;
+    private readonly string[] _outputNames;
     private readonly bool _isChannelsLast;
     private readonly PixelScale _scale;
 
     /// <param name="path">The ONNX file. Null: the ResNet-18 beside the program.</param>
     /// <param name="adjustScale">Changes the encoder's scale: <see cref="PixelScale.ResNet18"/> for the default
-    /// encoder, else <see cref="PixelScale.Usual"/>. Null: no change.</param>
+    /// encoder, else <see cref="PixelScale.ImageNet"/>. Null: no change.</param>
     /// <param name="size">Width and height, for an encoder that takes any size. Null: 224.</param>
     /// <exception cref="FaultException">FA-2001, FA-2061: the file is missing, or is no encoder of images. FA-2062:
     /// it breaks the <see cref="EncoderRules"/>.</exception>
@@ -72,13 +72,13 @@ internal sealed class Encoder : IDisposable
                     + "ResNet-18."));
         var model = File.ReadAllBytes(_path);
         Sha256 = Digest.Of(model);
-        _scale = IsDefault ? PixelScale.ResNet18 : PixelScale.Usual;
+        _scale = IsDefault ? PixelScale.ResNet18 : PixelScale.ImageNet;
         _scale = adjustScale?.Invoke(_scale) ?? _scale;
         _session = Load(IsDefault ? ResNetStages.Expose(model) : model);
         try
         {
-            (_input, Channels, _isChannelsLast, Width, Height) = InputOf(size);
-            (_outputs, Numbers) = IsDefault ? ([.. ResNetStages.Outputs], ResNetStages.Numbers) : OutputOf();
+            (_inputName, Channels, _isChannelsLast, Width, Height) = InspectInput(size);
+            (_outputNames, EmbeddingLength) = IsDefault ? ([.. ResNetStages.Outputs], ResNetStages.Numbers) : FindEmbeddingOutput();
         }
         catch
         {
@@ -92,7 +92,7 @@ internal sealed class Encoder : IDisposable
     public Digest Sha256 { get; }
 
     /// <summary>The number of elements in an embedding.</summary>
-    public int Numbers { get; }
+    public int EmbeddingLength { get; }
 
     public int Width { get; }
 
@@ -111,7 +111,7 @@ internal sealed class Encoder : IDisposable
         // Only an encoder of a fixed size takes other images than squares.
         if (Width == Height)
             parts.Add($"--size {Width}");
-        parts.Add($"--mean {WriteChannels(_scale.Mean)} --deviation {WriteChannels(_scale.Deviation)}");
+        parts.Add($"--mean {WriteChannels(_scale.Mean)} --deviation {WriteChannels(_scale.StandardDeviation)}");
         if (window is not null)
             parts.Add($"--window {Write([window.Centre, window.Width])}");
         return string.Join(' ', parts);
@@ -122,13 +122,13 @@ internal sealed class Encoder : IDisposable
             string.Join(',', numbers.Select(number => number.ToString("R", CultureInfo.InvariantCulture)));
     }
 
-    /// <returns>Length <see cref="Numbers"/>.</returns>
+    /// <returns>Length <see cref="EmbeddingLength"/>.</returns>
     /// <exception cref="InvalidDataException">The encoder's output is not a vector of finite numbers.</exception>
     public float[] Encode(Picture picture)
     {
-        using var results = Run(picture, _outputs);
+        using var results = Run(picture, _outputNames);
         var numbers = IsDefault ? ResNetStages.Summarise(results) : results[0].GetTensorDataAsSpan<float>().ToArray();
-        return numbers.Length == Numbers && numbers.All(float.IsFinite)
+        return numbers.Length == EmbeddingLength && numbers.All(float.IsFinite)
             ? numbers
             : throw new InvalidDataException("the encoder returned no finite numbers");
     }
@@ -136,7 +136,7 @@ internal sealed class Encoder : IDisposable
     public void Dispose()
     {
         _session.Dispose();
-        _run.Dispose();
+        _runOptions.Dispose();
     }
 
     // Each image is encoded on a single thread, and images run in parallel. This makes the embeddings independent of
@@ -175,36 +175,36 @@ internal sealed class Encoder : IDisposable
         }
         catch (Exception e) when (e is OnnxRuntimeException or InvalidProtocolBufferException)
         {
-            throw Unfit($"ONNX Runtime cannot load the encoder: {e.Message.TrimEnd('.')}.");
+            throw CreateUnsuitableFault($"ONNX Runtime cannot load the encoder: {e.Message.TrimEnd('.')}.");
         }
     }
 
-    private (string Name, int Channels, bool IsChannelsLast, int Width, int Height) InputOf(int? size)
+    private (string Name, int Channels, bool IsChannelsLast, int Width, int Height) InspectInput(int? size)
     {
         if (_session.InputMetadata.Count != 1)
-            throw Unfit($"The encoder has {_session.InputMetadata.Count} inputs instead of 1.");
+            throw CreateUnsuitableFault($"The encoder has {_session.InputMetadata.Count} inputs instead of 1.");
         var (name, input) = _session.InputMetadata.Single();
         var shape = input.IsTensor ? input.Dimensions : [];
         // The layout is NCHW or NHWC. A dimension of -1 is dynamic.
         var isChannelsLast = shape is [_, not (1 or 3), _, 1 or 3];
         var isImage = isChannelsLast || shape is [_, -1 or 1 or 3, _, _];
         if (input.ElementType != typeof(float) || !isImage || shape[0] is not (-1 or 1))
-            throw Unfit($"The encoder's input '{name}' has the shape {string.Join(" x ", shape)} and the type "
+            throw CreateUnsuitableFault($"The encoder's input '{name}' has the shape {string.Join(" x ", shape)} and the type "
                 + $"{input.ElementType?.Name}. An image has the shape 1 x 3 x height x width and the type Single.");
         var (channels, height, width) =
             isChannelsLast ? (shape[3], shape[1], shape[2]) : (shape[1], shape[2], shape[3]);
         if (size is { } requestedSize
             && ((height > 0 && height != requestedSize) || (width > 0 && width != requestedSize)))
-            throw Unfit(
+            throw CreateUnsuitableFault(
                 $"The encoder takes images of {width} x {height} pixels only, "
                 + $"not of {requestedSize} x {requestedSize}.");
-        var dynamicSize = size ?? UsualSize;
+        var dynamicSize = size ?? DefaultImageSize;
         return (name, channels == 1 ? 1 : 3, isChannelsLast, width > 0 ? width : dynamicSize, height > 0
             ? height : dynamicSize);
     }
 
     // Finds the first output that is a vector. Output shapes may be dynamic, so this runs the encoder on a blank image.
-    private (string[] Names, int Numbers) OutputOf()
+    private (string[] Names, int Numbers) FindEmbeddingOutput()
     {
         var names = _session.OutputMetadata.Where(output => output.Value.ElementType == typeof(float))
             .Select(output => output.Key).ToList();
@@ -220,9 +220,9 @@ internal sealed class Encoder : IDisposable
         }
         catch (OnnxRuntimeException e)
         {
-            throw Unfit($"The encoder fails with an image of {Width} x {Height} pixels: {e.Message.TrimEnd('.')}.");
+            throw CreateUnsuitableFault($"The encoder fails with an image of {Width} x {Height} pixels: {e.Message.TrimEnd('.')}.");
         }
-        throw Unfit("No output of the encoder is one list of numbers for one image.");
+        throw CreateUnsuitableFault("No output of the encoder is one list of numbers for one image.");
     }
 
     private IDisposableReadOnlyCollection<OrtValue> Run(Picture picture, IReadOnlyCollection<string> outputs)
@@ -230,7 +230,7 @@ internal sealed class Encoder : IDisposable
         var values = ToTensor(picture);
         using var tensor = OrtValue.CreateTensorValueFromMemory(
             values, _isChannelsLast ? [1, Height, Width, Channels] : [1, Channels, Height, Width]);
-        return _session.Run(_run, [_input], [tensor], outputs);
+        return _session.Run(_runOptions, [_inputName], [tensor], outputs);
     }
 
     private float[] ToTensor(Picture picture)
@@ -251,6 +251,6 @@ internal sealed class Encoder : IDisposable
         return values;
     }
 
-    private FaultException Unfit(string what) => new(new Fault(ImageFaults.EncoderUnfit, what, _path,
+    private FaultException CreateUnsuitableFault(string what) => new(new Fault(ImageFaults.EncoderUnfit, what, _path,
         "Export the encoder with one image as its only input. See docs/images.md."));
 }

@@ -13,13 +13,13 @@ namespace FedActors.Images;
 /// <summary>Checks an ONNX file before ONNX Runtime sees it.</summary>
 internal static class EncoderRules
 {
-    private const int MostDepth = 32;
+    private const int MaxDepth = 32;
     private const int InputOfNode = 1, OperatorOfNode = 4, DomainOfNode = 7;
     private const int ExternalDataOfTensor = 13, LocationOfTensor = 14;
     private const int FunctionOfModel = 25;
 
     // Deterministic, stateless operators: their outputs depend only on their inputs and attributes.
-    private static readonly HashSet<string> Operators =
+    private static readonly HashSet<string> AllowedOperators =
     [
         "Abs", "Acos", "Acosh", "Add", "AffineGrid", "And", "ArgMax", "ArgMin", "Asin", "Asinh", "Atan", "Atanh",
         "Attention", "AveragePool", "BatchNormalization", "Cast", "CastLike", "Ceil", "Celu", "Clip", "Col2Im",
@@ -47,7 +47,7 @@ internal static class EncoderRules
 
     private static void Check(ByteString message, MessageType messageType, int depth)
     {
-        if (depth > MostDepth)
+        if (depth > MaxDepth)
             throw new NotSupportedException("graphs that are nested too deeply");
         var fields = ReadFields(message);
         if (messageType == MessageType.Node)
@@ -55,7 +55,7 @@ internal static class EncoderRules
         foreach (var field in fields)
         {
             CheckField(messageType, field);
-            if (FindInner(messageType, field.Number) is { } inner)
+            if (FindNestedMessageType(messageType, field.Number) is { } inner)
                 Check(field.Content, inner, depth + 1);
         }
     }
@@ -70,7 +70,7 @@ internal static class EncoderRules
         }
         foreach (var name in node[OperatorOfNode].Select(text => text.ToStringUtf8()))
         {
-            if (!Operators.Contains(name))
+            if (!AllowedOperators.Contains(name))
                 throw new NotSupportedException($"the operator '{name}'");
             if (name == "Dropout" && node[InputOfNode].Count() > 2)
                 throw new NotSupportedException("a Dropout with the input training_mode");
@@ -84,11 +84,11 @@ internal static class EncoderRules
             throw new NotSupportedException("a tensor in another file (external data)");
         if (messageType == MessageType.Model && field.Number == FunctionOfModel)
             throw new NotSupportedException("a function that is not inlined");
-        if (field.Number > FindLastKnown(messageType))
+        if (field.Number > GetMaxKnownFieldNumber(messageType))
             throw new NotSupportedException($"the unknown field {field.Number} in a {messageType}Proto");
     }
 
-    private static int FindLastKnown(MessageType messageType) => messageType switch
+    private static int GetMaxKnownFieldNumber(MessageType messageType) => messageType switch
     {
         MessageType.Model => 14,
         MessageType.Graph or MessageType.Tensor => 16,
@@ -98,7 +98,7 @@ internal static class EncoderRules
     };
 
     // Null for a field that can hold neither an operator nor a tensor.
-    private static MessageType? FindInner(MessageType messageType, int field) => (messageType, field) switch
+    private static MessageType? FindNestedMessageType(MessageType messageType, int field) => (messageType, field) switch
     {
         // The comments give the field names of onnx.proto3.
         (MessageType.Model, 7) or (MessageType.Attribute, 6 or 11) => MessageType.Graph, // graph; g, graphs

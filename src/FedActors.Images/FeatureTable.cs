@@ -103,7 +103,7 @@ internal sealed class FeatureTable : IDisposable
             Run($"""
                 COPY (
                   SELECT file || if(frame = 0, '', '#' || frame) AS file, images.* EXCLUDE (content, frame),
-                    {Sql.Text(_encoder)} AS {EncodedColumns.Mark}
+                    {Sql.Text(_encoder)} AS {EncodedColumns.MarkerColumnName}
                   FROM files JOIN images USING (content) ORDER BY files.file, frame
                 ) TO {Sql.Text(complete)} (FORMAT parquet)
                 """);

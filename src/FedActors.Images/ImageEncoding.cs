@@ -28,18 +28,18 @@ internal static class ImageEncoding
     /// <exception cref="OperationCanceledException">The images in work are done and kept.</exception>
     public static EncodingResult Run(
         ImageFiles files, Encoder encoder, GreyWindow? window, string output, Action<int> progressed,
-        CancellationToken stop)
+        CancellationToken cancellationToken)
     {
-        using var table = new FeatureTable(output, encoder.Numbers, encoder.Describe(window));
+        using var table = new FeatureTable(output, encoder.EmbeddingLength, encoder.Describe(window));
         var encoded = new List<(string Name, Digest Content, ImageFacts Facts)>();
         var skipped = new List<SkippedFile>();
         foreach (var names in files.Names.Chunk(FilesAtATime))
         {
-            stop.ThrowIfCancellationRequested();
+            cancellationToken.ThrowIfCancellationRequested();
             var answers = new (Digest Content, EncodedFile? Encoded, ImageFacts Facts)?[names.Length];
             try
             {
-                Parallel.For(0, names.Length, new ParallelOptions { CancellationToken = stop },
+                Parallel.For(0, names.Length, new ParallelOptions { CancellationToken = cancellationToken },
                     i => answers[i] = Encode(files, names[i], encoder, window, table));
             }
             finally

@@ -11,8 +11,8 @@ namespace FedActors.Images;
 internal sealed class ImageFiles : IDisposable
 {
     private readonly string _root;
-    private readonly Lock _reading = new();
-    private (string Path, ZipArchive Archive)? _open;
+    private readonly Lock _zipLock = new();
+    private (string Path, ZipArchive Archive)? _openZip;
 
     /// <param name="path">A folder or a zip.</param>
     /// <param name="excludedOutput">The command's output. It is left out, with all files whose names begin like
@@ -24,10 +24,10 @@ internal sealed class ImageFiles : IDisposable
         if (!Directory.Exists(_root) && !File.Exists(_root))
             throw new FaultException(new Fault(InputFaults.DataFileMissing, $"There is no folder or zip '{path}'.",
                 path, "Give the path of a folder or zip with images."));
-        var files = File.Exists(_root) ? [_root] : FilesIn(new DirectoryInfo(_root), []);
+        var files = File.Exists(_root) ? [_root] : ListFiles(new DirectoryInfo(_root), []);
         var outputPath = excludedOutput is null ? null : Path.GetFullPath(excludedOutput);
         Names = [.. files.Where(file => outputPath is null || !file.StartsWith(outputPath, StringComparison.Ordinal))
-            .SelectMany(NamesIn).Order(StringComparer.Ordinal)];
+            .SelectMany(ListNames).Order(StringComparer.Ordinal)];
     }
 
     /// <summary>Relative to the folder or zip, with / between folders.</summary>
@@ -39,18 +39,18 @@ internal sealed class ImageFiles : IDisposable
     public byte[] Read(string name)
     {
         if (File.Exists(_root))
-            return IsZip(_root) ? Unpack(_root, name) : File.ReadAllBytes(_root);
+            return IsZip(_root) ? ReadZipEntry(_root, name) : File.ReadAllBytes(_root);
         var path = Path.Combine(_root, name);
         if (File.Exists(path))
             return File.ReadAllBytes(path);
         var end = name.IndexOf(".zip/", StringComparison.OrdinalIgnoreCase) + 4;
-        return Unpack(Path.Combine(_root, name[..end]), name[(end + 1)..]);
+        return ReadZipEntry(Path.Combine(_root, name[..end]), name[(end + 1)..]);
     }
 
-    public void Dispose() => _open?.Archive.Dispose();
+    public void Dispose() => _openZip?.Archive.Dispose();
 
     // Tracks the resolved paths of the ancestors, because a symbolic link can form a cycle.
-    private static IEnumerable<string> FilesIn(DirectoryInfo folder, ImmutableList<string> ancestors)
+    private static IEnumerable<string> ListFiles(DirectoryInfo folder, ImmutableList<string> ancestors)
     {
         var target = Path.TrimEndingDirectorySeparator(ResolvePath(folder, ancestors));
         if (ancestors.Contains(target))
@@ -58,7 +58,7 @@ internal sealed class ImageFiles : IDisposable
         var options = new EnumerationOptions { IgnoreInaccessible = false };
         return folder.EnumerateFiles("*", options).Select(file => file.FullName)
             .Concat(
-                folder.EnumerateDirectories("*", options).SelectMany(inner => FilesIn(inner, ancestors.Add(target))));
+                folder.EnumerateDirectories("*", options).SelectMany(inner => ListFiles(inner, ancestors.Add(target))));
     }
 
     private static string ResolvePath(DirectoryInfo folder, ImmutableList<string> ancestors)
@@ -70,7 +70,7 @@ internal sealed class ImageFiles : IDisposable
             : Path.Combine(ancestors[^1], folder.Name);
     }
 
-    private IEnumerable<string> NamesIn(string file)
+    private IEnumerable<string> ListNames(string file)
     {
         var name = Path.GetRelativePath(_root, file).Replace(Path.DirectorySeparatorChar, '/');
         if (!IsZip(file))
@@ -91,17 +91,17 @@ internal sealed class ImageFiles : IDisposable
     private static bool IsZip(string path) => path.EndsWith(".zip", StringComparison.OrdinalIgnoreCase);
 
     // Keeps the last zip open, because its images are read consecutively.
-    private byte[] Unpack(string zip, string name)
+    private byte[] ReadZipEntry(string zip, string name)
     {
-        lock (_reading)
+        lock (_zipLock)
         {
-            if (_open?.Path != zip)
+            if (_openZip?.Path != zip)
             {
-                _open?.Archive.Dispose();
-                _open = null;
-                _open = (zip, ZipFile.OpenRead(zip));
+                _openZip?.Archive.Dispose();
+                _openZip = null;
+                _openZip = (zip, ZipFile.OpenRead(zip));
             }
-            using var entry = _open.Value.Archive.GetEntry(name)!.Open();
+            using var entry = _openZip.Value.Archive.GetEntry(name)!.Open();
             using var bytes = new MemoryStream();
             entry.CopyTo(bytes);
             return bytes.ToArray();

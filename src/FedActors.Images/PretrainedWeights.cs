@@ -49,7 +49,7 @@ internal static class PretrainedWeights
             tensor => MemoryMarshal.Cast<byte, float>(tensor[4][0].Span).ToArray());
         var nodes = graph[1].Select(Fields).ToLookup(node => node[4][0].ToStringUtf8());
         var layers = nodes["Conv"].Zip(nodes["BatchNormalization"], FoldNorm).ToList();
-        TakeUsualColours(layers[0]);
+        TakeDefaultColours(layers[0]);
         return layers;
 
         Layer FoldNorm(FieldsByNumber convolution, FieldsByNumber norm)
@@ -76,7 +76,7 @@ internal static class PretrainedWeights
         List<string> tensors = [];
         foreach (var (name, outputs, inputs, size) in ListConvolutions())
             tensors.AddRange($"{name}.weight {outputs}x{inputs}x{size}x{size}", $"{name}.bias {outputs}");
-        var layout = ModelLayout.Of([.. tensors, "fc.weight 1x512", "fc.bias 1"], OutcomeKind.Binary, 1);
+        var layout = ModelLayout.Parse([.. tensors, "fc.weight 1x512", "fc.bias 1"], OutcomeKind.Binary, 1);
         return layout with { Element = ElementType.Float32 };
     }
 
@@ -100,14 +100,14 @@ internal static class PretrainedWeights
         }
     }
 
-    private static void TakeUsualColours(Layer first)
+    private static void TakeDefaultColours(Layer first)
     {
         for (var filter = 0; filter < first.Shifts.Length; filter++)
-            first.Shifts[filter] += TakeUsualColours(first.GetFilter(filter));
+            first.Shifts[filter] += TakeDefaultColours(first.GetFilter(filter));
     }
 
     // Changes a filter for blue, green, red into one for red, green, blue. Returns what its bias gains.
-    private static float TakeUsualColours(Span<float> filter)
+    private static float TakeDefaultColours(Span<float> filter)
     {
         var size = filter.Length / 3;
         var old = filter.ToArray();
@@ -117,8 +117,8 @@ internal static class PretrainedWeights
             for (var i = 0; i < size; i++)
             {
                 var weight = old[(2 - channel) * size + i];
-                filter[channel * size + i] = 255 * PixelScale.Usual.Deviation[channel] * weight;
-                bias += (255 * PixelScale.Usual.Mean[channel] - Mean[channel]) * weight;
+                filter[channel * size + i] = 255 * PixelScale.ImageNet.StandardDeviation[channel] * weight;
+                bias += (255 * PixelScale.ImageNet.Mean[channel] - Mean[channel]) * weight;
             }
         }
         return (float)bias;

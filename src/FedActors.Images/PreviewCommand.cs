@@ -10,7 +10,7 @@ namespace FedActors.Images;
 /// <summary><c>preview</c>: small pictures for a simulation's report. They contain pixels only, and no tags.</summary>
 internal static class PreviewCommand
 {
-    private const int LongestSide = 320;
+    private const int MaxSide = 320;
 
     public static Command Create(Terminal terminal)
     {
@@ -39,7 +39,7 @@ internal static class PreviewCommand
             file = Find(files, name[..mark]);
         try
         {
-            var pictures = file is null ? null : ImageReader.Read(files.Read(file), LongestSide, window: null, out _);
+            var pictures = file is null ? null : ImageReader.Read(files.Read(file), MaxSide, window: null, out _);
             return pictures?.ElementAtOrDefault(frame - 1) is { } picture ? PngOf(picture) : null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException
@@ -54,14 +54,14 @@ internal static class PreviewCommand
     {
         if (files.Names.Contains(name))
             return name;
-        if (files.Names.Where(one => one.EndsWith($".zip/{name}", StringComparison.Ordinal)).ToList() is [var only])
+        if (files.Names.Where(text => text.EndsWith($".zip/{name}", StringComparison.Ordinal)).ToList() is [var only])
             return only;
         return null;
     }
 
     private static byte[] PngOf(Picture picture)
     {
-        var scale = Math.Min(1, (double)LongestSide / Math.Max(picture.Width, picture.Height));
+        var scale = Math.Min(1, (double)MaxSide / Math.Max(picture.Width, picture.Height));
         var small = picture.Resize((int)Math.Ceiling(scale * picture.Width), (int)Math.Ceiling(scale * picture.Height));
         return ImageCodecs.Encode(
             Array.ConvertAll(small.Values, value => (byte)Math.Clamp(MathF.Round(255 * value), 0, 255)),

@@ -29,19 +29,19 @@ public static partial class CsvTables
             yield return ResultTable.FromCurves([.. curves]);
 
         // A manuscript needs these two as they are printed. The other printed tables only round those above.
-        foreach (var table in PaperTables.List(result).Where(table => table.Name is "table-1" or "estimates"))
+        foreach (var table in PaperTables.CreateAll(result).Where(table => table.Name is "table-1" or "estimates"))
             yield return table.ToResultTable();
     }
 
     /// <summary>The name of a table's file. The name comes from a hub, so it may not lead to another folder.</summary>
-    public static string NameFile(ResultTable table) =>
+    public static string GetFileName(ResultTable table) =>
         string.Concat(table.Name.Select(letter => char.IsLetterOrDigit(letter) ? letter : '-')) + ".csv";
 
     /// <summary>Whether a file begins with the first two columns of this table.</summary>
     public static bool HasHeader(string text, ResultTable table) =>
         text.StartsWith(Write([table.Columns.Take(2)]).TrimEnd('\n'), StringComparison.Ordinal);
 
-    public static string Write(ResultTable table) =>
+    public static string ToCsv(ResultTable table) =>
         Write([table.Columns, .. table.ConvertCells(label => label, Format)]);
 
     /// <summary>Formats rows as CSV, escaped against formula injection. Some spreadsheets split at semicolons or tabs
@@ -51,7 +51,7 @@ public static partial class CsvTables
         using var text = new StringWriter();
         using var csv = CsvWriter.Create(text, new CsvWriterOptions { NewLine = "\n" });
         foreach (var row in rows)
-            csv.WriteRecord(row.Select(cell => Part().Replace(cell, part => Disarm(part.Value))).ToArray());
+            csv.WriteRecord(row.Select(cell => CellSegmentPattern().Replace(cell, part => EscapeFormula(part.Value))).ToArray());
         csv.Flush();
         return $"{text}";
     }
@@ -77,7 +77,7 @@ public static partial class CsvTables
     private static string Format(double value) =>
         double.IsFinite(value) ? value.ToString("R", CultureInfo.InvariantCulture) : "";
 
-    private static string Disarm(string part)
+    private static string EscapeFormula(string part)
     {
         var isLikeFormula = part.Replace('"', ' ').TrimStart() is ['=' or '+' or '-' or '@', _, ..];
         return isLikeFormula && !double.TryParse(part, CultureInfo.InvariantCulture, out _) ? $"'{part}" : part;
@@ -85,7 +85,7 @@ public static partial class CsvTables
 
     // The text between semicolons, tabs and line breaks. "a;=1+1" has the segments "a" and "=1+1".
     [GeneratedRegex(@"[^;\t\r\n]+")]
-    private static partial Regex Part();
+    private static partial Regex CellSegmentPattern();
 
     private sealed record TestRow(string Name, double Statistic, double Df, double ResidualDf, double P);
 

@@ -87,7 +87,7 @@ public sealed record SimulatedFederation
         string job, Action<RoundRecord>? onRound = null, CancellationToken cancellationToken = default)
     {
         InvariantGlobalization.Require();
-        var file = JobFile.Of(job, JobPath, overrides: [], Analyses);
+        var file = JobFile.FromText(job, JobPath, overrides: [], Analyses);
         var progress = new Progress(onRound);
         if (file.HasQuery)
             progress.Note("Your rows take the place of job.data.query, so any WHERE in it has no effect.");

@@ -75,7 +75,7 @@ public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings> where TSe
             Values = [.. plan.Columns.Select(column => ExpressionText.Read(column, "analysis", job.Columns))],
         };
         var selection = new Selection { UsesHeldOut = true };
-        selection.Need("analysis", columns.Values);
+        selection.Require("analysis", columns.Values);
         if (job.HasNoise)
             return ComposeWithNoise(settings, plan, columns, selection);
         var cohort = new CohortCountStage(job, selection);
@@ -190,7 +190,7 @@ public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings> where TSe
         protected override SumStep Ask(Func<IPatientQuery> createQuery)
         {
             var question = cohort.CreateQuestion(Plan.Length, () => new ScaledQuery(createQuery(), 1 / MaxNorm));
-            return cohort.Ask(StepName, parts: 1, question);
+            return cohort.CreateSumStep(StepName, parts: 1, question);
         }
 
         protected override ImmutableArray<double> ReadTotals(DecryptedSum sum) =>

@@ -38,6 +38,6 @@ internal sealed record Benchmark(
             for (var i = 0; i < items.Count; i++)
                 Print(output, items[i], $"{name}[{i}]");
         else
-            output.WriteLine($"{name,-24} {value?.ToString() ?? ResultText.None}");
+            output.WriteLine($"{name,-24} {value?.ToString() ?? ResultText.Dash}");
     }
 }

@@ -83,7 +83,7 @@ public static class SimulationBench
     private static double MeasureFloor(MadeUpTraining plan, PatientTable[] hospitals)
     {
         var model = ModelCatalog.Create(plan.Bind().Model);
-        double[] start = [.. model.Layout.Start(seed: 1)];
+        double[] start = [.. model.Layout.CreateInitialParameters(seed: 1)];
         var update = new double[start.Length];
         var scratch = new TrainingScratch();
         var milliseconds = CpuClock.Medians(() =>
@@ -102,7 +102,7 @@ public static class SimulationBench
         var setup = new FederationSetup { Analyses = MadeUpTraining.Analyses, Masks = false };
         await using var federation = InProcessFederation.Start(plan.Compile(), hospitals, setup);
         // Actors start only once, so their start is not part of a round.
-        await federation.StandAsync(cancellationToken);
+        await federation.WaitUntilStartedAsync(cancellationToken);
         GC.Collect();
         GC.WaitForPendingFinalizers();
         var process = Process.GetCurrentProcess();

@@ -66,7 +66,7 @@ public static class TrainingBench
         var sums = new NoisySum(plan.Noise!, hospitals: 1, SecureRandomSource.Instance);
         var (start, update, scratch) =
             (new double[model.Layout.Length], new double[model.Layout.Length], new TrainingScratch());
-        model.Layout.Start(plan.Job.Terms.Seed).CopyTo(start);
+        model.Layout.CreateInitialParameters(plan.Job.Terms.Seed).CopyTo(start);
         var data = new TrainerData(new TabularTrainer(patients));
         var step = new TrainingStep(plan, round: 1, GlobalModel.Of(start));
 
@@ -92,7 +92,7 @@ public static class TrainingBench
             .TrainAsync(SplitAsync, patients.Rows, start, update, CancellationToken.None).AsTask().Wait();
 
         ValueTask<IPatientVectors> SplitAsync(ReadOnlyMemory<double> point, CancellationToken cancellationToken) =>
-            data.SplitByPatientAsync(step.AskForGradients(point), cancellationToken);
+            data.SplitByPatientAsync(step.CreateGradientQuestion(point), cancellationToken);
     }
 
     private static PatientTable MadeUp(ImmutableArray<string> features, int rows, ModelPlan model)

@@ -38,7 +38,7 @@ public sealed class WaitingForHubTests
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         using var hub = HubEndpoint.AtLoopback($"{listener.LocalEndpoint}");
-        var command = OperatorClient.AnswerAsync(hub, new OperatorRequest.AbortJob("job", "test"), default);
+        var command = OperatorClient.RunSingleAsync(hub, new OperatorRequest.AbortJob("job", "test"), default);
 
         using (var connection = await listener.AcceptSocketAsync())
         {

@@ -44,7 +44,7 @@ internal sealed class MadeUpHub(ImmutableArray<HospitalId> hospitals) : IHospita
         var made = new FederationEvent.OfferMade(DateTimeOffset.UnixEpoch, offer);
         var sum = new SealedSum(offer, [.. all.Select(Contribute)], vector);
         var ended = new SupervisionProtocol.RoundClosed(sum, Iteration: 0, [.. stored ?? new int[all.Length]], []);
-        return [made, state.Apply(made).Commit(ended, ledgers: [], all, maxBytes, made.At)];
+        return [made, state.Apply(made).CreateCommitEvent(ended, ledgers: [], all, maxBytes, made.At)];
     }
 
     /// <summary>The first events of the job "job".</summary>

@@ -278,7 +278,7 @@ public sealed class EncodeCommandTests
     {
         using var encoder = new Encoder(null);
         Assert.That(encoder.Sha256, Is.EqualTo(Encoder.ResNet18));
-        Assert.That((encoder.Width, encoder.Height, encoder.Numbers), Is.EqualTo((224, 224, 960)));
+        Assert.That((encoder.Width, encoder.Height, encoder.EmbeddingLength), Is.EqualTo((224, 224, 960)));
         var defaults = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "policy.conf"));
         Assert.That(defaults, Does.Contain($"allowed-encoders = [{Encoder.ResNet18}]"));
     }
@@ -332,7 +332,7 @@ public sealed class EncodeCommandTests
         var (output, error) = (new StringWriter(), new StringWriter());
         var terminal = new Terminal(Terminal.ConsoleOn(output, plain: true, colours: false),
             Terminal.ConsoleOn(error, plain: true, colours: false), IsLive: false, _ => null, TimeProvider.System);
-        var exit = EncodeCommand.Shell(terminal).RunAsync(
+        var exit = EncodeCommand.CreateShell(terminal).RunAsync(
             ["encode", images, "--out", _table, "--model", _encoder,
                 "--mean", "0", "--deviation", "1", "--size", "4", .. options])
             .GetAwaiter().GetResult();

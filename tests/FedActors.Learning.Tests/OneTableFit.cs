@@ -12,9 +12,9 @@ internal static class OneTableFit
     public static double[] Minimise(IModel model, PatientTable patients, double l2)
     {
         var weights = new RegressionWeights(model.Layout, new TargetPlan());
-        var scales = ColumnScales.Keep(weights.Likelihood.Columns);
-        var method = new FitMethod(weights.Likelihood) { L2 = l2, Scaled = scales, MaxInSearch = 500 };
-        var search = method.Run(weights.Tabulate(patients)).Search!;
+        var scales = ColumnScales.Identity(weights.Likelihood.Columns);
+        var method = new FitMethod(weights.Likelihood) { L2 = l2, Scaled = scales, MaxIterations = 500 };
+        var search = method.FitLocally(weights.Tabulate(patients)).Search!;
         Assert.That(search.Status, Is.EqualTo(FitStatus.Converged));
         return weights.ToWeights(search.Point, isPenalised: l2 > 0);
     }

@@ -222,7 +222,7 @@ public sealed class BackupTests : StudyFixture
     }
 
     private NodeRestore Restore(string site, bool replaces = false) =>
-        new(NodeOf(site), "operator", TimeProvider.System) { Replaces = replaces };
+        new(NodeOf(site), "operator", TimeProvider.System) { MayReplaceState = replaces };
 
     private static string Refuse(NodeRestore restore, string backup) =>
         Assert.Throws<FaultException>(() => restore.Run(backup, Passphrase))!.Message;

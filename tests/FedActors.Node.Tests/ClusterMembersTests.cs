@@ -181,7 +181,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         var address = new HostPort("127.0.0.1", ((IPEndPoint)stranger.LocalEndpoint).Port);
         var failed = LogLine.Of(hub.System, $"{address}");
 
-        HubCluster.GatewayOf(address, hub.System).Tell(new SessionProtocol.Broken(default));
+        HubCluster.ResolveGateway(address, hub.System).Tell(new SessionProtocol.Broken(default));
         using (var call = await stranger.AcceptSocketAsync().WaitAsync(Timeout))
             await call.ReceiveAsync(new byte[4096]);
         await failed;

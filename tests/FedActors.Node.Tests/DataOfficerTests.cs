@@ -77,7 +77,7 @@ public sealed class DataOfficerTests : IDisposable
         Declare(100);
         Assert.That(Officer.Decisions.Approve("noisy").NeedsDecision, Is.False);
         Declare(6);
-        Assert.That(Officer.Glance("noisy").NeedsDecision, Is.True);
+        Assert.That(Officer.ReviewWithoutSnapshot("noisy").NeedsDecision, Is.True);
         Assert.That(FindRefusal(() => Officer.Decisions.Approve("noisy")),
             Is.EqualTo(HospitalFaults.NominalPatientsFarOff));
         Declare(7);
@@ -191,7 +191,7 @@ public sealed class DataOfficerTests : IDisposable
         WritePatients(patients);
         Receive("second", plan => plan with { Version = 2, Reason = "We forgot y.", Columns = ["x", "y"] });
 
-        var page = $"{ApprovalPage.Write(Officer.Review("second"))}";
+        var page = $"{ApprovalPage.Create(Officer.Review("second"))}";
 
         Assert.That(page, Does.Contain("We forgot y.").And.Contain("New columns").And.Not.Contain("Legal basis"));
         Assert.That(ApproveVersion("second", 2).Study.Snapshot.Number, Is.EqualTo(number));
@@ -218,17 +218,17 @@ public sealed class DataOfficerTests : IDisposable
 
         Assert.That(fault.Number, Is.EqualTo(HospitalFaults.DecisionImpossible));
         Assert.That(fault.Fix, Does.Contain("--study-version"));
-        Assert.That(Officer.Glance("trial").NeedsDecision);
+        Assert.That(Officer.ReviewWithoutSnapshot("trial").NeedsDecision);
         Assert.That(ApproveVersion("trial", 2).Study.Approval!.Version, Is.EqualTo(2));
     }
 
     [Test]
     public void The_page_names_duration_and_failure_and_marks_unplanned_jobs_as_a_special_risk()
     {
-        var first = PageSection.Clean($"{ApprovalPage.Write(Officer.Decisions.Approve("trial"))}");
+        var first = PageSection.Clean($"{ApprovalPage.Create(Officer.Decisions.Approve("trial"))}");
         Receive("trial", plan => plan with { Version = 2, Reason = "More.", UnplannedJobs = 3 });
 
-        var second = PageSection.Clean($"{ApprovalPage.Write(Officer.Review("trial"))}");
+        var second = PageSection.Clean($"{ApprovalPage.Create(Officer.Review("trial"))}");
 
         Assert.That(first, Does.Contain(AccessLevelText.SideChannels).And.Not.Contain("UNPLANNED JOBS"));
         Assert.That(second, Does.Contain(AccessLevelText.SideChannels).And.Contain("Access level: private")
@@ -243,11 +243,11 @@ public sealed class DataOfficerTests : IDisposable
         Receive("small", plan => plan with { Budget = new PrivacyBudget(1, 1e-5) });
         var study = Officer.Decisions.Approve("small").Study.Signed;
         var keys = FormattableString.Invariant($"privacy {{ mode = patient-local, epsilon = {epsilon} }}");
-        var job = JobFile.Of(SmallFederation.JobText("extra", keys), "job.conf", []).Compile().Within("small");
+        var job = JobFile.FromText(SmallFederation.JobText("extra", keys), "job.conf", []).Compile().Within("small");
         var signed = PaperStudy.Wrap(job, study, study.Author) with { Signature = Unchecked };
         Add(new StudyEvent.JobReceived(Now, "small.extra", signed));
 
-        var review = Officer.Glance("small");
+        var review = Officer.ReviewWithoutSnapshot("small");
 
         Assert.That(review.Waiting.Count(), Is.EqualTo(waiting));
         Assert.That(PageSection.Clean($"{ApprovalPage.Describe(review, review.Read("extra"))[^1]}"),
@@ -291,7 +291,7 @@ public sealed class DataOfficerTests : IDisposable
         File.AppendAllText(In("ward.csv"), "p100,31337,true\n");
 
         Assert.That(() => Officer.Decisions.Approve("trial"), Throws.TypeOf<FaultException>());
-        Assert.That($"{ApprovalPage.Write(Officer.Review("trial"))}",
+        Assert.That($"{ApprovalPage.Create(Officer.Review("trial"))}",
             Does.Contain("cannot be approved").And.Contain("'x'").And.Not.Contain("31337"));
     }
 
@@ -405,7 +405,7 @@ public sealed class DataOfficerTests : IDisposable
 
         File.Delete(Snapshots.Single());
 
-        Assert.That($"{ApprovalPage.Write(Officer.Review("long"))}",
+        Assert.That($"{ApprovalPage.Create(Officer.Review("long"))}",
             Does.Contain("FA-2074").And.Not.Contain("A copy of 100"));
         Assert.That(Fedactors.RunHere("study", "list", "--config", In("node.conf")).Output, Does.Contain("MISSING"));
     }
@@ -459,7 +459,7 @@ public sealed class DataOfficerTests : IDisposable
             Jobs = [Compile("second", "old", "analysis = describe, where = \"x >= 8\"")],
         });
 
-        var lines = $"{ApprovalPage.Write(Officer.Review("second"))}".Split('\n');
+        var lines = $"{ApprovalPage.Create(Officer.Review("second"))}".Split('\n');
 
         Assert.That(lines.Where(line => line is [not ' ', ..]), Is.EqualTo((string[])
         [
@@ -514,9 +514,9 @@ public sealed class DataOfficerTests : IDisposable
             job { name = job, analysis = survival, formula = "Surv(x, y) ~ 1", times = [5]
               {{SmallFederation.Dictionary}} }
             """;
-        Receive("second", plan => plan with { Jobs = [JobSubmission.Prepare(JobFile.Of(text, "j", []), plan).Job] });
+        Receive("second", plan => plan with { Jobs = [JobSubmission.Prepare(JobFile.FromText(text, "j", []), plan).Job] });
 
-        var facts = ApprovalPage.Write(Officer.Review("second")).Sections.SelectMany(section => section.Facts);
+        var facts = ApprovalPage.Create(Officer.Review("second")).Sections.SelectMany(section => section.Facts);
 
         Assert.That(facts.Single(fact => fact.Name == "job").Text,
             Is.EqualTo("Compares survival. Curves: survival (time “x”, event “y”), without terms. Times: 5. "
@@ -527,7 +527,7 @@ public sealed class DataOfficerTests : IDisposable
     public void A_planned_job_that_the_node_could_not_show_is_not_planned_for_a_later_version()
     {
         var later = AnalysisCatalog.BuiltIn.With(new CountsAbove());
-        var file = JobFile.Of(CountsAbove.WriteJob("new"), "job.conf", [], later);
+        var file = JobFile.FromText(CountsAbove.WriteJob("new"), "job.conf", [], later);
         Receive("second", plan => plan with { Jobs = [JobSubmission.Prepare(file, plan).Job] });
         Officer.Decisions.Approve("second");
         var upgraded = new DataOfficer(Node with { Analyses = later }, "Dr. Ode", _clock);
@@ -537,7 +537,7 @@ public sealed class DataOfficerTests : IDisposable
         Assert.That(review.Study.Approval!.UnknownJobs, Is.EqualTo((string[])["new"]));
         var job = MadeUpStudy.Wrap(review.Plan.Jobs[0], review.Asked.Hash, "rita") with { Signature = Unchecked };
         Add(new StudyEvent.JobReceived(Now, "second.new", job));
-        var known = upgraded.Glance("second");
+        var known = upgraded.ReviewWithoutSnapshot("second");
         Assert.That(new JobApprovalStatus(known.Reader, known.Study, known.Study.Jobs[0], null).IsPlanned, Is.False);
     }
 
@@ -554,11 +554,11 @@ public sealed class DataOfficerTests : IDisposable
     private string ShowJob(string study, string keys)
     {
         Receive(study, plan => plan with { Jobs = [Compile(study, "job", keys)] });
-        return $"{ApprovalPage.Write(Officer.Review(study))}";
+        return $"{ApprovalPage.Create(Officer.Review(study))}";
     }
 
     private static CompiledJob Compile(string study, string job, string keys) =>
-        JobFile.Of(SmallFederation.JobText(job, keys), "job.conf", []).Compile().Within(study);
+        JobFile.FromText(SmallFederation.JobText(job, keys), "job.conf", []).Compile().Within(study);
 
     private DateTimeOffset Now => _clock.GetUtcNow();
 

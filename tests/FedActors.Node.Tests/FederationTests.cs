@@ -78,7 +78,7 @@ public sealed class FederationTests : IAsyncDisposable
         var hub = await federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
             await federation.StartHospital(hospital);
-        Assert.That(async () => (await hub.Operators!.JobAsync("small", default)).Job.Reason,
+        Assert.That(async () => (await hub.Operators!.GetJobAsync("small", default)).Job.Reason,
             Does.Contain("Not there: rome (away).").After(60_000, 50));
 
         await federation.StartHospital("rome");
@@ -286,7 +286,7 @@ public sealed class FederationTests : IAsyncDisposable
             await _federation.StartHospital(hospital);
         server.Kill();
         await _federation.StartHospital(SmallFederation.Hospitals[2]);
-        Assert.That(() => StorageHealth.Of(hub.System).Now, Is.Not.Null.After(60_000, 50));
+        Assert.That(() => StorageHealth.Of(hub.System).CurrentFault, Is.Not.Null.After(60_000, 50));
         server.Restart();
 
         // The job scheduler stops while its database is away, and a question in that time gets no answer.

@@ -34,7 +34,7 @@ public sealed class NetworkApprovalTests : IDisposable
         var study = new SignedStudy(default, Plan with { Jobs = [job] }, "rita", new(new byte[Signature.Size]));
         new StudyLogFile(node.Data).Write(_ => new StudyEvent.StudyReceived(default, study, Plan.Hospitals[0]));
 
-        var page = ApprovalPage.Write(new DataOfficer(node, "Dr. Ode", TimeProvider.System).Glance(Plan.Name));
+        var page = ApprovalPage.Create(new DataOfficer(node, "Dr. Ode", TimeProvider.System).ReviewWithoutSnapshot(Plan.Name));
 
         Assert.That(page.Sections[0].Heading, Does.EndWith(level));
         Assert.That(page.Sections[0].Facts.Select(fact => fact.Name), Is.SupersetOf(risks.Split(", ")));
@@ -106,6 +106,6 @@ public sealed class NetworkApprovalTests : IDisposable
             job { name = cnn, target = y, inputs = [scan], model { kind = torch, file = net }, {{Dictionary}}
               {{keys}} }
             """;
-        return JobSubmission.Prepare(JobFile.Of(text, Path.Combine(_folder, "job.conf"), []), Plan).Job;
+        return JobSubmission.Prepare(JobFile.FromText(text, Path.Combine(_folder, "job.conf"), []), Plan).Job;
     }
 }

@@ -47,7 +47,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
     {
         await StartAsync(atParis: Extended);
         await ProposeAsync();
-        var page = $"{ApprovalPage.Write(_officers["paris"].Review("trial"))}";
+        var page = $"{ApprovalPage.Create(_officers["paris"].Review("trial"))}";
         ApproveEverywhere();
 
         var job = await RunAsync("new");
@@ -78,7 +78,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
         var served = await RunAsync("table");
 
         Assert.That(warnings, Has.One.Contain("will decline the planned job new").And.One.Contain("counts-above"));
-        Assert.That(_officers["paris"].Glance("trial").Study.Approval!.UnknownJobs, Is.EqualTo((string[])["new"]));
+        Assert.That(_officers["paris"].ReviewWithoutSnapshot("trial").Study.Approval!.UnknownJobs, Is.EqualTo((string[])["new"]));
         Assert.That(declined.Fault?.ExitCode, Is.EqualTo(ExitCode.Refused), declined.Reason);
         Assert.That(declined.Reason, Does.Contain("paris: 'counts-above' is not a known analysis."));
         Assert.That(SmallFederation.Hospitals.SelectMany(one => _federation.LedgerOf(one).Grants), Is.Empty);
@@ -118,7 +118,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
 
         Assert.That((await RunAsync("again")).Reason, Does.Contain("FedActors").And.Contain("researcher must update"));
         Assert.That((await RunAsync("table")).Stage, Is.EqualTo(JobStage.Done));
-        Assert.That($"{ApprovalPage.Write(_officers["paris"].Review("trial"))}", Does.Contain("counts-above"));
+        Assert.That($"{ApprovalPage.Create(_officers["paris"].Review("trial"))}", Does.Contain("counts-above"));
     }
 
     private async Task UpdateParisAsync(AnalysisCatalog analyses)
@@ -186,7 +186,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
             .SignedBy(author.SiteKey);
         await Hub.Scheduler.Ask<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.Submit(signed, name), Timeout);
         await Hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Timeout);
-        return (await Hub.Operators!.JobAsync(name, default)).Job;
+        return (await Hub.Operators!.GetJobAsync(name, default)).Job;
     }
 
     private async Task SendAsync(OperatorRequest request)

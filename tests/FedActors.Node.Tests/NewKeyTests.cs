@@ -24,7 +24,7 @@ public sealed class NewKeyTests : StudyFixture
         Propose("model", "");
         ApproveEverywhere();
         Research($"job run {In("model.conf")} --study trial --out {In("model")}");
-        var snapshot = Officer("paris").Glance("trial").Study.Approval!.Snapshot;
+        var snapshot = Officer("paris").ReviewWithoutSnapshot("trial").Study.Approval!.Snapshot;
         Federation.WriteJob("further", "start-from = model");
         string[] reading =
         [
@@ -47,7 +47,7 @@ public sealed class NewKeyTests : StudyFixture
         ApproveNewKeys("paris");
 
         Assert.That(reading.Select(command => Run(other, command)), Is.All.EqualTo("0"));
-        Assert.That(Officer("paris").Glance("trial").Study.Approval!.Snapshot, Is.EqualTo(snapshot));
+        Assert.That(Officer("paris").ReviewWithoutSnapshot("trial").Study.Approval!.Snapshot, Is.EqualTo(snapshot));
         await Federation.StopAsync("paris");
         await Federation.StopAsync("hub");
         await Federation.StartHub("");
@@ -128,7 +128,7 @@ public sealed class NewKeyTests : StudyFixture
         Office.Federation.Revoke("madrid");
         ReplaceKey("sam", "new-sam");
 
-        Assert.That(Officer("paris").Glance("study").Verdict, Is.EqualTo(Verdict.Approved));
+        Assert.That(Officer("paris").ReviewWithoutSnapshot("study").Verdict, Is.EqualTo(Verdict.Approved));
     }
 
     [Test]
@@ -145,13 +145,13 @@ public sealed class NewKeyTests : StudyFixture
         ReplaceKey(Person, "third");
 
         var node = HospitalNode.Read(NodeOf("paris"));
-        var console = new DataOfficer(node, "officer", TimeProvider.System) { Seen = page.Stamp() };
+        var console = new DataOfficer(node, "officer", TimeProvider.System) { Seen = page.ComputeStamp() };
         var shell = new DataOfficer(node, "officer", TimeProvider.System) { SeenKeys = page.NewKeysCode };
         Assert.That(() => console.Decisions.Approve("study"),
             Throws.TypeOf<FaultException>().With.Message.Contain("FA-8114"));
         Assert.That(() => shell.Decisions.Approve("study"),
             Throws.TypeOf<FaultException>().With.Message.Contain("FA-8121"));
-        var seen = Officer("paris").Review("study").Stamp();
+        var seen = Officer("paris").Review("study").ComputeStamp();
         console = new DataOfficer(node, "officer", TimeProvider.System) { Seen = seen };
         Assert.That(console.Decisions.Approve("study", acceptsDifference: true).Verdict, Is.EqualTo(Verdict.Approved));
     }
@@ -222,7 +222,7 @@ public sealed class NewKeyTests : StudyFixture
     // Submits test.conf with the hash of its weights, but without the weights.
     private async Task NameWeightsAsync(NodeHost hub, string person, string name)
     {
-        var study = (await hub.Operators!.ViewAsync(default)).Studies.Single(one => one.Plan.Name == name);
+        var study = (await hub.Operators!.GetViewAsync(default)).Studies.Single(one => one.Plan.Name == name);
         var job = JobSubmission.Prepare(JobFile.Open(In("test.conf"), []), study.Plan).Job;
         using var author = Office.Open(person);
         var outline = PaperStudy.DrawOutline(job, AnalysisCatalog.BuiltIn.Create);

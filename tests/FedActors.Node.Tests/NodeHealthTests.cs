@@ -217,7 +217,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         Assert.That((await node.Health.CheckAsync(default)).Single().What,
             Is.EqualTo($"Hospitals cannot connect: port {_federation.Office.Port} is closed."));
 
-        StorageHealth.Of(node.System).Begin(new IOException("database or disk is full"));
+        StorageHealth.Of(node.System).RecordFailure(new IOException("database or disk is full"));
         Assert.That((await node.Health.CheckAsync(default)).Select(fault => fault.Number),
             Is.EqualTo((FaultNumber[])[JobFaults.HubNotReady, RuntimeFaults.DiskLow]));
     }
@@ -236,7 +236,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         server.Kill();
         Assert.That((await node.Health.CheckAsync(default)).Select(fault => fault.Number),
             Is.EqualTo((FaultNumber[])[PeerFaults.DatabaseUnreachable]));
-        StorageHealth.Of(node.System).Begin(new TimeoutException("An operator's command failed meanwhile."));
+        StorageHealth.Of(node.System).RecordFailure(new TimeoutException("An operator's command failed meanwhile."));
         server.Restart();
         Assert.That(await node.Health.CheckAsync(default), Is.Empty);
     }

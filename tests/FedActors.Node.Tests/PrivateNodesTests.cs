@@ -112,7 +112,7 @@ public sealed class PrivateNodesTests : IAsyncDisposable
 
         Assert.That(_federation.LedgerOf("paris").Grants.Select(grant => grant.Job), Is.EqualTo(["study.small"]));
         var officer = new DataOfficer(HospitalNode.Read(config), "Dr. Ode", TimeProvider.System);
-        Assert.That(officer.Glance("study").ListWarnings(), Has.One.Contain(nameof(InsufficientMemoryException)));
+        Assert.That(officer.ReviewWithoutSnapshot("study").ListWarnings(), Has.One.Contain(nameof(InsufficientMemoryException)));
         officer.Acknowledge(1, "The server had too little memory.");
         await EndOf(hub);
         Assert.That(((string[])["small", "second"]).Select(_federation.ReadResult), Has.None.Null);
@@ -292,7 +292,7 @@ public sealed class PrivateNodesTests : IAsyncDisposable
             .Jobs.Single();
 
     private static void WaitForIncident(NodeHost hub, string job) => Assert.That(
-        () => hub.Operators!.JobAsync(job, default).Result.Job.Reason ?? "",
+        () => hub.Operators!.GetJobAsync(job, default).Result.Job.Reason ?? "",
         Does.Match("paris.*incident").After(60_000, 50));
 
     private Task<NodeHost> StartHub(string keys)

@@ -41,7 +41,7 @@ public sealed class ScriptOnNodesTests : StudyFixture
         }
         await File.WriteAllTextAsync(In("train.py"), Script);
         await using (var start = File.Create(In("start.safetensors")))
-            Safetensors.Write(start, ModelLayout.Of(["w 1"], OutcomeKind.Binary, 1), new byte[sizeof(double)]);
+            Safetensors.Write(start, ModelLayout.Parse(["w 1"], OutcomeKind.Binary, 1), new byte[sizeof(double)]);
 
         Propose("adds", Keys);
         Assert.That(ReadPage, Does.Contain("4   │ STEP = 1").After(60_000, 50));

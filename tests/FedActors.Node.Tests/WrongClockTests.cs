@@ -81,7 +81,7 @@ public sealed class WrongClockTests : IAsyncDisposable
     }
 
     private static string[] ListSnapshots(NodeOptions options) =>
-        Directory.GetFiles(HospitalPatients.LocateSnapshots(options.AsHospital()).Path, "*.rows");
+        Directory.GetFiles(HospitalPatients.GetSnapshotFolder(options.AsHospital()).Path, "*.rows");
 
     private NodeOptions ApproveStudy(int daysLeft)
     {

@@ -80,7 +80,7 @@ public sealed class EvaluatorTests
             changes[first] += (right - index) / pairs.Count;
             changes[other] += (right - index) / pairs.Count;
         }
-        var interval = Interval.OfPairs(index, Math.Sqrt(changes.Sum(change => change * change)), Rows);
+        var interval = Interval.ForConcordance(index, Math.Sqrt(changes.Sum(change => change * change)), Rows);
         AssertAgree(Metric.CIndex, metrics, new EvaluatedMetrics { CIndex = index, CIndexInterval = interval }, 1e-9);
     }
 
@@ -107,6 +107,6 @@ public sealed class EvaluatorTests
         Assert.That(List(actual), Is.EqualTo(List(exact)).Within(tolerance));
 
         double[] List(Metrics one) =>
-            [one.Of(metric), one.FindInterval(metric)!.Value.Low, one.FindInterval(metric)!.Value.High];
+            [one.GetValue(metric), one.FindInterval(metric)!.Value.Low, one.FindInterval(metric)!.Value.High];
     }
 }

@@ -35,7 +35,7 @@ public sealed class PatientsTests
     [Test]
     public void The_table_of_characteristics_counts_patients_and_describes_each_column()
     {
-        var table = HospitalsTable.Write(Cohort, Preparation, "Ill");
+        var table = HospitalsTable.Create(Cohort, Preparation, "Ill");
         Assert.That(table.Head, Is.EqualTo((string[])["Characteristic", "all (n = 5)", "bonn (n = 3)", "ulm (n = 3)"]));
         Assert.That(table.Rows, Is.EqualTo((string[][])
         [

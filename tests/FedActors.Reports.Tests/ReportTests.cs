@@ -257,7 +257,7 @@ public sealed class ReportTests
     [Test]
     public void The_text_compares_only_with_models_that_could_be_made()
     {
-        var none = ComparedMetrics.Fail(369, "FA-4060");
+        var none = ComparedMetrics.CreateFailed(369, "FA-4060");
         var summary = MadeUpRun.Summary with
         {
             Ensemble = none,
@@ -282,7 +282,7 @@ public sealed class ReportTests
     public void The_worst_hospital_has_the_largest_error_and_the_mean_counts_only_hospitals_with_a_model()
     {
         var made = Enumerable.Range(1, 11).Select(i => new ComparedMetrics { Hospital = $"h{i}", Rmse = i, N = 369 });
-        var failed = ComparedMetrics.Fail(369, "FA-4060") with { Hospital = "h12" };
+        var failed = ComparedMetrics.CreateFailed(369, "FA-4060") with { Hospital = "h12" };
 
         var rows = AloneSummary.Of([.. made, failed]).ListRows("Mean");
 
@@ -311,7 +311,7 @@ public sealed class ReportTests
             };
             var head = PageText.Read(PageText.Parse(Render(result)).Descendants("header").Single());
             var firstFigure = TrainingTables.ListTests(result).First().Rows[1][1];
-            foreach (var lead in new[] { head, Headline.Write(result), firstFigure })
+            foreach (var lead in new[] { head, Headline.Create(result), firstFigure })
                 Assert.That(lead, Does.Contain(range).And.Not.Contain("100.0").And.Not.Contain("1.000"));
         }
     }

@@ -21,7 +21,7 @@ public sealed class ResultTextTests
             Patients = new PatientCounts(total, used, small.Round(heldOut), Events: null, []),
         };
 
-        Assert.That(result.WriteTotal(), Is.EqualTo(text));
+        Assert.That(result.FormatTotalPatients(), Is.EqualTo(text));
     }
 
     [Test]
@@ -96,7 +96,7 @@ public sealed class ResultTextTests
     [TestCase(0.0000123, "1.23e-5")]
     [TestCase(double.NaN, "–")]
     public void A_measurement_has_about_three_digits(double value, string expected) =>
-        Assert.That(ResultText.Short(value), Is.EqualTo(expected));
+        Assert.That(ResultText.Significant(value), Is.EqualTo(expected));
 
     [TestCase(1.046, "1.05")]
     [TestCase(0.5, "0.50")]
@@ -109,7 +109,7 @@ public sealed class ResultTextTests
     [TestCase(0.0123, "0.012")]
     [TestCase(0.46, "0.46")]
     public void A_p_value_is_printed_in_the_style_of_medical_journals(double p, string expected) =>
-        Assert.That(ResultText.Chance(p), Is.EqualTo(expected));
+        Assert.That(ResultText.FormatPValue(p), Is.EqualTo(expected));
 
     [TestCase(0, "0 B")]
     [TestCase(999, "999 B")]
@@ -134,7 +134,7 @@ public sealed class ResultTextTests
     public void A_printed_privacy_bound_is_never_below_the_bound_and_at_most_a_thousandth_above() =>
         Gen.Double[1e-12, 1e6].Sample(bound =>
         {
-            var printed = double.Parse(ResultText.Bound(bound), System.Globalization.CultureInfo.InvariantCulture);
+            var printed = double.Parse(ResultText.PrivacyBound(bound), System.Globalization.CultureInfo.InvariantCulture);
             Assert.That(printed, Is.GreaterThanOrEqualTo(bound).And.LessThanOrEqualTo(bound * 1.001001));
         });
 
@@ -146,5 +146,5 @@ public sealed class ResultTextTests
     [TestCase(double.PositiveInfinity, "unbounded")]
     [TestCase(double.NaN, "unbounded")]
     public void A_privacy_bound_is_shown_rounded_up(double bound, string expected) =>
-        Assert.That(ResultText.Bound(bound), Is.EqualTo(expected));
+        Assert.That(ResultText.PrivacyBound(bound), Is.EqualTo(expected));
 }

@@ -239,7 +239,7 @@ public sealed class InProcessFederationTests
 
         // The test of the kept model must match a direct evaluation on all patients.
         var sign = plan.Metric.IsHigherBetter ? 1 : -1;
-        var (best, counted) = records.ListEvaluations().MaxBy(test => sign * test.Value.Of(plan.Metric));
+        var (best, counted) = records.ListEvaluations().MaxBy(test => sign * test.Value.GetValue(plan.Metric));
         Assert.That(_finished!.Result.KeptRound, Is.EqualTo(best));
         Assert.That((counted.Hospitals, counted.N),
             Is.EqualTo((sites.Length, 5 * Math.Round(sites.Sum(site => site.Patients.Rows) / 5.0))));
@@ -254,8 +254,8 @@ public sealed class InProcessFederationTests
         var judged = Evaluator.Score(model.Predict(
             FinalWeights.AsSpan(), PatientTable.Concat([.. sites.Select(site => site.Patients)])));
         var error = counted.AurocError ?? 1e-6;
-        Assert.That(counted.Of(plan.Metric),
-            Is.EqualTo(judged.Of(plan.Metric)).Within(error + 1e-12));
+        Assert.That(counted.GetValue(plan.Metric),
+            Is.EqualTo(judged.GetValue(plan.Metric)).Within(error + 1e-12));
     }
 
     [Test]

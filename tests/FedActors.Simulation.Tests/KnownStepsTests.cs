@@ -112,7 +112,7 @@ public sealed class KnownStepsTests
     private static void WriteProgram(string folder)
     {
         File.WriteAllText(Path.Combine(folder, "train.py"), Script);
-        var layout = ModelLayout.Of(Tensors, OutcomeKind.Binary, 1) with { Element = ElementType.Float32 };
+        var layout = ModelLayout.Parse(Tensors, OutcomeKind.Binary, 1) with { Element = ElementType.Float32 };
         using var start = File.Create(Path.Combine(folder, "start.safetensors"));
         Safetensors.Write(start, layout, MemoryMarshal.AsBytes<float>([0, 0, 1, 1, 1]));
     }

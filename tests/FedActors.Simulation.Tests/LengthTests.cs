@@ -114,8 +114,8 @@ public sealed class LengthTests
         var random = new SeededSource(1);
         while (history.NextStep is { } step)
         {
-            var round = history.Plan(all);
-            var shape = history.Describe(round);
+            var round = history.PlanRound(all);
+            var shape = history.GetSumShape(round);
             vectors.Add(
                 new Vector(step.Iteration > 0, step.IsAboutFit, shape.WordBits, shape.Bytes, round.Encoding.Bytes));
             var words = new byte[shape.Bytes];
@@ -135,11 +135,11 @@ public sealed class LengthTests
                 history.Update(new SealedSum(offer, [.. names], SealedVector.Of(shape.WordBits, 0, words)), words)!;
         }
 
-        var outcome = history.Conclude(all);
+        var outcome = history.CreateOutcome(all);
         Assert.That(outcome.Fault, Is.Null);
         var room = OutcomePadding.Measure(history, length: 0);
         Assert.That(outcome.ToBytes(), Has.Length.LessThan(room));
-        return new Lengths(vectors, room, history.MeasurePaddedModelLength());
+        return new Lengths(vectors, room, history.GetPaddedModelLength());
     }
 
     /// <param name="Varies">Whether the tables give different lengths without padding.</param>

@@ -52,9 +52,9 @@ public sealed class OwnAnalysisTests
     {
         var text = $"job {{ name = other, {Dictionary}, {keys} }}";
 
-        var extended = JobFile.Of(text, "job.conf", [], Catalog).Compile();
+        var extended = JobFile.FromText(text, "job.conf", [], Catalog).Compile();
 
-        Assert.That(extended.Hash, Is.EqualTo(JobFile.Of(text, "job.conf", []).Compile().Hash));
+        Assert.That(extended.Hash, Is.EqualTo(JobFile.FromText(text, "job.conf", []).Compile().Hash));
     }
 
     [Test]
@@ -97,7 +97,7 @@ public sealed class OwnAnalysisTests
         Assert.That((state.Sums, twice.Limits.MaxRounds, result.Terms[0].Estimate), Is.EqualTo((4, 4, 0.25)));
     }
 
-    private static CompiledJob Compile(string keys) => JobFile.Of(
+    private static CompiledJob Compile(string keys) => JobFile.FromText(
         $"job {{ name = ages, analysis = older-than-mean, {Dictionary}\n{keys} }}", "job.conf", [], Catalog).Compile();
 
     private AnalysisState AfterFirstSum() =>

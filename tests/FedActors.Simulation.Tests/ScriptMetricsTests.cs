@@ -63,7 +63,7 @@ public sealed class ScriptMetricsTests
         Assert.That(summary.Federated.ByHospital!.Select(one => one.Main), Is.EqualTo([0.03, 0.13, 0.23]).Within(1e-6));
         Assert.That(new[] { summary.Federated.Main, summary.Pooled.Main, summary.Alone.Mean.Main },
             Is.All.EqualTo(0.13).Within(1e-6));
-        Assert.That(summary.NotCompared(), Is.Empty);
+        Assert.That(summary.ExplainMissingComparisons(), Is.Empty);
         Assert.That(Report, Does.Contain("data:image/png;base64,iVBORw==").And.Contain("&lt;b&gt;worst"));
         Assert.That(Directory.GetFiles(PathOf("out", "trainers", "h0"), "*.images.json", SearchOption.AllDirectories),
             Is.Empty, "a hospital's own node never asks for pictures");
@@ -256,7 +256,7 @@ public sealed class ScriptMetricsTests
                 fa.send({"age": task.weights["age"] + (task.round > 0)}, 20, 1.0, {{sent}})
             """);
         using (var start = File.Create(PathOf("start.safetensors")))
-            Safetensors.Write(start, ModelLayout.Of(["age 1"], OutcomeKind.Binary, 1), new byte[sizeof(double)]);
+            Safetensors.Write(start, ModelLayout.Parse(["age 1"], OutcomeKind.Binary, 1), new byte[sizeof(double)]);
         File.WriteAllText(PathOf("job.conf"), $$""""
             job {
               name = probe, training.rounds = 1, evaluation.validation = 0

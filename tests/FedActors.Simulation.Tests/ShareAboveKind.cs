@@ -29,7 +29,7 @@ public sealed class ShareAboveKind : AnalysisKind<ShareAboveSettings>
         if (value.Kind != ValueKind.Number)
             throw SettingFault.Refuse(InputFaults.WrongType, "column", "This is no number.", "Name another column.");
         var rows = new Selection();
-        rows.Need("column", value);                             // leaves out rows without a value
+        rows.Require("column", value);                             // leaves out rows without a value
         var cohort = new CohortCountStage(job, rows);                // applies job.where, and counts the patients
         var question = TableQuestion.AskForCounts(1, patients =>        // runs at each hospital
         {

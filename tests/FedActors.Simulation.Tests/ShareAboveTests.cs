@@ -21,7 +21,7 @@ public sealed class ShareAboveTests
         string keys, double above)
     {
         var text = $"job {{ name = old, analysis = share-above, column = age, dictionary.age.type = number\n{keys} }}";
-        var job = JobFile.Of(text, "job.conf", [], Catalog).Compile();
+        var job = JobFile.FromText(text, "job.conf", [], Catalog).Compile();
         var hospitals = MadeUpStudy.NameHospitals(4).Index()
             .ToDictionary(one => one.Item, IHospitalData (one) => CreatePatients(one.Index));
 
@@ -29,7 +29,7 @@ public sealed class ShareAboveTests
             await InProcessFederation.AnalyseAsync(job, hospitals, new FederationSetup { Analyses = Catalog.Create });
 
         Assert.That(done.Result.FindTable("share")!.Rows.Single().Values, Is.EqualTo(new[] { above, above / 100 }));
-        Assert.That(PaperTables.List(done.Result).Single().Rows.Single()[1], Is.EqualTo(ResultText.Count(above)));
+        Assert.That(PaperTables.CreateAll(done.Result).Single().Rows.Single()[1], Is.EqualTo(ResultText.Count(above)));
     }
 
     // Together, the four hospitals have one patient of each age from 0 to 99.

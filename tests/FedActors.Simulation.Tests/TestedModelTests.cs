@@ -101,7 +101,7 @@ public sealed class TestedModelTests
     private SimulationOptions WriteJob(string name, string settings)
     {
         using (var start = File.Create(PathOf("start.safetensors")))
-            Safetensors.Write(start, ModelLayout.Of(["w 1"], OutcomeKind.Binary, 1), new byte[sizeof(double)]);
+            Safetensors.Write(start, ModelLayout.Parse(["w 1"], OutcomeKind.Binary, 1), new byte[sizeof(double)]);
         File.WriteAllText(PathOf("job.conf"), $$""""
             job {
               name = {{name}}, target = sick, {{settings}}

@@ -44,7 +44,7 @@ public sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId 
 
     public Task FetchAsync(Download file, CancellationToken cancellationToken) => CountAsync(async () =>
     {
-        using var open = files.Find(hospital, file.Name);
+        using var open = files.OpenDownload(hospital, file.Name);
         if (open?.Bytes is not { } bytes)
             throw new HubException(
                 new Fault(HospitalFaults.FileNotOffered, "The hub does not offer this file.", "", ""), true);
@@ -62,7 +62,7 @@ public sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId 
                 while (from + body.Length < total)
                     body.Write(pieceAt(from + body.Length).Span);
                 body.Position = 0;
-                if (await files.TakeAsync(hospital, name, from, body, cancellationToken) is not (>= 0 and var next))
+                if (await files.ReceiveUploadAsync(hospital, name, from, body, cancellationToken) is not (>= 0 and var next))
                     return true;
                 from = next;
             }

@@ -84,7 +84,7 @@ public sealed class Office : IDisposable
             identity.Certificate.CopyWithPrivateKey(identity.TlsKey).Export(X509ContentType.Pkcs12), null);
         using var client = new TcpClient(node.Host, node.Port);
         await using var stream = new SslStream(client.GetStream(), false, (_, shown, _, _) =>
-            Certificates.KeyOf((X509Certificate2)shown!).Equals(identity.Roster.Coordinator));
+            Certificates.GetPublicKey((X509Certificate2)shown!).Equals(identity.Roster.Coordinator));
         try
         {
             await stream.AuthenticateAsClientAsync(

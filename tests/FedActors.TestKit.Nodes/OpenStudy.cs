@@ -100,7 +100,7 @@ public sealed class OpenStudy(
     public void ApproveAgain(string nodeFile)
     {
         var node = HospitalNode.Read(nodeFile);
-        var keys = new DataOfficer(node, "officer", TimeProvider.System).Glance(name).NewKeysCode;
+        var keys = new DataOfficer(node, "officer", TimeProvider.System).ReviewWithoutSnapshot(name).NewKeysCode;
         new DataOfficer(node, "officer", TimeProvider.System) { SeenKeys = keys }.Decisions.Approve(
             name, acceptsDifference: true);
     }

@@ -63,7 +63,7 @@ public sealed class PaperStudy
 
     /// <summary>Compiles and signs the text of a job file, as a researcher's client does.</summary>
     public SchedulerProtocol.Submit Sign(string job, bool needsAll = false) =>
-        Sign(JobSubmission.Prepare(JobFile.Of(job, "job.conf", []), Signed.Plan).Job, needsAll: needsAll);
+        Sign(JobSubmission.Prepare(JobFile.FromText(job, "job.conf", []), Signed.Plan).Job, needsAll: needsAll);
 
     /// <summary>Puts a job into the study, and signs it.</summary>
     public SchedulerProtocol.Submit Sign(CompiledJob job, AnalysisFactory? analyses = null, bool needsAll = false)

@@ -17,7 +17,7 @@ public sealed class Postgres : IDisposable
     public const string User = "fedactors";
     public const string Password = "only for tests";
 
-    private static readonly string? Binaries = LocalPostgres.FindPrograms();
+    private static readonly string? Binaries = LocalPostgres.FindBinFolder();
 
     private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-pg-").FullName;
     private readonly ManualResetEventSlim _isOver = new();

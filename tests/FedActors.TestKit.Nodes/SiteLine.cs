@@ -36,7 +36,7 @@ public sealed class SiteLine : IAsyncDisposable
         var challenge =
             (SessionProtocol.Challenge)await hub.AskAsync(new SessionProtocol.SessionHello(me, nonce), Timeout,
             default);
-        var session = SessionProtocol.SessionOf(me, nonce, challenge.HubNonce);
+        var session = SessionProtocol.ComputeSessionId(me, nonce, challenge.HubNonce);
         var end = new SessionEndpoint(session, me, isHospital: true, key, identity.Roster.Coordinator, 1 << 20);
         var line = new SiteLine(hub, tlsKey, key, end, me);
         var attach = new SessionProtocol.Attach(nonce);

@@ -44,7 +44,7 @@ public static class Releases
     public static IPatientVectors Split(IModel model, ReadOnlyMemory<double> weights, PatientTable table) =>
         new PatientVectors(table.Units, (patient, gradient) =>
         {
-            var (first, count) = table.RowsOf(patient);
+            var (first, count) = table.GetRowRange(patient);
             for (var at = first; at < first + count; at++)
             {
                 var row = new PatientRow { Weight = 1, Terms = table.Row(at), Outcome = table.Labels[at] };

@@ -53,7 +53,7 @@ public sealed class TrainerData(ITrainer trainer) : IHospitalData, ITrainingData
         var inputs = prepared.FeatureNames.Select(
             (name, k) => new Column(name, Array.ConvertAll(rows, row => prepared.Row(row)[k])));
         var table = new Table([.. inputs, new Column("y", prepared.Labels.ToArray())], rows.Length);
-        return new(new PatientRecords(table, rows, Array.ConvertAll(rows, prepared.UnitOf)),
+        return new(new PatientRecords(table, rows, Array.ConvertAll(rows, prepared.GetUnit)),
             new PatientRecords(table, [], []));
     }
 }

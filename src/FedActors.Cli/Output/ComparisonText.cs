@@ -61,11 +61,11 @@ internal static class ComparisonText
         var outcomeKind = summary.Federated.Outcome;
         var columns = ComparisonColumns.Of(summary.Federated, words, summary.Test);
         console.WriteLine(
-            $"On {summary.HeldOutText(words)}{summary.Test.Shares(outcomeKind, words)}:");
+            $"On {summary.DescribeHeldOut(words)}{summary.Test.FormatClassCounts(outcomeKind, words)}:");
 
         var table = new Table().Border(TableBorder.Simple).AddColumn("");
         foreach (var (name, _, _) in columns)
-            table.AddColumn(new TableColumn(Markup.Escape(ResultText.Capital(name))).RightAligned());
+            table.AddColumn(new TableColumn(Markup.Escape(ResultText.Capitalize(name))).RightAligned());
         if (summary.IsCompared)
         {
             foreach (var row in summary.Alone.ListRows(defaultMeanLabel: "Mean of the above"))

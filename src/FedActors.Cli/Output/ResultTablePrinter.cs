@@ -17,25 +17,25 @@ internal static class ResultTablePrinter
         if (result.Formula is { } formula)
             console.WriteLine(UntrustedText.Safe(formula));
         foreach (var (reason, patients) in result.Patients?.LeftOut ?? [])
-            console.WriteLine(UntrustedText.Safe($"Left out: {result.WriteCount(patients)} ({reason})"));
+            console.WriteLine(UntrustedText.Safe($"Left out: {result.FormatCount(patients)} ({reason})"));
         PrintDropped(console, result);
         PrintTables(console, result, explains);
         if (result.Privacy.Epsilon is { } epsilon)
             console.WriteLine(
-                $"All figures contain noise, for epsilon {ResultText.Bound(epsilon)}. The intervals include it.");
+                $"All figures contain noise, for epsilon {ResultText.PrivacyBound(epsilon)}. The intervals include it.");
     }
 
     /// <summary>Prints nothing for a result without differential privacy.</summary>
     public static void PrintDropped(IAnsiConsole console, JobResult result)
     {
         if (result.Patients?.Dropped is not null)
-            console.WriteLine($"Selected, but dropped: {result.WriteDropped()} patients (a count with noise).");
+            console.WriteLine($"Selected, but dropped: {result.FormatDroppedPatients()} patients (a count with noise).");
     }
 
     /// <param name="explains">Whether to say how to read each table, as the report does.</param>
     public static void PrintTables(IAnsiConsole console, JobResult result, bool explains = false)
     {
-        PrintTables(console, PaperTables.List(result), explains);
+        PrintTables(console, PaperTables.CreateAll(result), explains);
         if (result.SmallCounts.Minimum > 1 && !(explains && result.Description is not null))
             console.WriteLine(result.SmallCounts.Explanation);
     }
@@ -62,7 +62,7 @@ internal static class ResultTablePrinter
     {
         var hospitals = ResultText.Plural(result.CountHospitals(), "hospital");
         if (result.Description is null)
-            return $"{ResultText.Capital(ResultText.NamePatients(result))} of {hospitals}";
+            return $"{ResultText.Capitalize(ResultText.DescribePatients(result))} of {hospitals}";
         var shown = PublishedStatistics.Read(result);
         var records = shown.Records == shown.Patients ? "" : $" with {ResultText.Count(shown.Records)} records";
         return $"{shown.Patients:#,0} patients{records} of {hospitals}";

@@ -9,13 +9,13 @@ namespace FedActors.Cli.Output;
 
 /// <summary>
 /// Shows the rounds of a run when they are committed. A terminal gets a live table. A file or a pipe gets a line for
-/// some rounds only: see <see cref="IsWorthALine"/>. All rounds are in <c>rounds.jsonl</c>.
+/// some rounds only: see <see cref="ShouldLogRound"/>. All rounds are in <c>rounds.jsonl</c>.
 /// </summary>
 internal sealed class RoundProgress : IRunObserver
 {
     private const int RowsShown = 12;
     private const int NotesShown = 3;
-    private static readonly TimeSpan BetweenRefreshes = TimeSpan.FromMilliseconds(80);
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromMilliseconds(80);
     private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(30);
 
     private readonly Lock _gate = new();
@@ -24,19 +24,19 @@ internal sealed class RoundProgress : IRunObserver
     private readonly Queue<string[]> _rows = new();
     private readonly Queue<string> _notes = new();
     private string _title = "";
-    private string _figure = "AUROC";
-    private long _started;
-    private long _refreshed;
-    private long _printed;
-    private string? _unprinted; // The newest round's log line, if it has not been printed.
-    private int _closed;
+    private string _metricName = "AUROC";
+    private long _startedAt;
+    private long _refreshedAt;
+    private long _printedAt;
+    private string? _pendingLine; // The newest round's log line, if it has not been printed.
+    private int _closedRounds;
     private bool _isOpenEnded;
 
     private RoundProgress(Terminal terminal, LiveDisplayContext? live)
     {
         _terminal = terminal;
         _live = live;
-        _started = _refreshed = _printed = terminal.Clock.GetTimestamp();
+        _startedAt = _refreshedAt = _printedAt = terminal.Clock.GetTimestamp();
     }
 
     /// <summary>Runs <paramref name="run"/> and shows its progress.</summary>
@@ -52,8 +52,8 @@ internal sealed class RoundProgress : IRunObserver
     {
         lock (_gate)
         {
-            _started = _terminal.Clock.GetTimestamp();
-            _figure = header.Figure;
+            _startedAt = _terminal.Clock.GetTimestamp();
+            _metricName = header.MetricName;
             _isOpenEnded = header.OpenEnd is not null;
             _title = $"{header.Job}: {header.Algorithm}, {header.Hospitals:#,0} hospitals, "
                 + (header.OpenEnd ?? ResultText.Plural(header.Rounds, "round"));
@@ -70,11 +70,11 @@ internal sealed class RoundProgress : IRunObserver
     {
         lock (_gate)
         {
-            _closed++;
+            _closedRounds++;
             if (_live is null)
             {
-                _unprinted = FormatLogLine(line, totalRounds);
-                if (IsWorthALine(line, totalRounds))
+                _pendingLine = FormatLogLine(line, totalRounds);
+                if (ShouldLogRound(line, totalRounds))
                     PrintNewestRound();
                 return;
             }
@@ -118,22 +118,22 @@ internal sealed class RoundProgress : IRunObserver
 
     private string FormatLogLine(RoundLine line, int totalRounds)
     {
-        var metric = _figure.Length == 0 ? "" : $"{_figure} {ResultText.Number(line.Main)}, ";
+        var metric = _metricName.Length == 0 ? "" : $"{_metricName} {ResultText.Number(line.Main)}, ";
         var timeLeft = _isOpenEnded ? "" : $", {FormatTimeLeft(line, totalRounds)} left";
         return string.Create(CultureInfo.InvariantCulture,
             $"round {FormatRound(line, totalRounds)}: {line.Included.Length:#,0} in, {line.Dropped.Length:#,0} out; "
-            + $"{Loss(line)}{metric}epsilon {FormatEpsilon(line)}, sent {FormatTraffic(line)}"
-            + $"{timeLeft}{Without(line)}{ByHospitals(line)}");
+            + $"{FormatLoss(line)}{metric}epsilon {FormatEpsilon(line)}, sent {FormatTraffic(line)}"
+            + $"{timeLeft}{FormatDropReasons(line)}{FormatHospitalMetrics(line)}");
     }
 
     private string[] CreateTableRow(RoundLine line, int totalRounds) =>
     [
         FormatRound(line, totalRounds),
         $"{line.Included.Length:#,0}",
-        Out(line),
+        FormatDroppedHospitals(line),
         ResultText.Number(line.Loss),
-        _figure.Length == 0 ? "" : ResultText.Number(line.Main),
-        line.ByHospitals is { } metrics ? DescribeMain(metrics) : "",
+        _metricName.Length == 0 ? "" : ResultText.Number(line.Main),
+        line.ByHospitals is { } metrics ? FormatPrimaryMetric(metrics) : "",
         FormatEpsilon(line),
         FormatTraffic(line),
         _isOpenEnded ? "" : FormatTimeLeft(line, totalRounds),
@@ -143,17 +143,17 @@ internal sealed class RoundProgress : IRunObserver
         _isOpenEnded ? $"{line.Round:#,0}" : $"{line.Round:#,0}/{totalRounds:#,0}";
 
     private string FormatTimeLeft(RoundLine line, int totalRounds) =>
-        ResultText.Duration(TimeLeft(totalRounds - line.Round));
+        ResultText.Duration(EstimateTimeLeft(totalRounds - line.Round));
 
-    private static string FormatEpsilon(RoundLine line) => line.Epsilon > 0 ? ResultText.Bound(line.Epsilon) : "none";
+    private static string FormatEpsilon(RoundLine line) => line.Epsilon > 0 ? ResultText.PrivacyBound(line.Epsilon) : "none";
 
     private static string FormatTraffic(RoundLine line) => ResultText.Bytes(line.BytesUp + line.BytesDown);
 
-    private bool IsWorthALine(RoundLine line, int totalRounds)
+    private bool ShouldLogRound(RoundLine line, int totalRounds)
     {
-        var isFirstOrLast = _closed == 1 || line.Round == totalRounds;
+        var isFirstOrLast = _closedRounds == 1 || line.Round == totalRounds;
         var hasProblem = !line.Dropped.IsEmpty || line.Failed > 0 || line.Shortened > 0;
-        var isOverdue = _terminal.Clock.GetElapsedTime(_printed) >= MaxSilence;
+        var isOverdue = _terminal.Clock.GetElapsedTime(_printedAt) >= MaxSilence;
         return isFirstOrLast || hasProblem || isOverdue || IsMilestone(line.Round);
     }
 
@@ -171,15 +171,15 @@ internal sealed class RoundProgress : IRunObserver
     {
         lock (_gate)
         {
-            if (_unprinted is null)
+            if (_pendingLine is null)
                 return;
-            _terminal.ProgressText.WriteLine(_unprinted);
-            _unprinted = null;
-            _printed = _terminal.Clock.GetTimestamp();
+            _terminal.ProgressText.WriteLine(_pendingLine);
+            _pendingLine = null;
+            _printedAt = _terminal.Clock.GetTimestamp();
         }
     }
 
-    private TimeSpan TimeLeft(int rounds) => _terminal.Clock.GetElapsedTime(_started) / _closed * rounds;
+    private TimeSpan EstimateTimeLeft(int rounds) => _terminal.Clock.GetElapsedTime(_startedAt) / _closedRounds * rounds;
 
     // A round may take only a millisecond. Drawing every one would slow the terminal down.
     private void Refresh(bool isFinal)
@@ -188,12 +188,12 @@ internal sealed class RoundProgress : IRunObserver
         {
             if (_live is null || _title.Length == 0 && _notes.Count == 0)
                 return;
-            if (!isFinal && _terminal.Clock.GetElapsedTime(_refreshed) < BetweenRefreshes)
+            if (!isFinal && _terminal.Clock.GetElapsedTime(_refreshedAt) < RefreshInterval)
                 return;
-            _refreshed = _terminal.Clock.GetTimestamp();
+            _refreshedAt = _terminal.Clock.GetTimestamp();
             var table = new Table().Border(TableBorder.Simple).Title(new TableTitle(Markup.Escape(_title)));
             string[] columns =
-                ["Round", "In", "Out", "Loss", _figure, "Before, by hospitals", "Epsilon", "Sent", "Time left"];
+                ["Round", "In", "Out", "Loss", _metricName, "Before, by hospitals", "Epsilon", "Sent", "Time left"];
             foreach (var column in columns)
                 table.AddColumn(new TableColumn(column) { Alignment = column == "Out" ? Justify.Left : Justify.Right });
             foreach (var row in _rows)
@@ -202,38 +202,38 @@ internal sealed class RoundProgress : IRunObserver
         }
     }
 
-    private static string ByHospitals(RoundLine line) => line.ByHospitals is not { } metrics
+    private static string FormatHospitalMetrics(RoundLine line) => line.ByHospitals is not { } metrics
         ? ""
         : string.Concat(metrics.ListLeading().Select(metric =>
             $"; {MetricInfo.Of(metric).Name} measured by the hospitals for round {line.Round - 1:#,0}: "
-                + Describe(metrics, metric)));
+                + FormatMetric(metrics, metric)));
 
     // For a researcher's own program, the table has no metric column, so the cell itself names the metric.
-    private string DescribeMain(Metrics metrics)
+    private string FormatPrimaryMetric(Metrics metrics)
     {
         var primaryMetric = metrics.List()[0];
-        return _figure.Length > 0 ? Describe(metrics, primaryMetric)
-            : $"{MetricInfo.Of(primaryMetric).Name} {Describe(metrics, primaryMetric)}";
+        return _metricName.Length > 0 ? FormatMetric(metrics, primaryMetric)
+            : $"{MetricInfo.Of(primaryMetric).Name} {FormatMetric(metrics, primaryMetric)}";
     }
 
-    private static string Describe(Metrics metrics, Metric metric)
+    private static string FormatMetric(Metrics metrics, Metric metric)
     {
-        var value = ResultText.Number(metrics.Of(metric));
-        var interval = ResultText.Between(metrics.FindInterval(metric), end => ResultText.Number(end));
+        var value = ResultText.Number(metrics.GetValue(metric));
+        var interval = ResultText.FormatInterval(metrics.FindInterval(metric), end => ResultText.Number(end));
         return interval.Length > 0 ? $"{value} ({interval})" : value;
     }
 
-    private static string Loss(RoundLine line) =>
+    private static string FormatLoss(RoundLine line) =>
         double.IsFinite(line.Loss) ? $"loss {ResultText.Number(line.Loss)}, " : "";
 
-    private static string Out(RoundLine line) => line.Dropped.Length switch
+    private static string FormatDroppedHospitals(RoundLine line) => line.Dropped.Length switch
     {
         0 => "0",
         <= 2 => string.Join(", ", line.Dropped.Select(dropped => dropped.Hospital)),
         _ => $"{line.Dropped[0].Hospital} and {line.Dropped.Length - 1:#,0} more",
     };
 
-    private static string Without(RoundLine line) => line.Dropped.Length == 0
+    private static string FormatDropReasons(RoundLine line) => line.Dropped.Length == 0
         ? ""
         : "; without "
             + string.Join(", ",

@@ -36,9 +36,9 @@ internal static class SweepText
 
     private static string Write(Metric metric, MeanMetric mean)
     {
-        var text = ResultText.Of(metric, mean.Mean);
+        var text = ResultText.FormatMetric(metric, mean.Mean);
         if (mean.Interval is var (low, high))
-            text += $" ({ResultText.Of(metric, low)} to {ResultText.Of(metric, high)})";
+            text += $" ({ResultText.FormatMetric(metric, low)} to {ResultText.FormatMetric(metric, high)})";
         return mean.IsPartial ? $"{text} from {mean.Runs}" : text;
     }
 

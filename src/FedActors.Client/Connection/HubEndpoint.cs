@@ -23,7 +23,7 @@ public sealed class HubEndpoint : IDisposable
 
     // Twice the longest cluster.stable-after.
     private static readonly TimeSpan MaxFailover = TimeSpan.FromMinutes(2);
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LeaderPollInterval = TimeSpan.FromSeconds(1);
 
     private readonly ProgressLog _progress;
     private readonly ProxyOptions _proxy;
@@ -41,7 +41,7 @@ public sealed class HubEndpoint : IDisposable
         Person = person;
         _progress = progress;
         _proxy = proxy;
-        Opener = person?.Role == Role.Researcher ? new ReplyDecryptor(this) : null;
+        Decryptor = person?.Role == Role.Researcher ? new ReplyDecryptor(this) : null;
     }
 
     internal LeaderLocator Leader { get; }
@@ -54,10 +54,10 @@ public sealed class HubEndpoint : IDisposable
     public MemberIdentity? Person { get; }
 
     /// <summary>Null at the loopback port.</summary>
-    internal LocalStudyStore? Memory { get; private init; }
+    internal LocalStudyStore? StudyStore { get; private init; }
 
     /// <summary>Null unless the person is a researcher.</summary>
-    internal ReplyDecryptor? Opener { get; }
+    internal ReplyDecryptor? Decryptor { get; }
 
     /// <summary>What to do if the hub cannot be reached.</summary>
     public string Advice => Person is null
@@ -109,7 +109,7 @@ public sealed class HubEndpoint : IDisposable
         var person = MemberIdentity.Open(folder);
         var endpoint = new HubEndpoint(() => person.Members.List.Hubs, person, progress, proxy, sharedConnection)
         {
-            Memory = new LocalStudyStore(folder.StudiesFolder, progress.Note),
+            StudyStore = new LocalStudyStore(folder.StudiesFolder, progress.Note),
         };
         try
         {
@@ -195,7 +195,7 @@ public sealed class HubEndpoint : IDisposable
     }
 
     /// <summary>The address of a path at one of the hub's nodes.</summary>
-    internal Uri Locate(HostPort node, string path) =>
+    internal Uri GetUri(HostPort node, string path) =>
         new(new Uri(Person is null ? $"http://{node}/" : $"https://{node}/"), path);
 
     /// <summary>Sends a request. If the hub has several nodes and its leader fails, waits for the next one, and sends
@@ -210,7 +210,7 @@ public sealed class HubEndpoint : IDisposable
             {
                 return await request();
             }
-            catch (FaultException e) when (IsFaultOfLeader(e.Faults[0].Number))
+            catch (FaultException e) when (IsLeaderFault(e.Faults[0].Number))
             {
                 Leader.Invalidate();
                 _hasLostHub |= e.Faults[0].Number == RuntimeFaults.EndpointUnreachable;
@@ -227,7 +227,7 @@ public sealed class HubEndpoint : IDisposable
         }
     }
 
-    private static bool IsFaultOfLeader(FaultNumber number) =>
+    private static bool IsLeaderFault(FaultNumber number) =>
         number.IsAnyOf(RuntimeFaults.EndpointUnreachable, RuntimeFaults.NodeNotLeading, JobFaults.HubNotReady);
 
     // False if no node answers, or if the failover takes too long.
@@ -235,7 +235,7 @@ public sealed class HubEndpoint : IDisposable
     {
         while (Clock.GetElapsedTime(failedAt) < MaxFailover)
         {
-            await Task.Delay(Pause, Clock, cancellationToken);
+            await Task.Delay(LeaderPollInterval, Clock, cancellationToken);
             if (await FindLeaderAsync(cancellationToken) is not { } status)
                 return false;
             if (status.Term is not null)
@@ -265,7 +265,7 @@ public sealed class HubEndpoint : IDisposable
         try
         {
             using var response = await http.GetAsync(
-                Locate(node, "v1/status"), HttpCompletionOption.ResponseHeadersRead, timeout.Token);
+                GetUri(node, "v1/status"), HttpCompletionOption.ResponseHeadersRead, timeout.Token);
             return await NodeStatus.ReadAsync(response, timeout.Token);
         }
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)

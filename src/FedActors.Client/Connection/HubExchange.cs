@@ -18,11 +18,11 @@ namespace FedActors.Client.Connection;
 /// </summary>
 internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
 {
-    private const int PieceBytes = 1 << 18;
+    private const int ChunkBytes = 1 << 18;
     private const string NotAnEndpoint = "the program at this address is not a management endpoint";
     private const string ClosedEarly = "the connection was closed before the answer was complete";
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(15);
 
     private enum RequestKind { Query, Change, Transfer }
 
@@ -105,7 +105,7 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
         }
         catch (HttpRequestException e)
         {
-            throw Unreachable(hub, Explain(e));
+            throw CreateUnreachableFault(hub, DescribeNetworkError(e));
         }
     }
 
@@ -114,23 +114,23 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
         var command = OperatorPalette.Find(request);
         var kind = command.IsChange ? RequestKind.Change : RequestKind.Query;
         using var http = hub.CreateClient();
-        using var message = WriteMessage(command, request);
+        using var message = CreateHttpRequest(command, request);
         message.Version = http.DefaultRequestVersion;
-        using var response = await ReachAsync(
+        using var response = await AwaitResponseAsync(
             http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, call.Token), kind);
         await ThrowIfFailedAsync(response);
-        using var lines = new StreamReader(await ReachAsync(response.Content.ReadAsStreamAsync(call.Token), kind));
+        using var lines = new StreamReader(await AwaitResponseAsync(response.Content.ReadAsStreamAsync(call.Token), kind));
         if (response.Content.Headers.ContentType?.MediaType != "text/event-stream")
         {
-            yield return ReadReply(hub, await ReachAsync(lines.ReadToEndAsync(call.Token), RequestKind.Transfer));
+            yield return ReadReply(hub, await AwaitResponseAsync(lines.ReadToEndAsync(call.Token), RequestKind.Transfer));
             yield break;
         }
         // The rest of the response is a stream of server-sent events.
         var hasFailed = false;
         while (true)
         {
-            var line = await ReachAsync(lines.ReadLineAsync(call.Token).AsTask(), kind)
-                ?? throw Unreachable(hub, ClosedEarly);
+            var line = await AwaitResponseAsync(lines.ReadLineAsync(call.Token).AsTask(), kind)
+                ?? throw CreateUnreachableFault(hub, ClosedEarly);
             if (line == "event: end")
                 yield break;
             hasFailed |= line == "event: fault";
@@ -147,22 +147,22 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
     {
         using var http = hub.CreateClient();
         using var content = new ProgressContent(bytes, progress);
-        var address = hub.Locate(call.Address, path);
-        using var response = await ReachAsync(http.PutAsync(address, content, call.Token), RequestKind.Transfer);
+        var address = hub.GetUri(call.Address, path);
+        using var response = await AwaitResponseAsync(http.PutAsync(address, content, call.Token), RequestKind.Transfer);
         await ThrowIfFailedAsync(response);
     }
 
     private async Task<ByteString> DownloadAsync(string path, TransferProgress? progress)
     {
         using var http = hub.CreateClient();
-        var address = hub.Locate(call.Address, path);
-        using var response = await ReachAsync(
+        var address = hub.GetUri(call.Address, path);
+        using var response = await AwaitResponseAsync(
             http.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, call.Token), RequestKind.Transfer);
         await ThrowIfFailedAsync(response);
         if (response.Content.Headers.ContentLength is not { } length || length > Array.MaxLength)
-            throw Unreachable(hub, NotAnEndpoint);
+            throw CreateUnreachableFault(hub, NotAnEndpoint);
         var file =
-            await ReachAsync(ReadAsync(response.Content, (int)length, progress, call.Token), RequestKind.Transfer);
+            await AwaitResponseAsync(ReadAsync(response.Content, (int)length, progress, call.Token), RequestKind.Transfer);
         return ByteString.Own(file);
     }
 
@@ -173,7 +173,7 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
         var bytes = new byte[length];
         for (var transferred = 0; transferred < length;)
         {
-            var chunk = bytes.AsMemory(transferred, Math.Min(PieceBytes, length - transferred));
+            var chunk = bytes.AsMemory(transferred, Math.Min(ChunkBytes, length - transferred));
             await body.ReadExactlyAsync(chunk, cancellationToken);
             transferred += chunk.Length;
             progress?.Report(transferred, length);
@@ -191,15 +191,15 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
             throw new FaultException(new Fault(RuntimeFaults.EndpointFailed,
                 $"The program at this address failed with the HTTP status {(int)response.StatusCode}, and gave no "
                     + "reason.", $"{call.Address}", "Read the hub's log. Check that --node names the hub."));
-        throw ReadFailure(hub, await ReachAsync(response.Content.ReadAsStringAsync(call.Token), RequestKind.Query));
+        throw ReadFailure(hub, await AwaitResponseAsync(response.Content.ReadAsStringAsync(call.Token), RequestKind.Query));
     }
 
     // Waits without a deadline, because a command such as a large export can be slow. Probes /livez periodically to
     // detect a frozen hub.
-    private async Task<T> WhileAliveAsync<T>(Task<T> pending, RequestKind kind)
+    private async Task<T> AwaitWhileHubIsAliveAsync<T>(Task<T> pending, RequestKind kind)
     {
         var cancellationToken = call.Token;
-        while (await Task.WhenAny(pending, Task.Delay(Timeout, cancellationToken)) != pending)
+        while (await Task.WhenAny(pending, Task.Delay(ProbeTimeout, cancellationToken)) != pending)
         {
             using var http = hub.CreateClient();
             // On a slow line, the probe would wait behind the weights. HTTP/1.1 gives it another connection.
@@ -207,8 +207,8 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
                 http.DefaultRequestVersion = HttpVersion.Version11;
             try
             {
-                (await http.GetAsync(hub.Locate(call.Address, "livez"), cancellationToken)
-                    .WaitAsync(Timeout, cancellationToken)).Dispose();
+                (await http.GetAsync(hub.GetUri(call.Address, "livez"), cancellationToken)
+                    .WaitAsync(ProbeTimeout, cancellationToken)).Dispose();
             }
             catch (TimeoutException) when (pending.IsCompleted)
             {
@@ -217,16 +217,16 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
             catch (TimeoutException)
             {
                 hub.RetireConnection();
-                throw Unreachable(hub, "the hub accepted the connection, but does not answer"
+                throw CreateUnreachableFault(hub, "the hub accepted the connection, but does not answer"
                     + (kind == RequestKind.Change ? ". The hub may still run the command if it wakes up" : ""));
             }
         }
         return await pending;
     }
 
-    private HttpRequestMessage WriteMessage(OperatorCommand command, OperatorRequest request)
+    private HttpRequestMessage CreateHttpRequest(OperatorCommand command, OperatorRequest request)
     {
-        var address = hub.Locate(call.Address, command.Path);
+        var address = hub.GetUri(call.Address, command.Path);
         var values = JsonSerializer.SerializeToNode(request, command.RequestType, JsonSerializerOptions.Web)!;
         if (command.IsChange)
             return new HttpRequestMessage(HttpMethod.Post, address) { Content = JsonContent.Create(values) };
@@ -240,15 +240,15 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
     {
         if (TryRead(() => UnverifiedReply.Parse<OperatorReply>(json)) is { } reply)
             return reply;
-        throw hub.Person is null ? DescribeStranger(hub) : UnverifiedReply.Refuse(
+        throw hub.Person is null ? CreateNotAHubFault(hub) : UnverifiedReply.CreateVerificationFault(
             "The hub has sent a reply that cannot be read. It may run another version of FedActors.");
     }
 
     private static FaultException ReadFailure(HubEndpoint hub, string json)
     {
         var isMarked = hub.Person is not null;
-        return TryRead(() => UnverifiedReply.Quote(UnverifiedReply.Parse<FailureReply>(json), isMarked).ToException())
-            ?? DescribeStranger(hub);
+        return TryRead(() => UnverifiedReply.SanitizeFailure(UnverifiedReply.Parse<FailureReply>(json), isMarked).ToException())
+            ?? CreateNotAHubFault(hub);
     }
 
     private static T? TryRead<T>(Func<T> read) where T : class
@@ -263,29 +263,29 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
         }
     }
 
-    private async Task<T> ReachAsync<T>(Task<T> pending, RequestKind kind)
+    private async Task<T> AwaitResponseAsync<T>(Task<T> pending, RequestKind kind)
     {
         try
         {
-            return await WhileAliveAsync(pending, kind);
+            return await AwaitWhileHubIsAliveAsync(pending, kind);
         }
         catch (OperationCanceledException) when (call.IsReplaced)
         {
-            throw Unreachable(hub, "its leader was replaced before it answered");
+            throw CreateUnreachableFault(hub, "its leader was replaced before it answered");
         }
         // The client cancels a connection that nobody answers. That is no interruption by the user.
         catch (OperationCanceledException e) when (e.InnerException is TimeoutException)
         {
-            throw Unreachable(hub, "nobody answers at this address");
+            throw CreateUnreachableFault(hub, "nobody answers at this address");
         }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {
-            throw Unreachable(hub, Explain(e));
+            throw CreateUnreachableFault(hub, DescribeNetworkError(e));
         }
     }
 
     // The exception's own message is for programmers. It may also quote the hub, or the proxy's password.
-    private static string Explain(Exception failure) => (failure as HttpRequestException)?.HttpRequestError switch
+    private static string DescribeNetworkError(Exception failure) => (failure as HttpRequestException)?.HttpRequestError switch
     {
         HttpRequestError.ProxyTunnelError => "the proxy does not connect to it",
         HttpRequestError.NameResolutionError => "this machine finds no address for it, or for its proxy",
@@ -296,9 +296,9 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
     };
 
     /// <summary>Creates the fault for a response that cannot have come from a hub.</summary>
-    public static FaultException DescribeStranger(HubEndpoint hub) => Unreachable(hub, NotAnEndpoint);
+    public static FaultException CreateNotAHubFault(HubEndpoint hub) => CreateUnreachableFault(hub, NotAnEndpoint);
 
-    private static FaultException Unreachable(HubEndpoint hub, string reason)
+    private static FaultException CreateUnreachableFault(HubEndpoint hub, string reason)
     {
         var endpoint = hub.Person is null ? "The hub's management endpoint" : "The hub";
         return new FaultException(new Fault(RuntimeFaults.EndpointUnreachable,
@@ -312,7 +312,7 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
         {
             for (var transferred = 0; transferred < bytes.Length;)
             {
-                var chunk = bytes.Slice(transferred, Math.Min(PieceBytes, bytes.Length - transferred));
+                var chunk = bytes.Slice(transferred, Math.Min(ChunkBytes, bytes.Length - transferred));
                 await stream.WriteAsync(chunk);
                 transferred += chunk.Length;
                 progress.Report(transferred, bytes.Length);

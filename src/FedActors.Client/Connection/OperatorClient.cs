@@ -34,7 +34,7 @@ public static class OperatorClient
     {
         if (request is OperatorRequest.ExportJob export)
         {
-            yield return Show(await FetchResultAsync(hub, export.Name, cancellationToken), export);
+            yield return CreateExportReply(await FetchResultAsync(hub, export.Name, cancellationToken), export);
             yield break;
         }
         // A console runs for hours, and must not show an old members file.
@@ -43,16 +43,16 @@ public static class OperatorClient
         // These commands help to replace an expired file.
         if (request is not (OperatorRequest.ListMembers or OperatorRequest.PullRequests or OperatorRequest.PushMembers))
             await hub.RequireValidMembersAsync(cancellationToken);
-        var knownVersions = ReplyVerifier.NameStudy(request) is { } study ? hub.Memory?.FindStudy(study) : null;
+        var knownVersions = ReplyVerifier.GetStudyName(request) is { } study ? hub.StudyStore?.FindStudy(study) : null;
         await foreach (var reply in HubExchange.AskAsync(request, hub, cancellationToken))
         {
             var verified = hub.Person is null
-                ? ShowUnchecked(reply.Document)
+                ? CreateUncheckedReply(reply.Document)
                 : await CheckAsync(hub, check => check.Check(request, reply, knownVersions), cancellationToken);
             if (request is RequestWithFiles { Files: [_, ..] files }
-                && await SendFilesAsync(hub, NameStudy(verified.Document), files, cancellationToken))
+                && await SendFilesAsync(hub, GetStudyName(verified.Document), files, cancellationToken))
                 verified = verified with { Document = MarkAsNew(verified.Document) };
-            if (hub.Opener is { } decryptor)
+            if (hub.Decryptor is { } decryptor)
                 verified =
                     verified with { Document = await decryptor.CompleteAsync(verified.Document, cancellationToken) };
             yield return verified with { Text = ReplyText.Write(request, verified.Document, hub.Clock.GetUtcNow()) };
@@ -61,19 +61,19 @@ public static class OperatorClient
 
     /// <summary>Runs a command that has only one answer.</summary>
     /// <inheritdoc cref="RunAsync" path="/exception"/>
-    public static async Task<VerifiedReply> AnswerAsync(
+    public static async Task<VerifiedReply> RunSingleAsync(
         HubEndpoint hub, OperatorRequest request, CancellationToken cancellationToken)
     {
         await foreach (var reply in RunAsync(request, hub, cancellationToken))
             return reply;
-        throw HubExchange.DescribeStranger(hub);
+        throw HubExchange.CreateNotAHubFault(hub);
     }
 
-    /// <summary>As <see cref="AnswerAsync"/>, without the text for people.</summary>
+    /// <summary>As <see cref="RunSingleAsync"/>, without the text for people.</summary>
     public static async Task<TReply> AskAsync<TReply>(
         HubEndpoint hub, OperatorRequest request, CancellationToken cancellationToken) where TReply : HubReply =>
-        (await AnswerAsync(hub, request, cancellationToken)).Document as TReply
-            ?? throw HubExchange.DescribeStranger(hub);
+        (await RunSingleAsync(hub, request, cancellationToken)).Document as TReply
+            ?? throw HubExchange.CreateNotAHubFault(hub);
 
     /// <summary>The answers of <c>job watch</c>.</summary>
     public static IAsyncEnumerable<VerifiedReply> WatchAsync(
@@ -85,7 +85,7 @@ public static class OperatorClient
     public static async Task<VerifiedStudy> FetchStudyAsync(
         HubEndpoint hub, string name, CancellationToken cancellationToken)
     {
-        var knownVersions = hub.Memory?.FindStudy(name);
+        var knownVersions = hub.StudyStore?.FindStudy(name);
         var reply = await ReceiveAsync<StudyDetails>(hub, new OperatorRequest.ShowStudy(name), cancellationToken);
         return await CheckAsync(hub, check => check.CheckStudy(name, reply, knownVersions), cancellationToken);
     }
@@ -96,7 +96,7 @@ public static class OperatorClient
     public static async Task<DecryptedResult> FetchResultAsync(
         HubEndpoint hub, string job, CancellationToken cancellationToken)
     {
-        if (hub.Opener?.FindResult(job) is { } cachedResult)
+        if (hub.Decryptor?.FindResult(job) is { } cachedResult)
             return cachedResult;
         var export = await ReceiveAsync<SealedExport>(hub, new OperatorRequest.ExportJob(job), cancellationToken);
         var wasSubmittedLocally = await CheckAsync(hub, check => check.CheckJob(job, export.Job), cancellationToken);
@@ -107,7 +107,7 @@ public static class OperatorClient
         // Other people may have a study of the same name at other hospitals.
         var study = await FetchStudyAsync(hub, export.Job.Job.Terms.Study, cancellationToken);
         if (study.FindVersion(export.Study.Hash) is null)
-            throw UnverifiedReply.Refuse(
+            throw UnverifiedReply.CreateVerificationFault(
                 $"The hub has sent a result that belongs to no version of '{study.Plan.Name}'.");
         return result;
     }
@@ -127,16 +127,16 @@ public static class OperatorClient
     {
         var progress = hub.Progress.FollowTransfer($"Downloading the file {file.Name}");
         var bytes = new byte[file.Bytes];
-        for (var at = 0; at < bytes.Length; at += AttachedFile.PartBytes)
+        for (var index = 0; index < bytes.Length; index += AttachedFile.PartBytes)
         {
-            var path = $"files/{study}/{file.Sha256}/{at / AttachedFile.PartBytes}";
+            var path = $"files/{study}/{file.Sha256}/{index / AttachedFile.PartBytes}";
             var part = await HubExchange.GetAsync(hub, path, progress: null, cancellationToken);
-            if (part.Length == 0 || !part.Span.TryCopyTo(bytes.AsSpan(at)))
-                throw DescribeLack(file);
-            progress.Report(at + part.Length, bytes.Length);
+            if (part.Length == 0 || !part.Span.TryCopyTo(bytes.AsSpan(index)))
+                throw CreateMissingFileFault(file);
+            progress.Report(index + part.Length, bytes.Length);
         }
         if (Digest.Of(bytes) != file.Sha256)
-            throw UnverifiedReply.Refuse($"The hub has sent other bytes than those of the job's file '{file.Name}'.");
+            throw UnverifiedReply.CreateVerificationFault($"The hub has sent other bytes than those of the job's file '{file.Name}'.");
         return ByteString.Own(bytes);
     }
 
@@ -152,7 +152,7 @@ public static class OperatorClient
         return reports;
     }
 
-    private static string NameStudy(HubReply accepted) =>
+    private static string GetStudyName(HubReply accepted) =>
         accepted is JobAccepted job ? job.Job.Split('.')[0] : ((StudyDetails)accepted).Name;
 
     // A repeated command that completes an upload has changed something.
@@ -190,13 +190,13 @@ public static class OperatorClient
         foreach (var file in missingFiles)
         {
             var progress = hub.Progress.FollowTransfer($"Uploading the file {file.Name}");
-            var content = file.FindContent() ?? throw DescribeLack(file);
+            var content = file.FindContent() ?? throw CreateMissingFileFault(file);
             await HubExchange.PutAsync(hub, path, content, progress, cancellationToken);
         }
         return missingFiles.Count > 0;
     }
 
-    private static FaultException DescribeLack(AttachedFile file) => new(new Fault(JobFaults.FileNotAtHub,
+    private static FaultException CreateMissingFileFault(AttachedFile file) => new(new Fault(JobFaults.FileNotAtHub,
         $"The hub lacks the job's file '{file.Name}', whose SHA-256 is {file.Sha256}.", "",
         "On the machine that has this file, repeat the command that sent the study or the job."));
 
@@ -205,8 +205,8 @@ public static class OperatorClient
     {
         await hub.RequireValidMembersAsync(cancellationToken);
         await foreach (var reply in HubExchange.AskAsync(request, hub, cancellationToken))
-            return reply.Document as TReply ?? throw UnverifiedReply.RefuseKind();
-        throw HubExchange.DescribeStranger(hub);
+            return reply.Document as TReply ?? throw UnverifiedReply.CreateWrongTypeFault();
+        throw HubExchange.CreateNotAHubFault(hub);
     }
 
     // The office may have admitted a signer since this program started. The second check is as strict as the first.
@@ -217,7 +217,7 @@ public static class OperatorClient
         var members = person.Members;
         try
         {
-            return check(new ReplyVerifier(members, hub.Memory!));
+            return check(new ReplyVerifier(members, hub.StudyStore!));
         }
         catch (FaultException e) when (e.Faults[0].Number == StudyFaults.SignatureWrong)
         {
@@ -225,13 +225,13 @@ public static class OperatorClient
             if (person.Members == members)
                 throw;
         }
-        return check(new ReplyVerifier(person.Members, hub.Memory!));
+        return check(new ReplyVerifier(person.Members, hub.StudyStore!));
     }
 
-    private static VerifiedReply ShowUnchecked(HubReply reply) =>
+    private static VerifiedReply CreateUncheckedReply(HubReply reply) =>
         new(reply is StudyDetails study ? study with { Evidence = null } : reply);
 
-    private static VerifiedReply Show(DecryptedResult decrypted, OperatorRequest.ExportJob request)
+    private static VerifiedReply CreateExportReply(DecryptedResult decrypted, OperatorRequest.ExportJob request)
     {
         decrypted.RequireResult();
         var evidence = decrypted.Evidence;

@@ -71,23 +71,23 @@ internal sealed class ReplyDecryptor(HubEndpoint hub)
 
     private static HubReply Complete(HubReply reply, DecryptedJob job) => reply switch
     {
-        CommittedRound round => AddMetrics(round, job),
+        CommittedRound round => WithMetrics(round, job),
         FailedAttempt attempt => job.Letters.Reveal(attempt),
-        RoundListing listing => listing with { Rounds = [.. listing.Rounds.Select(round => AddMetrics(round, job))] },
+        RoundListing listing => listing with { Rounds = [.. listing.Rounds.Select(round => WithMetrics(round, job))] },
         RoundGrid grid => grid with { Curves = RoundRecordFormatter.ListCurves(job.Letters.Rounds) },
         RoundExplanation explanation => CompleteExplanation(explanation, job),
-        JobDetails details => CompleteStatus(AddModel(details, job), job),
+        JobDetails details => CompleteStatus(WithModelDetails(details, job), job),
         JobStatus status => CompleteStatus(status, job),
         _ => reply,
     };
 
-    private static CommittedRound AddMetrics(CommittedRound round, DecryptedJob job) =>
-        RoundRecordFormatter.Complete(round, job.Letters);
+    private static CommittedRound WithMetrics(CommittedRound round, DecryptedJob job) =>
+        RoundRecordFormatter.WithReportedMetrics(round, job.Letters);
 
     private static RoundExplanation CompleteExplanation(RoundExplanation explanation, DecryptedJob job) =>
         explanation with
     {
-        Committed = explanation.Committed is { } round ? AddMetrics(round, job) : null,
+        Committed = explanation.Committed is { } round ? WithMetrics(round, job) : null,
         FailedAttempts = [.. explanation.FailedAttempts.Select(job.Letters.Reveal)],
         DecryptedReason = job.Result?.Outcome.Fault?.ToString(),
         Warning = JoinWarnings(job),
@@ -113,7 +113,7 @@ internal sealed class ReplyDecryptor(HubEndpoint hub)
     }
 
     // Adds the newest model's hash, the round whose model the result holds, and the last evaluation up to that round.
-    private static JobDetails AddModel(JobDetails details, DecryptedJob job)
+    private static JobDetails WithModelDetails(JobDetails details, DecryptedJob job)
     {
         var rounds = job.Letters.Rounds.ToList();
         var trainingRounds = rounds.FindAll(round => round.Iteration > 0);

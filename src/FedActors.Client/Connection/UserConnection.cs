@@ -99,7 +99,7 @@ public sealed class UserConnection : IDisposable
             Trust = trust;
             // A command disposes its person's key. This certificate has its own copy.
             var own = new LocalCertificate(person).Newest.TargetCertificate;
-            var admission = HubTls.AdmitHub(person, clock);
+            var admission = HubTls.CreateHubAuthorization(person, clock);
             Handler = HubTls.CreateHandler(() => own, person.Members.Root, shown =>
             {
                 _hasMetServer = true;

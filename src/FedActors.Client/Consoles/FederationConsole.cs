@@ -26,7 +26,7 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock) : 
     public IReadOnlyList<MenuItem> Menu { get; } = [.. ListMenu(user)];
 
     public string Footnote => "Studies, dictionaries, members and results are checked against their signatures on "
-        + $"their own pages. {UnverifiedReply.Mark("Everything else")}";
+        + $"their own pages. {UnverifiedReply.FormatNotice("Everything else")}";
 
     public void MapPages(IEndpointRouteBuilder routes)
     {
@@ -45,17 +45,17 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock) : 
         routes.MapGet("/jobs/{job}/report", ShowReportAsync);
         routes.MapGet("/jobs/{job}/download", DownloadAsync);
         routes.MapPost("/jobs/{job}/pause", (ConsoleRequest request, string job) =>
-            ChangeAsync(request, new PauseJob(job, request.ReadReason()), $"jobs/{job}"));
+            SendAndRedirectAsync(request, new PauseJob(job, request.ReadReason()), $"jobs/{job}"));
         routes.MapPost("/jobs/{job}/resume", (ConsoleRequest request, string job) =>
-            ChangeAsync(request, new ResumeJob(job), $"jobs/{job}"));
+            SendAndRedirectAsync(request, new ResumeJob(job), $"jobs/{job}"));
         routes.MapPost("/jobs/{job}/abort", (ConsoleRequest request, string job) =>
-            ChangeAsync(request, new AbortJob(job, request.ReadReason()), $"jobs/{job}"));
+            SendAndRedirectAsync(request, new AbortJob(job, request.ReadReason()), $"jobs/{job}"));
         routes.MapGet("/members", ShowMembersAsync);
         routes.MapPost("/members/{name}/suspend", (ConsoleRequest request, string name) =>
-            ChangeAsync(request, new SuspendHospital(name, request.ReadReason()), "members"));
+            SendAndRedirectAsync(request, new SuspendHospital(name, request.ReadReason()), "members"));
         routes.MapPost("/members/{name}/resume", (ConsoleRequest request, string name) =>
-            ChangeAsync(request, new ResumeHospital(name), "members"));
-        routes.MapGet("/audit", ShowTrailAsync);
+            SendAndRedirectAsync(request, new ResumeHospital(name), "members"));
+        routes.MapGet("/audit", ShowAuditTrailAsync);
     }
 
     private static IEnumerable<MenuItem> ListMenu(ConsoleUser user)
@@ -112,8 +112,8 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock) : 
         // Only 'job show' has the reasons that researchers alone can read.
         var status = user.Allows<ShowJob>()
             ? await user.AskAsync<JobDetails>(new ShowJob(grid.Job), request.CancellationToken)
-            : (await ListJobsAsync(request)).FirstOrDefault(one => one.Name == grid.Job)
-                ?? throw UnverifiedReply.RefuseKind();
+            : (await ListJobsAsync(request)).FirstOrDefault(jobStatus => jobStatus.Name == grid.Job)
+                ?? throw UnverifiedReply.CreateWrongTypeFault();
         var model = new JobPage.Model(status, grid)
         {
             MayExport = user.Allows<ExportJob>(),
@@ -140,7 +140,7 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock) : 
         var study = await user.AskAsync<StudyDetails>(
             new ShowStudy(decrypted.Evidence.Claim.Study.Plan.Name), request.CancellationToken);
         var result = decrypted.RequireResult();
-        return request.ShowReport(ResultExport.FindOutdated(decrypted.Evidence, study) is { } outdated
+        return request.ShowReport(ResultExport.FindOutdatedWarning(decrypted.Evidence, study) is { } outdated
             ? result.Warn(StudyFaults.ResultOutdated, outdated)
             : result);
     }
@@ -183,16 +183,16 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock) : 
         return request.Show<MembersPage>("Members", model);
     }
 
-    private async Task<IResult> ShowTrailAsync(ConsoleRequest request, string? since, string? person)
+    private async Task<IResult> ShowAuditTrailAsync(ConsoleRequest request, string? since, string? person)
     {
         var query = new ListTrail(since is "" ? null : since, person is "" ? null : person);
         var trail = await user.AskAsync<TrailListing>(query, request.CancellationToken);
         return request.Show<TrailPage>("Who did what", new TrailPage.Model(query, trail.Entries));
     }
 
-    private async Task<IResult> ChangeAsync(ConsoleRequest request, OperatorRequest change, string redirectPath)
+    private async Task<IResult> SendAndRedirectAsync(ConsoleRequest request, OperatorRequest change, string redirectPath)
     {
         await user.AskAsync<HubReply>(change, request.CancellationToken);
-        return request.GoTo(redirectPath);
+        return request.RedirectTo(redirectPath);
     }
 }

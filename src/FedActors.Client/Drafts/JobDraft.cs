@@ -29,7 +29,7 @@ public sealed class JobDraft
     public JobDraft(QueryDraft query, TargetDraft target, PatientSource source)
     {
         _target = target;
-        _query = query.Write(target.Condition is null ? null : $"{target.Condition} AS {Sql.Name(target.Plan.Name)}");
+        _query = query.BuildSql(target.Condition is null ? null : $"{target.Condition} AS {Sql.Name(target.Plan.Name)}");
         var table = PatientSqlQuery.Read(source with { Query = _query }, column => column is "patient" or "hospital");
         _dictionary = DictionaryDraft.Propose(table);
         var check = new DictionaryCheck(table, source);
@@ -42,7 +42,7 @@ public sealed class JobDraft
         var concerns = new SuspiciousInputs(_table, target.Plan);
         foreach (var entry in inputs.Except(broken))
         {
-            if (concerns.Ask(entry) is { } question)
+            if (concerns.FindQuestion(entry) is { } question)
                 Questions[entry.Name] = question;
         }
     }
@@ -59,7 +59,7 @@ public sealed class JobDraft
         OutputFile.RequireNew(path);
         OutputFile.RequireNew(dictionary);
         var query = profile.DraftQuery(folder);
-        var source = profile.LocateFrom(folder);
+        var source = profile.GetSourceRelativeTo(folder);
         var draft = new JobDraft(query, target, source);
         using (var file = OutputFile.Create(path))
             file.Write(draft.WriteJob(ChooseName(path), Path.GetFileName(dictionary)));
@@ -70,7 +70,7 @@ public sealed class JobDraft
             progress.Note(question);
         if (draft.Questions.Count > 0)
             progress.Say($"These columns are not inputs. To use one, remove the # before its entry in {dictionary}.");
-        if (query.MakesUpHospitals)
+        if (query.UsesSyntheticHospitals)
             progress.Say("No column names the hospitals, so the job makes up three.");
         // The files of a query are named from the current folder.
         var data = source.Folders[0] == folder ? "" : " --data .";
@@ -91,17 +91,17 @@ public sealed class JobDraft
         [
             $"name = {name}",
             $"dataset = {name}",
-            $"dictionary = {HoconWriter.WriteText(dictionary)}",
+            $"dictionary = {HoconWriter.FormatText(dictionary)}",
             $"model {{ kind = {ModelMetadata.NameRegression(_target.Plan.Kind!.Value)} }}",
             target.Time.Length == 0
-                ? $"target = {HoconWriter.WriteText(target.Column)}"
-                : HoconWriter.WriteLine("target", new() { ["time"] = target.Time, ["event"] = target.Event }),
+                ? $"target = {HoconWriter.FormatText(target.Column)}"
+                : HoconWriter.FormatLine("target", new() { ["time"] = target.Time, ["event"] = target.Event }),
         ];
         if (NamesImages())
             lines.Add("# This model sees no image. Encode the images first, or use a script: see docs/images.md.");
         // Three quotes would end the text.
         lines.Add(_query.Contains("\"\"\"", StringComparison.Ordinal)
-            ? $"data.query = {HoconWriter.WriteText(_query)}"
+            ? $"data.query = {HoconWriter.FormatText(_query)}"
             : $"data.query = \"\"\"\n    {_query}\n  \"\"\"");
         return "# Drafted by 'fedactors data describe'. Leave out the columns that nobody knows before the outcome.\n"
             + $"job {{\n  {string.Join("\n  ", lines)}\n}}\n";
@@ -109,7 +109,7 @@ public sealed class JobDraft
 
     private static string ChooseName(string path)
     {
-        var letters = Path.GetFileNameWithoutExtension(path).Select(one => char.IsAsciiLetterOrDigit(one) ? one : '-');
+        var letters = Path.GetFileNameWithoutExtension(path).Select(item => char.IsAsciiLetterOrDigit(item) ? item : '-');
         var name = string.Concat(letters);
         return HospitalId.IsPlain(name) ? name : "job";
     }

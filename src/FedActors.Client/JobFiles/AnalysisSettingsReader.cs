@@ -18,17 +18,17 @@ internal sealed class AnalysisSettingsReader
 {
     private const string StartKey = "start", FileKey = "file";
 
-    private readonly SettingReader _records;
+    private readonly SettingReader _settingReader;
     private bool _startsFromJob;
 
     public AnalysisSettingsReader(SettingReader settingReader)
     {
-        _records = settingReader;
-        settingReader.ByHand[typeof(TargetSettings)] = new TargetSection(settingReader).ReadTarget;
-        settingReader.ByHand[typeof(ImmutableArray<Metric>)] = (evaluation, key) =>
+        _settingReader = settingReader;
+        settingReader.CustomReaders[typeof(TargetSettings)] = new TargetSection(settingReader).ReadTarget;
+        settingReader.CustomReaders[typeof(ImmutableArray<Metric>)] = (evaluation, key) =>
             ReadMetrics(evaluation.Section(key));
-        settingReader.ByHand[typeof(ImmutableArray<NamedContrast>)] = (job, key) => ReadContrasts(job.Section(key));
-        settingReader.Complete = (record, section) => record switch
+        settingReader.CustomReaders[typeof(ImmutableArray<NamedContrast>)] = (job, key) => ReadContrasts(job.Section(key));
+        settingReader.PostProcess = (record, section) => record switch
         {
             IStartSection model => ReadModel(model, section),
             IFinishedSection model => ReadFinishedModel(model, section),
@@ -37,7 +37,7 @@ internal sealed class AnalysisSettingsReader
     }
 
     /// <summary>The planned jobs that <c>model.from</c> can name before they have run.</summary>
-    public ImmutableArray<CompiledJob> Planned { get; init; } = [];
+    public ImmutableArray<CompiledJob> PlannedJobs { get; init; } = [];
 
     /// <summary>The files that are attached to the job.</summary>
     public ImmutableArray<AttachedFile> Files { get; private set; } = [];
@@ -46,7 +46,7 @@ internal sealed class AnalysisSettingsReader
     public GlobalModel? Weights { get; private set; }
 
     /// <summary>What <c>model.from</c> names; null if the job has no such key.</summary>
-    public ModelFolder? Finished { get; private set; }
+    public ModelFolder? EvaluatedModelFolder { get; private set; }
 
     /// <summary>Whether a script trains or tests the model.</summary>
     public bool RunsScript { get; private set; }
@@ -59,9 +59,9 @@ internal sealed class AnalysisSettingsReader
     public object Read(AnalysisKind analysis, HoconReader job)
     {
         _startsFromJob = job.Has(JobSource.StartKey);
-        _records.ListChoices = analysis.ListChoices;
-        var settings = _records.Read(analysis.SettingsType, job);
-        return Finished?.AddTo(settings, job.Section("model")) ?? settings;
+        _settingReader.ListChoices = analysis.ListChoices;
+        var settings = _settingReader.Read(analysis.SettingsType, job);
+        return EvaluatedModelFolder?.AddTo(settings, job.Section("model")) ?? settings;
     }
 
     private static ImmutableArray<NamedContrast> ReadContrasts(HoconReader section) =>
@@ -72,8 +72,8 @@ internal sealed class AnalysisSettingsReader
 
     private static Metric ReadMetric(HoconReader section, string name)
     {
-        var minimum = section.Number("minimum", -Metric.Widest, Metric.Widest);
-        var maximum = section.Number("maximum", -Metric.Widest, Metric.Widest);
+        var minimum = section.Number("minimum", -Metric.MaxAbsoluteBound, Metric.MaxAbsoluteBound);
+        var maximum = section.Number("maximum", -Metric.MaxAbsoluteBound, Metric.MaxAbsoluteBound);
         var better = section.OneOf("better", ["higher", "lower"]);
         section.Done();
         return new Metric(name, minimum, maximum, IsHigherBetter: better == "higher");
@@ -107,7 +107,7 @@ internal sealed class AnalysisSettingsReader
             Network = file.Description;
             Attach(AttachedFile.Of(AttachedFile.Network, file.Graph));
             if (!_startsFromJob)
-                Keep(SavedWeights.Of(file).Weights);
+                AttachWeights(SavedWeights.Of(file).Weights);
             return model.WithNetwork(file.Description).WithTensors(file.Layout.Lines, ElementType.Float32);
         }
         catch (FormatException e)
@@ -140,7 +140,7 @@ internal sealed class AnalysisSettingsReader
         {
             var start = StartWeights.Read(Path.Combine(folder, text));
             if (!_startsFromJob)
-                Keep(start.Model);
+                AttachWeights(start.Model);
             return model.WithTensors(start.Tensors, start.Model.Element);
         }
         catch (FaultException e)
@@ -154,22 +154,22 @@ internal sealed class AnalysisSettingsReader
     {
         if (!section.Has(ModelFolder.Key))
             return model;
-        var sourceJob = Planned.FirstOrDefault(job => job.Terms.Name == section.Text(ModelFolder.Key));
-        Finished = sourceJob is null ? ModelFolder.Read(section) : ModelFolder.Plan(section, sourceJob);
-        Network = Finished.Model.Facts?.Network;
+        var sourceJob = PlannedJobs.FirstOrDefault(job => job.Terms.Name == section.Text(ModelFolder.Key));
+        EvaluatedModelFolder = sourceJob is null ? ModelFolder.Read(section) : ModelFolder.Plan(section, sourceJob);
+        Network = EvaluatedModelFolder.Model.Facts?.Network;
         if (Network is not null)
             Attach(sourceJob?.Terms.FindFile(AttachedFile.Network)
-                ?? AttachedFile.Of(AttachedFile.Network, Finished.Model.Graph));
-        if (Finished.Model.Weights is { } weights)
-            Keep(weights);
-        if (Finished.Model.Facts?.Script is not { } trainingScript)
+                ?? AttachedFile.Of(AttachedFile.Network, EvaluatedModelFolder.Model.Graph));
+        if (EvaluatedModelFolder.Model.Weights is { } weights)
+            AttachWeights(weights);
+        if (EvaluatedModelFolder.Model.Facts?.Script is not { } trainingScript)
             return model;
         return sourceJob is null || section.Has(ScriptSection.RunKey)
             ? ReadScript(model, section, new ScriptSection(section).Read())
             : ReadScript(model, section, (trainingScript.Run, [.. ScriptFiles.List(sourceJob.Terms)]));
     }
 
-    private void Keep(GlobalModel weights)
+    private void AttachWeights(GlobalModel weights)
     {
         Weights = weights;
         Attach(AttachedFile.Of(AttachedFile.Start, weights.ParameterBytes()));

@@ -17,7 +17,7 @@ internal static class DefinitionSection
         {
             Unit = entry.Text("unit", ""),
             Step = entry.Has("step")
-                ? entry.Number("step", 1 / DeclarationRules.Largest, DeclarationRules.Largest)
+                ? entry.Number("step", 1 / DeclarationRules.MaxMagnitude, DeclarationRules.MaxMagnitude)
                 : null,
         });
 
@@ -26,7 +26,7 @@ internal static class DefinitionSection
         ReadAll(owner.Section(Populations), (entry, name) => Read(entry, name, "where"));
 
     private static NamedExpression Read(HoconReader entry, string name, string key) =>
-        new(name, entry.Filled(key, "The definition is empty.", $"Write {key} = \"age >= 80\"."))
+        new(name, entry.NonEmptyText(key, "The definition is empty.", $"Write {key} = \"age >= 80\"."))
         {
             Label = entry.Text("label", ""),
         };

@@ -50,25 +50,25 @@ public sealed class JobFile
     public bool Trains => _reader.Analysis?.TrainsWeights == true;
 
     /// <summary>The weights that the job brings; null if it names no file with weights.</summary>
-    public GlobalModel? Start => _reader.Own.Weights;
+    public GlobalModel? InitialWeights => _reader.AnalysisReader.Weights;
 
     /// <inheritdoc cref="AnalysisSettingsReader.Network"/>
-    public NetworkDescription? Network => _reader.Own.Network;
+    public NetworkDescription? Network => _reader.AnalysisReader.Network;
 
     /// <inheritdoc cref="AnalysisSettingsReader.RunsScript"/>
-    public bool RunsScript => _reader.Own.RunsScript;
+    public bool RunsScript => _reader.AnalysisReader.RunsScript;
 
     /// <summary>The graphs and frozen weights of the <see cref="Network"/>; empty if the job has none.</summary>
     public ReadOnlyMemory<byte> Graph => Read().Terms.FindFile(AttachedFile.Network)?.FindContent() ?? default;
 
     /// <summary>The trained model that the job tests; null if <c>model.from</c> names none.</summary>
-    public ModelMetadata? FinishedModel => _reader.Own.Finished?.Model.Facts;
+    public ModelMetadata? FinishedModel => _reader.AnalysisReader.EvaluatedModelFolder?.Model.Facts;
 
     /// <summary>Whether <c>model.from</c> names an earlier job of the study's plan.</summary>
-    public bool TestsPlannedJob => Finished?.PlannedJob is not null;
+    public bool EvaluatesPlannedJob => Finished?.PlannedJob is not null;
 
     /// <summary>What <c>model.from</c> names; null if the job has no such key.</summary>
-    internal ModelFolder? Finished => _reader.Own.Finished;
+    internal ModelFolder? Finished => _reader.AnalysisReader.EvaluatedModelFolder;
 
     /// <summary>Whether the job has a data section, which a simulation needs.</summary>
     public bool HasData => _text.Given.HasPath("job.data");
@@ -87,11 +87,11 @@ public sealed class JobFile
     /// <exception cref="FaultException">The file is missing or is not HOCON, or it names no finished model.</exception>
     public static JobFile Open(
         string path, IEnumerable<KeyValuePair<string, string>> overrides, AnalysisCatalog? catalog = null,
-        StudyPlan? study = null) => Of(JobSource.Read(path).Text, path, overrides, catalog, study);
+        StudyPlan? study = null) => FromText(JobSource.Read(path).Text, path, overrides, catalog, study);
 
     /// <summary>As <see cref="Open"/>, for a text. Its files lie beside <paramref name="path"/>.</summary>
     /// <inheritdoc cref="Open"/>
-    public static JobFile Of(
+    public static JobFile FromText(
         string text, string path, IEnumerable<KeyValuePair<string, string>> overrides,
         AnalysisCatalog? catalog = null, StudyPlan? study = null) =>
         new(new JobText(text, path, overrides), catalog ?? AnalysisCatalog.BuiltIn, study);
@@ -117,16 +117,16 @@ public sealed class JobFile
     public AnalysisRun? CheckWithoutTable()
     {
         var job = Read();
-        var takesAll = NameInFaults(() => _catalog.FindListed(job))?.TakesAllColumns == true;
+        var takesAll = WithFileInFaults(() => _catalog.FindListed(job))?.TakesAllColumns == true;
         var needsTable = job.Dictionary.IsEmpty || takesAll && job.Dictionary.Any(entry => entry.IsPattern);
-        if (!needsTable && TryCheck(job, _study?.NameHospitals() ?? []) is { } run)
+        if (!needsTable && TryCheck(job, _study?.ListHospitalNames() ?? []) is { } run)
             return run;
         if (!job.Settings.Variables.IsEmpty)
             return null;
         var analysis = _catalog.Find(job.Settings.Analysis)!;
-        if (NameInFaults(() => analysis.Outline(JobContext.Read(job.Compile()))) is not { } outline)
+        if (WithFileInFaults(() => analysis.Outline(JobContext.Read(job.Compile()))) is not { } outline)
             return null;
-        return NameInFaults(() => AnalysisRun.Open(job.Compile(), _ => outline));
+        return WithFileInFaults(() => AnalysisRun.Open(job.Compile(), _ => outline));
     }
 
     /// <summary>Builds the analysis of this file's job, after the caller has completed the job.</summary>
@@ -134,7 +134,7 @@ public sealed class JobFile
     public AnalysisRun Check(JobContext job)
     {
         var budget = new ParsingBudget(ThreadClock.Limit);
-        return NameInFaults(() => budget.Run(() => AnalysisRun.Open(job.Compile(), _catalog.Create)));
+        return WithFileInFaults(() => budget.Run(() => AnalysisRun.Open(job.Compile(), _catalog.Create)));
     }
 
     /// <summary>As <see cref="Check(JobContext)"/>. If the job reads the column <c>hospital</c>, these become its
@@ -153,7 +153,7 @@ public sealed class JobFile
 
     /// <summary>Runs a check, and prefixes this file's path to the location of each fault that names a job
     /// key.</summary>
-    public T NameInFaults<T>(Func<T> check)
+    public T WithFileInFaults<T>(Func<T> check)
     {
         try
         {
@@ -174,7 +174,7 @@ public sealed class JobFile
 
     /// <summary>Creates a local workspace for the job's script, which runs in the researcher's Python
     /// environment.</summary>
-    public ScriptWorkspace PlaceScript(string folder, Action<string> log) => new(
+    public ScriptWorkspace CreateScriptWorkspace(string folder, Action<string> log) => new(
         folder, PythonEnvironment.FindLocal(), file => Read().Terms.FindFile(file.Name)?.FindContent()?.ToArray(), log);
 
     /// <summary>The query that presents a simulation's patients.</summary>

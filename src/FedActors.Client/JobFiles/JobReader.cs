@@ -19,11 +19,11 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
 {
     private const string AnalysisKey = "analysis";
 
-    private readonly SettingReader _records = new();
+    private readonly SettingReader _settingReader = new();
 
     /// <summary>The reader of the analysis's keys.</summary>
-    public AnalysisSettingsReader Own =>
-        field ??= new AnalysisSettingsReader(_records) { Planned = ListSourcesOfModel() };
+    public AnalysisSettingsReader AnalysisReader =>
+        field ??= new AnalysisSettingsReader(_settingReader) { PlannedJobs = ListWarmStartCandidates() };
 
     /// <summary>Whether the job is being added to its study's plan. The plan then contains only the preceding
     /// jobs.</summary>
@@ -35,7 +35,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     /// <summary>Null if the job names an unknown analysis.</summary>
     public AnalysisKind? Analysis { get; private set; }
 
-    private List<UnusedSetting> Idle { get; set; } = [];
+    private List<UnusedSetting> UnusedSettings { get; set; } = [];
 
     /// <summary>Reads everything except the data section.</summary>
     /// <returns>Null if the job has faults.</returns>
@@ -48,48 +48,48 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         var config = text.Given;
         var job = HoconReader.Of(config, "job", text.Path, faults);
         var terms = ReadTerms(job);
-        _records.ByHand[typeof(ImmutableArray<NamedExpression>)] = (section, _) =>
+        _settingReader.CustomReaders[typeof(ImmutableArray<NamedExpression>)] = (section, _) =>
             DefinitionSection.ReadVariables(section);
-        _records.ByHand[typeof(NamedExpression)] = ReadPopulation;
-        var settings = _records.Read<JobSettings>(job);
+        _settingReader.CustomReaders[typeof(NamedExpression)] = ReadPopulation;
+        var settings = _settingReader.Read<JobSettings>(job);
         settings = settings with
         {
             Dictionary = ReadDictionary(job),
             MinimumCount = ChooseMinimumCount(job, settings.MinimumCount),
             Privacy = CompletePrivacy(settings.Privacy, job.Section("privacy"), terms.Participation),
         };
-        _records.DefaultsOfChoice = (named, before) => analysis.ChooseDefaults(named, before, settings);
-        var analysisSettings = Own.Read(analysis, job);
+        _settingReader.DefaultsOfChoice = (named, before) => analysis.ChooseDefaults(named, before, settings);
+        var analysisSettings = AnalysisReader.Read(analysis, job);
 
         job.Section("data");
         ReportOffset(job, "offset", value => value);
         ReportOffset(job, "exposure", value => $"log({value})");
-        foreach (var section in _records.Sections)
+        foreach (var section in _settingReader.Sections)
             ReportUnknownKeys(section, analysis);
         HoconReader.ReportStrayKeys(config, "job", text.Path, faults, "akka", "fedactors");
         // After a fault, the records hold placeholder values, so further checks would mislead.
         if (faults.Count > earlierFaults)
             return null;
 
-        foreach (var file in Own.Files)
+        foreach (var file in AnalysisReader.Files)
             terms = terms.Attach(file);
         var context = new JobContext(terms, settings.WithOwn(analysisSettings));
-        var candidates = analysis.ListIdleSettings(context).Concat(_records.KeysOfOtherOptions)
+        var candidates = analysis.ListIdleSettings(context).Concat(_settingReader.KeysOfOtherOptions)
             .Concat(UnusedSetting.ListForPrivacy(settings.Privacy));
-        Idle = [.. candidates.DistinctBy(unused => unused.Key)];
-        foreach (var unused in Idle)
-            CheckIdle(job, unused);
+        UnusedSettings = [.. candidates.DistinctBy(unused => unused.Key)];
+        foreach (var unused in UnusedSettings)
+            CheckUnusedSetting(job, unused);
         if (faults.Count > earlierFaults)
             return null;
-        context = AddVariables(analysis.AddDefaults(context, IsGiven));
-        return Own.Finished is { PlannedJob: { } sourceJob } source
+        context = WithUsedVariables(analysis.AddDefaults(context, IsGiven));
+        return AnalysisReader.EvaluatedModelFolder is { PlannedJob: { } sourceJob } source
             ? source.Model.Conceal(context, sourceJob)
             : context;
     }
 
     // A planned job refers to its source job in the plan, so that its definition does not change once the source has
     // run. An unplanned job reads the model from a result instead.
-    private ImmutableArray<CompiledJob> ListSourcesOfModel()
+    private ImmutableArray<CompiledJob> ListWarmStartCandidates()
     {
         var planned = study?.Jobs ?? [];
         if (IsBeingPlanned)
@@ -100,11 +100,11 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
 
     private bool IsGiven(string key) => text.Given.HasPath($"job.{key}") && text.Peek(key) != SettingAttribute.Auto;
 
-    private JobContext AddVariables(JobContext job)
+    private JobContext WithUsedVariables(JobContext job)
     {
         try
         {
-            var evaluatedModel = Own.Finished?.Model;
+            var evaluatedModel = AnalysisReader.EvaluatedModelFolder?.Model;
             var variables =
                 UsedVariables.List(job, catalog, [.. study?.Variables ?? [], .. evaluatedModel?.Variables ?? []],
                 evaluatedModel?.Facts?.Design.ListColumns() ?? []);
@@ -135,10 +135,10 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         if (!job.Has(key))
             return null;
         var name = job.Text(key);
-        var population = populations.FirstOrDefault(one => one.HasName(name));
+        var population = populations.FirstOrDefault(expression => expression.HasName(name));
         var fix = study is null
             ? "Define it in the job's section populations, or give the job its study with --study."
-            : $"The populations are: {string.Join(", ", populations.Select(one => one.Name).DefaultIfEmpty("none"))}.";
+            : $"The populations are: {string.Join(", ", populations.Select(expression => expression.Name).DefaultIfEmpty("none"))}.";
         if (population is null && !job.IsFaulty(key))
             job.Report(InputFaults.UnknownName, $"There is no population '{UntrustedText.Safe(name)}'.", key, fix);
         return population;
@@ -160,7 +160,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         if (!section.IsFaulty("clip") && section.Text("clip", "auto") == "auto")
             privacy = privacy with { Clip = 1, DerivesClip = true };
         var mode = section.IsFaulty("mode") ? PrivacyMode.Off : privacy.Mode;
-        foreach (var fault in (privacy with { Mode = mode }).FindFaults().Where(one => !section.IsFaulty(one.Where)))
+        foreach (var fault in (privacy with { Mode = mode }).FindFaults().Where(item => !section.IsFaulty(item.Where)))
             section.Report(fault.Number, fault.What, fault.Where, fault.Fix);
         // A command line may have turned off the noise of the file.
         return mode == PrivacyMode.Off ? privacy with { Epsilon = null, NoiseMultiplier = null } : privacy;
@@ -187,7 +187,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         if (catalog.Find(name) is { } analysis)
             return analysis;
         var names = catalog.Kinds.Select(kind => kind.Name).ToList();
-        var hint = SpellingSuggestion.Of(name, names) is { } nearest ? $"Did you mean '{nearest}'? " : "";
+        var hint = SpellingSuggestion.FindClosest(name, names) is { } nearest ? $"Did you mean '{nearest}'? " : "";
         job.Report(JobFaults.UnknownAnalysis, $"There is no analysis '{UntrustedText.Safe(name)}'.", AnalysisKey,
             $"{hint}Known analyses: {string.Join(", ", names)}.");
         return null;
@@ -195,7 +195,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
 
     private JobTerms ReadTerms(HoconReader job)
     {
-        var terms = _records.Read<JobTerms>(job);
+        var terms = _settingReader.Read<JobTerms>(job);
         CheckName(job, terms);
         if (!job.IsFaulty("participation.minimum") && terms.Participation.CheckMinimum() is { } tooFew)
             job.Report(tooFew.Number, tooFew.What, "participation.minimum", tooFew.Fix);
@@ -232,7 +232,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     {
         foreach (var key in section.UnreadKeys)
         {
-            var path = $"{section.PathOf()}.{key}"["job.".Length..];
+            var path = $"{section.GetPath()}.{key}"["job.".Length..];
             var owners = catalog.Kinds.Where(other => other != analysis && HasKey(other.SettingsType, path.Split('.')))
                 .Select(other => other.Name).ToList();
             if (owners.Count == 0 || !section.Has(key))
@@ -255,11 +255,11 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         return owners.Contains(written.Length > 0 ? written : JobSettings.DefaultAnalysis);
     }
 
-    private void CheckIdle(HoconReader job, UnusedSetting unused)
+    private void CheckUnusedSetting(HoconReader job, UnusedSetting unused)
     {
         if (!text.IsOverridden(unused.Key) && !text.IsWritten(unused.Key))
             return;
-        if (_records.KeysAtDefault.Contains($"job.{unused.Key}"))
+        if (_settingReader.KeysAtDefault.Contains($"job.{unused.Key}"))
             return;
         if (!text.IsOverridden(unused.Key) && IsUsedWithoutOverrides(unused.Key))
             ReplacedKeys.Add(unused.Key);
@@ -268,12 +268,12 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
                 unused.Key, $"Remove it, or {unused.Alternative}.");
     }
 
-    private bool IsUsedWithoutOverrides(string key) => AsWritten?.Idle.Exists(unused => unused.Key == key) == false;
+    private bool IsUsedWithoutOverrides(string key) => ReaderWithoutOverrides?.UnusedSettings.Exists(unused => unused.Key == key) == false;
 
     // Null if the command line sets nothing.
-    private JobReader? AsWritten => field ??= ReadAsWritten();
+    private JobReader? ReaderWithoutOverrides => field ??= ReadWithoutOverrides();
 
-    private JobReader? ReadAsWritten()
+    private JobReader? ReadWithoutOverrides()
     {
         if (text.WithoutOverrides is not { } written)
             return null;

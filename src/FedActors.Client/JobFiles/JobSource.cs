@@ -35,7 +35,7 @@ public sealed record JobSource(string Text, string Path)
     public JobSource Set(string key, string value) => this with { Overrides = Overrides.Add(new($"job.{key}", value)) };
 
     /// <summary>The job under another name.</summary>
-    public JobSource Rename(string name) => Set("name", HoconWriter.WriteText(name));
+    public JobSource Rename(string name) => Set("name", HoconWriter.FormatText(name));
 
     /// <summary>Whether the job has this key below <c>job</c>.</summary>
     public bool Has(string key) => Parse().Given.HasPath($"job.{key}");
@@ -57,8 +57,8 @@ public sealed record JobSource(string Text, string Path)
     /// <summary>The content of the section <c>job</c>, as <see cref="HoconWriter"/> takes it.</summary>
     public JsonObject ListKeys() => HoconReader.Of(Parse().Given, "job", Path, []).ToTree();
 
-    /// <inheritdoc cref="JobFile.Of"/>
-    public JobFile Open(StudyPlan? study = null) => JobFile.Of(Text, Path, Overrides, AnalysisCatalog.BuiltIn, study);
+    /// <inheritdoc cref="JobFile.FromText"/>
+    public JobFile Open(StudyPlan? study = null) => JobFile.FromText(Text, Path, Overrides, AnalysisCatalog.BuiltIn, study);
 
     /// <inheritdoc cref="JobFile.OpenPlanned"/>
     internal JobFile OpenPlanned(StudyPlan study, AnalysisCatalog catalog) =>

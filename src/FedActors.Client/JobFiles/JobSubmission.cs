@@ -30,9 +30,9 @@ internal sealed record JobSubmission(CompiledJob Job)
         if (job.Settings.Dataset.Length == 0)
             job = job with { Settings = job.Settings with { Dataset = study.Dataset } };
         job = job with { Terms = job.Terms with { Study = study.Name } };
-        var compiled = file.Check(job, study.NameHospitals()).Compiled;
+        var compiled = file.Check(job, study.ListHospitalNames()).Compiled;
         if (file.Finished?.Conceal(job, federation) is { } named)
-            return new JobSubmission(file.Check(named, study.NameHospitals()).Compiled);
+            return new JobSubmission(file.Check(named, study.ListHospitalNames()).Compiled);
         return new JobSubmission(compiled) { ShowsModel = file.Finished is { PlannedJob: null } };
     }
 }

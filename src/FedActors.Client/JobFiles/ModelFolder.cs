@@ -90,5 +90,5 @@ internal sealed record ModelFolder(FinishedModel Model, ResultClaim? Origin)
         }
     }
 
-    private static string Locate(HoconReader model) => $"{model.File}: {model.PathOf(Key)}";
+    private static string Locate(HoconReader model) => $"{model.File}: {model.GetPath(Key)}";
 }

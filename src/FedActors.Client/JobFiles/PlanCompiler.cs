@@ -26,7 +26,7 @@ internal sealed class PlanCompiler(StudyPlan study, AnalysisCatalog catalog)
         {
             var linked = job;
             if (FindOrigin(job, jobs) is { } origin)
-                linked = job.Set(job.ChooseOriginKey(), HoconWriter.WriteText(compiled[origin].Job.Terms.Name));
+                linked = job.Set(job.ChooseOriginKey(), HoconWriter.FormatText(compiled[origin].Job.Terms.Name));
             var soFar = study with { Jobs = [.. compiled.Values.Select(entry => entry.Job)] };
             compiled.Add(job, new Entry(linked, CompileNext(linked, soFar)));
         }
@@ -46,7 +46,7 @@ internal sealed class PlanCompiler(StudyPlan study, AnalysisCatalog catalog)
             job = job.Rename(ContentBasedName.None);
         return job.Has(DictionaryFile.Key)
             ? job
-            : job.Set(DictionaryFile.Key, HoconWriter.WriteValue(DictionaryFile.Describe(columns)));
+            : job.Set(DictionaryFile.Key, HoconWriter.FormatValue(DictionaryFile.Describe(columns)));
     }
 
     /// <summary>A job with its own dictionary must stay as <c>job run</c> would sign it.</summary>

@@ -18,7 +18,7 @@ internal sealed class SettingReader
 {
     /// <summary>Reads a property with custom code instead of reflection.</summary>
     /// <param name="section">The section of the property's record.</param>
-    public delegate object? ReadByHand(HoconReader section, string key);
+    public delegate object? CustomSettingReader(HoconReader section, string key);
 
     private const string KindKey = "kind";
 
@@ -26,7 +26,7 @@ internal sealed class SettingReader
     private readonly NullabilityInfoContext _nullability = new();
 
     /// <summary>Custom readers for the types that have special syntax in a job file.</summary>
-    public Dictionary<Type, ReadByHand> ByHand { get; } = [];
+    public Dictionary<Type, CustomSettingReader> CustomReaders { get; } = [];
 
     /// <summary>Gives the defaults of a section that is a <see cref="SettingChoice"/>.</summary>
     /// <inheritdoc cref="Core.Steps.AnalysisKind.ChooseDefaults" path="/param"/>
@@ -35,7 +35,7 @@ internal sealed class SettingReader
     public ChooseDefaults? DefaultsOfChoice { get; set; }
 
     /// <summary>Adds to each record the keys of its section that it cannot declare, such as files.</summary>
-    public Func<object, HoconReader, object> Complete { get; set; } = (record, _) => record;
+    public Func<object, HoconReader, object> PostProcess { get; set; } = (record, _) => record;
 
     /// <summary>The keys that only other options of the job's choices have.</summary>
     public List<UnusedSetting> KeysOfOtherOptions { get; } = [];
@@ -69,14 +69,14 @@ internal sealed class SettingReader
         {
             if (field.Setting?.OnlyFor is { } allowedKinds
                 && !allowedKinds.Split(" or ").Contains(kind ?? FindKind(fields, record)))
-                RefuseOtherKind(section, field.Key, allowedKinds);
+                ReportKeyOfOtherKind(section, field.Key, allowedKinds);
             else if (SettingChoice.Find(field.Property.PropertyType) is { } choice)
                 field.Property.SetValue(record, ReadChoice(section.Section(field.Key), choice, record));
-            else if (IsRead(section, field))
+            else if (ShouldRead(section, field))
                 field.Property.SetValue(record, ReadValue(section, field));
         }
-        NoteDefaults(section, record, CreateDefaults(type));
-        return Complete(record, section);
+        RecordKeysAtDefault(section, record, CreateDefaults(type));
+        return PostProcess(record, section);
     }
 
     private object CreateDefaults(Type type)
@@ -85,13 +85,13 @@ internal sealed class SettingReader
         return SettingFields.ConstructorOf(type).Invoke([.. arguments]);
     }
 
-    private void NoteDefaults(HoconReader section, object record, object defaults)
+    private void RecordKeysAtDefault(HoconReader section, object record, object defaults)
     {
         foreach (var field in SettingFields.Of(record.GetType()).Where(field => field.Setting is not null))
         {
             var (value, defaultValue) = (field.Property.GetValue(record), field.Property.GetValue(defaults));
             if (StructuralComparisons.StructuralEqualityComparer.Equals(value, defaultValue))
-                KeysAtDefault.Add(Locate(section, field).PathOf(field.Key));
+                KeysAtDefault.Add(GetSectionOf(section, field).GetPath(field.Key));
         }
     }
 
@@ -101,7 +101,7 @@ internal sealed class SettingReader
         return kind is Enum name ? EnumText.Of(name) : kind as string;
     }
 
-    private static void RefuseOtherKind(HoconReader section, string key, string kind)
+    private static void ReportKeyOfOtherKind(HoconReader section, string key, string kind)
     {
         if (section.Keys.Contains(key) && section.Has(key) && !section.IsFaulty(KindKey))
             section.Report(InputFaults.UnknownKey, $"'{key}' is a key only for kind = {kind}.", key, "Remove it.");
@@ -117,16 +117,16 @@ internal sealed class SettingReader
         var record = DefaultsOfChoice!(selectedOption, before);
         var fields = SettingFields.Of(record.GetType());
         foreach (var field in fields.Where(field => IsGiven(section, field)))
-            field.Property.SetValue(record, ReadPlain(section, field));
+            field.Property.SetValue(record, ReadScalarOrList(section, field));
 
         var allOptionFields = choice.Options.SelectMany(option => SettingFields.Of(option.Type))
             .DistinctBy(field => field.Key);
-        var path = section.PathOf()["job.".Length..];
+        var path = section.GetPath()["job.".Length..];
         foreach (var field in allOptionFields.ExceptBy(fields.Select(selected => selected.Key), other => other.Key))
         {
             // The command line may have switched to another option. The value is still validated.
             if (IsGiven(section, field))
-                ReadPlain(section, field);
+                ReadScalarOrList(section, field);
             var owners = string.Join(" or ", choice.ListOwners(field.Key));
             KeysOfOtherOptions.Add(new UnusedSetting(
                 $"{path}.{field.Key}", $"the {choice.Key} is {choice.Name(record)}",
@@ -135,7 +135,7 @@ internal sealed class SettingReader
         return record;
     }
 
-    private HoconReader Locate(HoconReader section, SettingField field)
+    private HoconReader GetSectionOf(HoconReader section, SettingField field)
     {
         if (field.Setting?.Section is not { } other)
             return section;
@@ -146,20 +146,20 @@ internal sealed class SettingReader
     private static bool IsGiven(HoconReader section, SettingField field) =>
         section.Has(field.Key) && !(field.Setting!.IsAutomatic && section.Text(field.Key) == SettingAttribute.Auto);
 
-    private bool IsRead(HoconReader section, SettingField field)
+    private bool ShouldRead(HoconReader section, SettingField field)
     {
         var type = field.Property.PropertyType;
-        if (ByHand.ContainsKey(type))
+        if (CustomReaders.ContainsKey(type))
             return true;
         if (!SettingRanges.HasSettings(type))
-            return field.Setting is not null && IsGiven(Locate(section, field), field);
+            return field.Setting is not null && IsGiven(GetSectionOf(section, field), field);
         var isOptional = _nullability.Create(field.Property).WriteState == NullabilityState.Nullable;
         return section.Has(field.Key) || !isOptional;
     }
 
     private object? ReadArgument(HoconReader section, SettingField field)
     {
-        if (IsRead(section, field))
+        if (ShouldRead(section, field))
             return ReadValue(section, field);
         if (field.Setting?.Default is not null || field.Parameter!.HasDefaultValue)
             return ReadDefault(field);
@@ -174,20 +174,20 @@ internal sealed class SettingReader
         if (field.Setting?.Default is not { } text)
             return field.Parameter!.HasDefaultValue ? field.Parameter.DefaultValue : null;
         var defaultConfig = HoconFile.Parse($"default {{ {field.Key} = {text} }}", "a default");
-        return ReadPlain(HoconReader.Of(defaultConfig, "default", "a default", []), field);
+        return ReadScalarOrList(HoconReader.Of(defaultConfig, "default", "a default", []), field);
     }
 
     private object? ReadValue(HoconReader section, SettingField field)
     {
         var type = field.Property.PropertyType;
-        if (ByHand.TryGetValue(type, out var read))
+        if (CustomReaders.TryGetValue(type, out var read))
             return read(section, field.Key);
         if (SettingRanges.HasSettings(type))
             return Read(type, section.Section(field.Key));
-        return ReadPlain(Locate(section, field), field);
+        return ReadScalarOrList(GetSectionOf(section, field), field);
     }
 
-    private object? ReadPlain(HoconReader section, SettingField field)
+    private object? ReadScalarOrList(HoconReader section, SettingField field)
     {
         var key = field.Key;
         var setting = field.Setting!;
@@ -267,7 +267,7 @@ internal sealed class SettingReader
             return section.Hospitals(key).Sort();
         List<object> items = SettingRanges.HasSettings(item)
             ? [.. ListSections(section, key).Select(entry => Read(item, entry))]
-            : [.. section.Items(key).Select(one => ReadSingle(one, key, item, setting))];
+            : [.. section.Items(key).Select(reader => ReadSingle(reader, key, item, setting))];
         var array = Array.CreateInstance(item, items.Count);
         items.ToArray().CopyTo(array, 0);
         var asImmutableArray = typeof(ImmutableCollectionsMarshal)

@@ -19,7 +19,7 @@ internal sealed record StartWeights(ImmutableArray<string> Tensors, GlobalModel 
         try
         {
             using var file = File.OpenRead(path);
-            var (layout, numbers) = Safetensors.ReadStart(file);
+            var (layout, numbers) = Safetensors.ReadInitialWeights(file);
             var model = GlobalModel.Own(numbers, Digest.Of(numbers), layout.Length, layout.Element);
             return new StartWeights(layout.Lines, model);
         }

@@ -46,12 +46,12 @@ public static class StudyFile
         HoconReader.ReportStrayKeys(config, Key, path, faults);
         var study = HoconReader.Of(config, Key, path, faults);
         var plan = new StudyPlan(
-            study.Filled("name", "The name is empty.", "Name the study."),
-            study.Filled("purpose", "The purpose is empty.", "Tell the data officers what the study asks."),
-            study.Text("ethics", ""), ReadDay(study, "ends"),
+            study.NonEmptyText("name", "The name is empty.", "Name the study."),
+            study.NonEmptyText("purpose", "The purpose is empty.", "Tell the data officers what the study asks."),
+            study.Text("ethics", ""), ReadDate(study, "ends"),
             [.. ReadList(study, "people").Order(StringComparer.Ordinal)],
             ReadHospitals(study),
-            study.Filled("dataset", "The dataset is empty.", "'fedactors datasets list' shows them."),
+            study.NonEmptyText("dataset", "The dataset is empty.", "'fedactors datasets list' shows them."),
             ReadList(study, "columns"), Jobs: [])
         {
             Title = study.Text("title", ""),
@@ -136,7 +136,7 @@ public static class StudyFile
     private static ImmutableArray<HospitalId> ReadHospitals(HoconReader study) =>
         ReadList(study, "hospitals").IsEmpty ? [] : study.Hospitals("hospitals").Sort();
 
-    private static DateOnly ReadDay(HoconReader study, string key)
+    private static DateOnly ReadDate(HoconReader study, string key)
     {
         var text = study.Text(key);
         var isDate = DateOnly.TryParseExact(

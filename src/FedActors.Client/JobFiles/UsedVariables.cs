@@ -19,8 +19,8 @@ internal static partial class UsedVariables
         JobContext job, AnalysisCatalog catalog, IEnumerable<NamedExpression> inherited,
         IEnumerable<string> modelColumns)
     {
-        var jobVariables = job.Settings.Variables.AddRange(ListUnnamed(job, catalog));
-        var texts = ListTexts(job.Settings.Own).Concat(job.Conditions)
+        var jobVariables = job.Settings.Variables.AddRange(ListInlineVariables(job, catalog));
+        var texts = ListStrings(job.Settings.Own).Concat(job.Conditions)
             .Concat(jobVariables.Select(variable => variable.Is));
         var names = texts.SelectMany(text => ExpressionText.ListNames(text).Append(text)).Concat(modelColumns)
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
@@ -36,24 +36,24 @@ internal static partial class UsedVariables
     }
 
     // An input such as I(weight < 2500) is a variable with its text as its name.
-    private static IEnumerable<NamedExpression> ListUnnamed(JobContext job, AnalysisCatalog catalog)
+    private static IEnumerable<NamedExpression> ListInlineVariables(JobContext job, AnalysisCatalog catalog)
     {
         var dictionary = new DataDictionary(job.Dictionary);
         var listed = catalog.FindListed(job)?.Names ?? [];
-        return listed.Where(name => Call().IsMatch(name) && dictionary.Find(name) is null)
+        return listed.Where(name => FunctionCallPattern().IsMatch(name) && dictionary.Find(name) is null)
             .Where(name => !job.Dictionary.IsEmpty || name.StartsWith("I(", StringComparison.Ordinal))
             .Select(name => new NamedExpression(name, name));
     }
 
-    private static IEnumerable<string> ListTexts(JsonElement value) => value.ValueKind switch
+    private static IEnumerable<string> ListStrings(JsonElement value) => value.ValueKind switch
     {
         JsonValueKind.String => [value.GetString()!],
-        JsonValueKind.Array => value.EnumerateArray().SelectMany(ListTexts),
-        JsonValueKind.Object => value.EnumerateObject().SelectMany(entry => ListTexts(entry.Value)),
+        JsonValueKind.Array => value.EnumerateArray().SelectMany(ListStrings),
+        JsonValueKind.Object => value.EnumerateObject().SelectMany(entry => ListStrings(entry.Value)),
         _ => [],
     };
 
     // A whole text that is a function call: log(crp), I(weight < 2500).
     [GeneratedRegex(@"^[A-Za-z][\w.]*\(.*\)$")]
-    private static partial Regex Call();
+    private static partial Regex FunctionCallPattern();
 }

@@ -24,13 +24,13 @@ public sealed class NotebookNetworkInputs
     public NotebookNetworkInputs(NotebookRequest request)
     {
         if (request.Job?.DeepClone() is not JsonObject keys || keys["inputs"] is not JsonArray inputs)
-            throw NotebookRequest.Refuse("The request has no list of inputs.");
+            throw NotebookRequest.CreateUsageFault("The request has no list of inputs.");
         keys.Remove("target", out var target);
         _inputs = [.. inputs.Select(input => $"{input}")];
         _target = new TargetPlan { Column = $"{target}" };
         keys["analysis"] = "describe";
         keys["name"] = ContentBasedName.None;
-        keys["inputs"] = HoconWriter.List(_inputs.Union(_target.Columns));
+        keys["inputs"] = HoconWriter.CreateList(_inputs.Union(_target.Columns));
         Request = request with { Job = keys };
     }
 
@@ -41,7 +41,7 @@ public sealed class NotebookNetworkInputs
     public object Describe(StudyPlan study, ImmutableArray<DeclaredColumn> columns)
     {
         var job = PlanCompiler.Complete(NotebookRequest.ReadJob(Request.Job), columns).Open(study).Read();
-        return Describe(job.WithHospitals(study.NameHospitals()).Columns);
+        return Describe(job.WithHospitals(study.ListHospitalNames()).Columns);
     }
 
     /// <summary>The terms, the kind of outcome, and its classes.</summary>

@@ -16,9 +16,9 @@ namespace FedActors.Client.Notebooks;
 public static class NotebookPatients
 {
     /// <summary>The patients of <see cref="MockPatients"/>. A code for a missing value is a missing value.</summary>
-    public static List<NotebookColumn> MakeUp(DataDictionary dictionary, int patients, string[] hospitals)
+    public static List<NotebookColumn> CreateMock(DataDictionary dictionary, int patients, string[] hospitals)
     {
-        var lines = MockPatients.MakeLines(dictionary, patients, hospitals).ToList();
+        var lines = MockPatients.GenerateRows(dictionary, patients, hospitals).ToList();
         return [.. lines[0].Select((name, k) => Convert(name, lines.Skip(1).Select(line => line[k])))];
 
         NotebookColumn Convert(string name, IEnumerable<string> cells)
@@ -46,7 +46,7 @@ public static class NotebookPatients
         var frame = request.RequireFrame();
         var file = Path.Combine(folder, "result.json");
         if (!File.Exists(file))
-            throw Refuse("The result's folder is gone.", folder, "Repeat the call that gave the result.");
+            throw CreateNoModelFault("The result's folder is gone.", folder, "Repeat the call that gave the result.");
         var result = JobResult.Parse(File.ReadAllBytes(file));
         var model = ResultFolder.ReadModel(folder);
         if (model.Facts.Script is not null)
@@ -59,13 +59,13 @@ public static class NotebookPatients
         // The notebook has already shown a regression's warnings. Every Cox model is treated as a regression, because
         // users of R and Python expect a relative hazard from it.
         var isRegression = result.WeightsSha256 is null || model.Facts.Outcome == OutcomeKind.Survival;
-        foreach (var note in isRegression ? patients.Concerns : patients.Notes)
+        foreach (var note in isRegression ? patients.RowNotes : patients.Notes)
             progress.Note(note);
         if (patients.Network?.Masks is [_, ..] masks)
             return [new("mask", [.. masks])];
         if (model.Facts.Outcome == OutcomeKind.Class)
-            return [.. ListColumns(model.Facts, patients.Numbers)];
-        var response = new NotebookColumn("response", patients.ListAnswers());
+            return [.. ListColumns(model.Facts, patients.RawOutputs)];
+        var response = new NotebookColumn("response", patients.ListPredictions());
         if (!isRegression)
             return [response];
         var link = model.PredictLink(patients.Table);
@@ -98,6 +98,6 @@ public static class NotebookPatients
         return isNumber ? double.Parse(cell, CultureInfo.InvariantCulture) : cell;
     }
 
-    private static FaultException Refuse(string what, string folder, string fix) =>
+    private static FaultException CreateNoModelFault(string what, string folder, string fix) =>
         new(new Fault(JobFaults.NoModelToStartFrom, what, folder, fix));
 }

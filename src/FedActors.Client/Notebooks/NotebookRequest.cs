@@ -59,7 +59,7 @@ public sealed record NotebookRequest
         }
         catch (JsonException e)
         {
-            throw Refuse($"The request has a wrong value at {e.Path}.");
+            throw CreateUsageFault($"The request has a wrong value at {e.Path}.");
         }
     }
 
@@ -70,15 +70,15 @@ public sealed record NotebookRequest
         if (Dictionary is null)
             return job;
         if (Dictionary is JsonObject entries && !job.Has(DictionaryFile.Key))
-            return job.Set(JobFile.DraftKey, HoconWriter.WriteValue(entries));
-        return job.Set(DictionaryFile.Key, HoconWriter.WriteValue(DictionaryFile.Describe(ReadDictionary().Entries)));
+            return job.Set(JobFile.DraftKey, HoconWriter.FormatValue(entries));
+        return job.Set(DictionaryFile.Key, HoconWriter.FormatValue(DictionaryFile.Describe(ReadDictionary().Entries)));
     }
 
     /// <summary>A study that has only the variables and populations of this request.</summary>
     /// <exception cref="FaultException">A definition has faults.</exception>
-    public StudyPlan ReadVocabulary()
+    public StudyPlan ReadDefinitions()
     {
-        var text = WriteFile(StudyFile.Key,
+        var text = FormatHocon(StudyFile.Key,
             [new(DefinitionSection.Variables, Variables), new(DefinitionSection.Populations, Populations)]);
         var faults = new List<Fault>();
         var section = HoconReader.Of(
@@ -96,34 +96,34 @@ public sealed record NotebookRequest
     public DataDictionary ReadDictionary() => Dictionary switch
     {
         JsonObject columns => DictionaryFile.Parse(
-            $"{DictionaryFile.Key} {HoconWriter.WriteValue(columns)}", HoconReader.Notebook, DictionarySection.Read),
+            $"{DictionaryFile.Key} {HoconWriter.FormatValue(columns)}", HoconReader.Notebook, DictionarySection.Read),
         JsonValue path => DictionaryFile.Read($"{path}", DictionarySection.Read),
-        _ => throw Refuse("A dictionary is a file, or has one entry for each column."),
+        _ => throw CreateUsageFault("A dictionary is a file, or has one entry for each column."),
     };
 
     public DataFrame RequireFrame() =>
-        Frame is null ? throw Refuse("The request has no data frame.") : Frame with { Folder = Files };
+        Frame is null ? throw CreateUsageFault("The request has no data frame.") : Frame with { Folder = Files };
 
     internal static JobSource ReadJob(JsonNode? job) => job switch
     {
         _ when ResultReference.Find(job) is { } result => result.ReadJob(),
-        JsonObject keys => new JobSource(WriteFile("job", ResultReference.NameModels(keys)), HoconReader.Notebook),
+        JsonObject keys => new JobSource(FormatHocon("job", ResultReference.NameModels(keys)), HoconReader.Notebook),
         JsonValue path => JobSource.Read($"{path}"),
-        _ => throw Refuse("A job is a file, or has a name for each of its keys."),
+        _ => throw CreateUsageFault("A job is a file, or has a name for each of its keys."),
     };
 
     /// <summary>The text of a file with one section. An argument in Python or R has '_' where a key has '-'.</summary>
-    internal static string WriteFile(string section, IEnumerable<KeyValuePair<string, JsonNode?>> keys)
+    internal static string FormatHocon(string section, IEnumerable<KeyValuePair<string, JsonNode?>> keys)
     {
         var written = new JsonObject();
         foreach (var (key, value) in keys.Where(key => key.Value is not null))
         {
             if (!written.TryAdd(key.Replace('_', '-'), value!.DeepClone()))
-                throw Refuse($"The key '{key}' is given twice.");
+                throw CreateUsageFault($"The key '{key}' is given twice.");
         }
         return HoconWriter.Write(new JsonObject { [section] = written });
     }
 
-    internal static FaultException Refuse(string what) => new(new Fault(InputFaults.Usage, what, HoconReader.Notebook,
+    internal static FaultException CreateUsageFault(string what) => new(new Fault(InputFaults.Usage, what, HoconReader.Notebook,
         "See docs/python-and-r.md. The package and the program must have the same version."));
 }

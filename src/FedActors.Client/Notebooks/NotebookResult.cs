@@ -27,27 +27,27 @@ public sealed record NotebookResult(JobResult Result, string Folder)
         ModelCard = Result.Model is null ? null : Path.Combine(Folder, ResultFolder.ModelCard),
         Tables = ListTables(),
         Fit = Result.Formula is null || Result.Terms.IsEmpty ? null : new FitSummary(Result),
-        Printed = PaperTables.List(Result),
-        Figures = Figures.List(Result).Select(Describe),
+        Printed = PaperTables.CreateAll(Result),
+        Figures = Figures.List(Result).Select(ToJsonShape),
     };
 
     private Dictionary<string, IEnumerable<NotebookColumn>> ListTables()
     {
-        var tables = CsvTables.List(Result).DistinctBy(one => one.Name).ToDictionary(one => one.Name, ListColumns);
+        var tables = CsvTables.List(Result).DistinctBy(table => table.Name).ToDictionary(table => table.Name, ListColumns);
         if (Summary is { Federated.Failed: null })
-            tables["comparison"] = Compare(Summary);
+            tables["comparison"] = CreateComparisonTable(Summary);
         return tables;
     }
 
-    private static IEnumerable<NotebookColumn> Compare(RunSummary summary)
+    private static IEnumerable<NotebookColumn> CreateComparisonTable(RunSummary summary)
     {
         var rows = TrainingTables.ListModels(summary).ToList();
         yield return new NotebookColumn("model", [.. rows.Select(row => row.Model)]);
         yield return new NotebookColumn("hospital", [.. rows.Select(row => row.Metrics.Hospital ?? "")]);
         foreach (var metric in ComparisonColumns.MetricsOf(summary.Federated))
         {
-            var values = rows.Select(object (row) => row.Metrics.Of(metric));
-            yield return new NotebookColumn(summary.Federated.NameKey(metric), [.. values]);
+            var values = rows.Select(object (row) => row.Metrics.GetValue(metric));
+            yield return new NotebookColumn(summary.Federated.GetJsonKey(metric), [.. values]);
         }
     }
 
@@ -57,7 +57,7 @@ public sealed record NotebookResult(JobResult Result, string Folder)
         return table.Columns.Select((name, k) => new NotebookColumn(name, [.. rows.Select(row => row[k])]));
     }
 
-    private object Describe(Figure figure)
+    private object ToJsonShape(Figure figure)
     {
         var chart = figure as Chart;
         var forest = figure as Forest;
@@ -65,7 +65,7 @@ public sealed record NotebookResult(JobResult Result, string Folder)
         {
             figure.Name,
             figure.Caption,
-            File = Path.Combine(Folder, ResultFolder.NameFile(figure)),
+            File = Path.Combine(Folder, ResultFolder.GetFileName(figure)),
             X = Describe(chart?.X ?? forest?.Axis),
             Y = Describe(chart?.Y),
             Lines = chart?.Lines.Select(Describe),

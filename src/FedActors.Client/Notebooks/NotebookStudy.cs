@@ -36,7 +36,7 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
             && study.FindSubmission(namedJob) is { } earlier && study.MayHaveBegun(earlier);
         var planned = mayHaveRun
             ? null
-            : ContentBasedName.FindPlanned(OutlineModel(job, completedSource, source, plan), plan);
+            : ContentBasedName.FindPlanned(WithPlannedModelReference(job, completedSource, source, plan), plan);
         job = planned ?? namedJob;
         return (await _researcher.SubmitAsync(study, submission with { Job = job }, source.Path, cancellationToken))
             .Document;
@@ -48,14 +48,14 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
         JobAccepted job, NotebookRequest request, CancellationToken cancellationToken)
     {
         await _researcher.AwaitAsync(job, cancellationToken);
-        var folder = Locate(request, job.Job);
+        var folder = GetResultFolder(request, job.Job);
         return new NotebookResult(
             await ResultExport.ExportAsync(hub, job.Job, folder, progress, cancellationToken), folder);
     }
 
     /// <summary>The folder for a job or a study. Two federations can have the same names, so each has a folder.
     /// </summary>
-    public string Locate(NotebookRequest request, string name)
+    public string GetResultFolder(NotebookRequest request, string name)
     {
         var federation = ContentBasedName.Write("federation", hub.RequirePerson().Roster.Federation);
         return Path.GetFullPath(Path.Combine(request.Folder, federation, name));
@@ -72,8 +72,8 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
         var signed = request.Reason is { } reason
             ? await _researcher.SignAmendmentAsync(plan, HoconReader.Notebook, reason, cancellationToken)
             : _researcher.Sign(plan);
-        var reply = await OperatorClient.AnswerAsync(hub, signed, cancellationToken);
-        if (reply.Mark is { } notice)
+        var reply = await OperatorClient.RunSingleAsync(hub, signed, cancellationToken);
+        if (reply.UnverifiedNotice is { } notice)
             progress.Note(notice);
         return (StudyDetails)reply.Document;
     }
@@ -96,12 +96,12 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
         StudyPlan study, CancellationToken cancellationToken)
     {
         var request = new OperatorRequest.ShowDataset(study.Dataset, string.Join(',', study.Hospitals));
-        return hub.Memory!.KeepLabels(study.Name, await FetchColumnsAsync(request, cancellationToken));
+        return hub.StudyStore!.GetOrStoreLabels(study.Name, await FetchColumnsAsync(request, cancellationToken));
     }
 
     // A planned evaluation refers to its model by the name of the source job, not by a result. This rewrites the job in
     // the same way, so that it can be compared with the plan.
-    private static CompiledJob OutlineModel(
+    private static CompiledJob WithPlannedModelReference(
         CompiledJob job, JobSource completedSource, JobSource source, StudyPlan plan)
     {
         if (job.Terms.StartFrom is not { } sourceJob || source.FindModel().Length == 0)
@@ -109,7 +109,7 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
         var isPlanned = plan.Jobs.Any(planned => planned.Terms.Name == sourceJob);
         if (!isPlanned || !plan.Jobs.Any(planned => planned.Terms.StartFrom == sourceJob))
             return job;
-        var linked = completedSource.Set(JobSource.ModelKey, HoconWriter.WriteText(sourceJob));
+        var linked = completedSource.Set(JobSource.ModelKey, HoconWriter.FormatText(sourceJob));
         var file = linked.OpenPlanned(plan, AnalysisCatalog.BuiltIn);
         return PlanCompiler.Trim(JobSubmission.Prepare(file, plan).Job, source, plan);
     }

@@ -40,11 +40,11 @@ internal sealed class ScriptPredictor(NotebookRequest request, TrainedModel mode
     {
         if (model.Facts.Outcome == OutcomeKind.Nothing)
             throw Refuse("The job has no target, so its script sends no predictions.", "Name a target.");
-        var file = request.Job is null ? null : request.ReadJob().Rename(model.Job).Open(request.ReadVocabulary());
+        var file = request.Job is null ? null : request.ReadJob().Rename(model.Job).Open(request.ReadDefinitions());
         if (file is not { RunsScript: true })
             throw Refuse("Only its script can apply this model, and no job names it.", "Train the model again.");
         var run = file.Check(AddDictionary(file.Read()), hospitals);
-        var job = TrainableModel.Find(run.Model)!.Adopt(model.Design).Weights;
+        var job = TrainableModel.Find(run.Model)!.WithDesign(model.Design).Weights;
         var source = request.RequireFrame().ToSource();
         var patients = ReadPatients(run, job.WithheldColumns, source);
 
@@ -54,7 +54,7 @@ internal sealed class ScriptPredictor(NotebookRequest request, TrainedModel mode
             var folder = new PatientFolder(patients, patients, source);
             if (folder.Files.CheckMissing() is { } missing)
                 throw new FaultException(missing);
-            await using var trainer = new ScriptTrainer(file.PlaceScript(scratch.FullName, log: _ => { }), folder);
+            await using var trainer = new ScriptTrainer(file.CreateScriptWorkspace(scratch.FullName, log: _ => { }), folder);
             if ((await trainer.PrepareAsync(job, cancellationToken)).Fault is { } fault)
                 throw new FaultException(fault);
             return ReadAnswers(
@@ -96,7 +96,7 @@ internal sealed class ScriptPredictor(NotebookRequest request, TrainedModel mode
         var takesAll = model.Design.Listed.TakesAllColumns;
         var needed = new DataDictionary(JobColumns.ListUsed(run).Entries
             .Where(column => !unread.Contains(column.Name))
-            .Where(one => takesAll || one.Type == ColumnType.File || listed.Contains(one.Name))
+            .Where(declaredColumn => takesAll || declaredColumn.Type == ColumnType.File || listed.Contains(declaredColumn.Name))
             .Select(column => column with { Minimum = null, Maximum = null }));
 
         var table = source.Frame!.ToTable();

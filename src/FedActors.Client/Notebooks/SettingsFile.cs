@@ -9,10 +9,10 @@ namespace FedActors.Client.Notebooks;
 internal static class SettingsFile
 {
     /// <summary>The file name that faults show during these trial parses.</summary>
-    public const string Draft = "draft";
+    public const string DraftName = "draft";
 
-    /// <param name="read">Reads a text under the name <see cref="Draft"/>, and throws its faults.</param>
-    public static string Write(string section, JsonObject keys, Action<string> read)
+    /// <param name="read">Reads a text under the name <see cref="DraftName"/>, and throws its faults.</param>
+    public static string Format(string section, JsonObject keys, Action<string> read)
     {
         var tree = new JsonObject { [section] = keys };
         while (true)
@@ -23,20 +23,20 @@ internal static class SettingsFile
                 read(text);
                 return text;
             }
-            catch (FaultException e) when (e.Faults.Any(fault => FindValue(tree, fault) is not null))
+            catch (FaultException e) when (e.Faults.Any(fault => FindMistypedScalar(tree, fault) is not null))
             {
-                foreach (var value in e.Faults.Select(fault => FindValue(tree, fault)).OfType<JsonValue>())
+                foreach (var value in e.Faults.Select(fault => FindMistypedScalar(tree, fault)).OfType<JsonValue>())
                     value.Parent![value.GetPropertyName()] = new JsonArray(value.DeepClone());
             }
         }
     }
 
     // Null unless the fault is about a single value of the wrong type.
-    private static JsonValue? FindValue(JsonObject tree, Fault fault)
+    private static JsonValue? FindMistypedScalar(JsonObject tree, Fault fault)
     {
         if (fault.Number != InputFaults.WrongType)
             return null;
-        var path = fault.Where.Replace($"{Draft}: ", "", StringComparison.Ordinal).Split('.');
+        var path = fault.Where.Replace($"{DraftName}: ", "", StringComparison.Ordinal).Split('.');
         return path.Aggregate((JsonNode?)tree, (node, key) => (node as JsonObject)?[key]) as JsonValue;
     }
 }

@@ -26,11 +26,11 @@ public sealed class StudyDraft
     public StudyDraft(JsonNode? study, string? person)
     {
         if (study is not JsonObject keys)
-            throw NotebookRequest.Refuse("A study is a file, or has a name for each of its keys.");
+            throw NotebookRequest.CreateUsageFault("A study is a file, or has a name for each of its keys.");
         _keys = keys.Where(key => key.Key != JobsKey).ToDictionary();
         if (person is not null)
-            _keys.TryAdd("people", HoconWriter.List([person]));
-        var config = HoconFile.Parse(NotebookRequest.WriteFile(StudyFile.Key, _keys), HoconReader.Notebook);
+            _keys.TryAdd("people", HoconWriter.CreateList([person]));
+        var config = HoconFile.Parse(NotebookRequest.FormatHocon(StudyFile.Key, _keys), HoconReader.Notebook);
         WithoutJobs = StudyFile.ReadWithoutJobs(config, HoconReader.Notebook);
         _jobs = [.. ListJobs(keys[JobsKey])];
     }
@@ -43,7 +43,7 @@ public sealed class StudyDraft
     /// <summary>The study with its jobs.</summary>
     /// <param name="columns">The dictionary of the jobs that have none.</param>
     /// <exception cref="FaultException">A job has faults.</exception>
-    public StudyPlan Compile(ImmutableArray<DeclaredColumn> columns) => AddJobs(CompileJobs(columns));
+    public StudyPlan Compile(ImmutableArray<DeclaredColumn> columns) => WithJobs(CompileJobs(columns));
 
     /// <summary>Writes the study's file, its dictionary, and a file for each job. The command line reads them.
     /// </summary>
@@ -53,13 +53,13 @@ public sealed class StudyDraft
     public string WriteFiles(string folder, ImmutableArray<DeclaredColumn> columns, ProgressLog progress)
     {
         var entries = CompileJobs(columns);
-        var plan = AddJobs(entries);
+        var plan = WithJobs(entries);
         StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
         OutputFile.Write(folder, () => Directory.CreateDirectory(folder));
         var files = new Dictionary<string, string>();
         foreach (var (source, job) in entries)
             files[$"job-{job.Terms.Name}.conf"] = WriteJob(source, job, plan, folder);
-        files[StudyFileName] = WriteStudy(files.Keys);
+        files[StudyFileName] = FormatStudyFile(files.Keys);
         files[DictionaryFile.DefaultName] =
             HoconWriter.Write(new JsonObject { [DictionaryFile.Key] = DictionaryFile.Describe(columns) });
         OutputFile.Write(folder, () => WriteAll(folder, files));
@@ -94,13 +94,13 @@ public sealed class StudyDraft
             File.WriteAllText(path, text);
     }
 
-    private string WriteStudy(IEnumerable<string> jobFiles)
+    private string FormatStudyFile(IEnumerable<string> jobFiles)
     {
-        var config = HoconFile.Parse(NotebookRequest.WriteFile(StudyFile.Key, _keys), HoconReader.Notebook);
+        var config = HoconFile.Parse(NotebookRequest.FormatHocon(StudyFile.Key, _keys), HoconReader.Notebook);
         var keys = HoconReader.Of(config, StudyFile.Key, HoconReader.Notebook, []).ToTree();
-        keys[JobsKey] = HoconWriter.List(jobFiles);
-        return SettingsFile.Write(StudyFile.Key, keys,
-            text => StudyFile.ReadWithoutJobs(HoconFile.Parse(text, SettingsFile.Draft), SettingsFile.Draft));
+        keys[JobsKey] = HoconWriter.CreateList(jobFiles);
+        return SettingsFile.Format(StudyFile.Key, keys,
+            text => StudyFile.ReadWithoutJobs(HoconFile.Parse(text, SettingsFile.DraftName), SettingsFile.DraftName));
     }
 
     private static string WriteJob(JobSource source, CompiledJob job, StudyPlan plan, string folder)
@@ -109,8 +109,8 @@ public sealed class StudyDraft
         keys["name"] = job.Terms.Name;
         keys[DictionaryFile.Key] = DictionaryFile.Describe(JobContext.Read(job).Dictionary);
         ScriptSection.FixFolder(keys["model"], source.Path);
-        var jobText = SettingsFile.Write("job", keys,
-            text => JobSubmission.Prepare(new JobSource(text, SettingsFile.Draft).Open(plan), plan));
+        var jobText = SettingsFile.Format("job", keys,
+            text => JobSubmission.Prepare(new JobSource(text, SettingsFile.DraftName).Open(plan), plan));
         if (keys["model"] is not JsonObject model || model["file"] is not { } network)
             return jobText;
 
@@ -122,7 +122,7 @@ public sealed class StudyDraft
         return HoconWriter.Write(new JsonObject { ["job"] = keys.DeepClone() });
     }
 
-    private StudyPlan AddJobs(List<PlanCompiler.Entry> entries) =>
+    private StudyPlan WithJobs(List<PlanCompiler.Entry> entries) =>
         WithoutJobs with { Jobs = [.. entries.Select(entry => entry.Job)] };
 
     // Notebook users try each call in a simulation first. So a plan that refers to a simulated model is treated as a

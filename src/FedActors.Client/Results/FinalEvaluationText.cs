@@ -14,9 +14,9 @@ public static class FinalEvaluationText
     {
         if (result.Metrics is not { } metrics || result.Evaluation is not var (isHeldOut, _))
             return null;
-        var known = metrics.ListLeading().Where(metric => double.IsFinite(metrics.Of(metric)));
+        var known = metrics.ListLeading().Where(metric => double.IsFinite(metrics.GetValue(metric)));
         var figures = string.Join(", ", known.Select(metric => Describe(metrics, metric)));
-        var count = result.WriteTested();
+        var count = result.FormatEvaluatedPatients();
         if (NoisyMetric.FindMain(result) is { } noisy)
             figures = $"{noisy}";
         if (result.Model is null)
@@ -26,8 +26,8 @@ public static class FinalEvaluationText
 
     private static string Describe(Metrics metrics, Metric metric)
     {
-        var text = $"{MetricInfo.Of(metric).Name} {NumberText.Of(metrics.Of(metric), 4)}";
-        if (metrics.FindOwn(metric)?.FindInterval() is not var (low, high))
+        var text = $"{MetricInfo.Of(metric).Name} {NumberText.Of(metrics.GetValue(metric), 4)}";
+        if (metrics.FindCustom(metric)?.FindInterval() is not var (low, high))
             return text;
         return $"{text} ({NumberText.Of(low, 4)} to {NumberText.Of(high, 4)})";
     }

@@ -24,7 +24,7 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
     public static async Task<JobResult> ExportAsync(
         HubEndpoint hub, string job, string folder, ProgressLog progress, CancellationToken cancellationToken)
     {
-        new ResultFolder(folder).ProtectSimulation();
+        new ResultFolder(folder).ThrowIfHoldsSimulation();
         var decrypted = await OperatorClient.FetchResultAsync(hub, job, cancellationToken);
         var result = decrypted.RequireResult();
         GlobalModel? weights = null;
@@ -35,7 +35,7 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
         }
         var study =
             (await OperatorClient.FetchStudyAsync(hub, decrypted.Evidence.Claim.Study.Plan.Name, cancellationToken))
-                .Shown;
+                .DisplayDetails;
         var export = new ResultExport(decrypted.Outcome.Result!, weights, decrypted.Evidence);
         var terms = decrypted.Evidence.Claim.Job.Job.Terms;
         if (weights is not null && terms.FindFile(AttachedFile.Network) is { } network)
@@ -44,9 +44,9 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
             export = export with { Graph = graph.AsMemory() };
         }
         export.Write(folder, progress);
-        var outdatedWarning = FindOutdated(decrypted.Evidence, study);
+        var outdatedWarning = FindOutdatedWarning(decrypted.Evidence, study);
         new ResultFolder(folder).MarkOutdated(outdatedWarning);
-        if (ListUnheard(decrypted.Evidence, study) is [_, ..] unreachable)
+        if (ListUnreachableHospitals(decrypted.Evidence, study) is [_, ..] unreachable)
             progress.Note(
                 $"{StudyFaults.ResultOutdated.Code()}: {string.Join(", ", unreachable)} cannot be asked now, and "
                 + "may have replaced the data of this result.");
@@ -54,7 +54,7 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
     }
 
     /// <summary>Says who has replaced the data of a result; null if nobody has.</summary>
-    public static string? FindOutdated(ResultEvidence evidence, StudyStatus study)
+    public static string? FindOutdatedWarning(ResultEvidence evidence, StudyStatus study)
     {
         var job = evidence.Claim.Job.Job.Terms.FullName;
         if (study.ListRenewals(job) is not [_, ..] renewals)
@@ -65,10 +65,10 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
 
     // Returns the result's hospitals that cannot confirm their current snapshot. Empty for a retracted study, whose
     // data can no longer change.
-    private static List<string> ListUnheard(ResultEvidence evidence, StudyDetails study) =>
+    private static List<string> ListUnreachableHospitals(ResultEvidence evidence, StudyDetails study) =>
     [
-        .. study.Hospitals.Where(one => (one.Away || one.Use is null) && !study.Signed.Plan.IsRetracted)
-            .Select(one => one.Hospital).Intersect(evidence.Answers.Select(answer => $"{answer.Hospital}")),
+        .. study.Hospitals.Where(approval => (approval.Away || approval.Use is null) && !study.Signed.Plan.IsRetracted)
+            .Select(approval => approval.Hospital).Intersect(evidence.Answers.Select(answer => $"{answer.Hospital}")),
     ];
 
     /// <summary>Writes the files, and says how to verify them.</summary>

@@ -36,7 +36,7 @@ public sealed class ResultFolder(string path)
     /// <summary>The card of a job's model.</summary>
     public const string ModelCard = "model-card.html";
 
-    private const string OutdatedMark = "OUTDATED.txt";
+    private const string OutdatedMarkerFile = "OUTDATED.txt";
 
     /// <summary>The names of a model's files.</summary>
     public static readonly ImmutableArray<string> ModelFiles =
@@ -48,7 +48,7 @@ public sealed class ResultFolder(string path)
     public static TrainedModel ReadModel(string path)
     {
         var folder = new ResultFolder(path);
-        if (File.Exists(folder.Locate("model.json")) || !File.Exists(folder.Locate("result.json")))
+        if (File.Exists(folder.GetPath("model.json")) || !File.Exists(folder.GetPath("result.json")))
             return TrainedModel.Read(path);
         throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
             "This result predicts nothing for new patients.", path,
@@ -82,22 +82,22 @@ public sealed class ResultFolder(string path)
     /// that is not from a result.</exception>
     public void WriteResult(JobResult result)
     {
-        var tables = CsvTables.List(result).ToDictionary(CsvTables.NameFile);
-        var previousFiles = ListOwnFiles(withModel: result.WeightsSha256 is null);
+        var tables = CsvTables.List(result).ToDictionary(CsvTables.GetFileName);
+        var previousFiles = ListResultFiles(withModel: result.WeightsSha256 is null);
         foreach (var (name, table) in tables)
         {
-            if (File.Exists(Locate(name)) && !previousFiles.Contains(name) && !Holds(table))
+            if (File.Exists(GetPath(name)) && !previousFiles.Contains(name) && !ContainsTableFile(table))
                 throw new FaultException(new Fault(ClientFaults.OutputHoldsAnotherJob,
                     $"The folder holds '{name}', which is not from a result.", path,
                     "Give another folder with --out."));
         }
-        previousFiles.ForEach(name => TryDelete(Locate(name)));
-        TryDelete(Locate(SignatureFile.Name));
+        previousFiles.ForEach(name => TryDelete(GetPath(name)));
+        TryDelete(GetPath(SignatureFile.Name));
         Write("result.json", result.ToBytes());
         foreach (var (name, table) in tables)
-            Write(name, Encoding.UTF8.GetBytes(CsvTables.Write(table)));
+            Write(name, Encoding.UTF8.GetBytes(CsvTables.ToCsv(table)));
         foreach (var figure in Figures.List(result))
-            Write(NameFile(figure), Encoding.UTF8.GetBytes(PageRenderer.Render(figure)));
+            Write(GetFileName(figure), Encoding.UTF8.GetBytes(PageRenderer.Render(figure)));
         if (RegressionModel.Find(result) is { } model)
             WriteModel(model);
     }
@@ -114,7 +114,7 @@ public sealed class ResultFolder(string path)
         var description = evidence is null
             ? DataDescription.None
             : DataDescription.None with { Attribution = DescribeOrigin(evidence) };
-        ProtectSimulation();
+        ThrowIfHoldsSimulation();
         WriteResult(result);
         if (weights is not null)
             WriteModel(TrainedModel.Read(result, weights) with { Graph = graph });
@@ -126,9 +126,9 @@ public sealed class ResultFolder(string path)
     public void MarkOutdated(string? warning)
     {
         if (warning is null)
-            TryDelete(Locate(OutdatedMark));
+            TryDelete(GetPath(OutdatedMarkerFile));
         else
-            Write(OutdatedMark, Encoding.UTF8.GetBytes($"{warning}\n"));
+            Write(OutdatedMarkerFile, Encoding.UTF8.GetBytes($"{warning}\n"));
     }
 
     /// <summary>Writes a study's page, statistical report and supplement beside the folders of its jobs.</summary>
@@ -146,7 +146,7 @@ public sealed class ResultFolder(string path)
             report.Add(flow);
         foreach (var section in paper.Results)
             report.Add(section);
-        OutputFile.Write(Locate(StudyDocument), report.ToBytes());
+        OutputFile.Write(GetPath(StudyDocument), report.ToBytes());
 
         var supplement = new WordFile($"Supplement: {paper.Title}");
         if (paper.Evidence is { } evidence)
@@ -158,7 +158,7 @@ public sealed class ResultFolder(string path)
             supplement.AddHeading(section.Title);
             supplement.Add(section);
         }
-        OutputFile.Write(Locate(StudySupplement), supplement.ToBytes());
+        OutputFile.Write(GetPath(StudySupplement), supplement.ToBytes());
     }
 
     /// <summary>Writes the card of a study's model beside the folders of its jobs. The card in the job's own folder
@@ -170,7 +170,7 @@ public sealed class ResultFolder(string path)
     {
         var name = $"{job}.{ModelCard}";
         Write(name, Encoding.UTF8.GetBytes(PageRenderer.Render(card)));
-        return Locate(name);
+        return GetPath(name);
     }
 
     /// <summary>Adds the signatures to an export. <c>result.json</c> gets exactly the signed bytes.</summary>
@@ -184,8 +184,8 @@ public sealed class ResultFolder(string path)
     /// <summary>Deletes what <see cref="WriteResult"/> wrote.</summary>
     public void DeleteResult()
     {
-        foreach (var name in ListOwnFiles(withModel: false).Append("result.json").Append(SignatureFile.Name))
-            File.Delete(Locate(name));
+        foreach (var name in ListResultFiles(withModel: false).Append("result.json").Append(SignatureFile.Name))
+            File.Delete(GetPath(name));
     }
 
     /// <summary>Writes the report, and the card of a trained model. If a simulation has compared models, also writes
@@ -210,7 +210,7 @@ public sealed class ResultFolder(string path)
     {
         try
         {
-            using var file = new StreamWriter(Locate("rounds.jsonl"), append: !isFirst);
+            using var file = new StreamWriter(GetPath("rounds.jsonl"), append: !isFirst);
             file.Write(FormatRounds(rounds));
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
@@ -224,7 +224,7 @@ public sealed class ResultFolder(string path)
     /// <exception cref="FaultException">FA-3007: the results exist but cannot be read.</exception>
     public (RunSummary Summary, ImmutableArray<RoundLine> Rounds)? Read()
     {
-        if (!File.Exists(Locate("summary.json")) || !File.Exists(Locate("report.html")))
+        if (!File.Exists(GetPath("summary.json")) || !File.Exists(GetPath("report.html")))
             return null;
         var summary = Read("summary.json", ParseSummary);
         var rounds = Read("rounds.jsonl", text => text
@@ -235,9 +235,9 @@ public sealed class ResultFolder(string path)
     }
 
     /// <exception cref="FaultException">FA-3003: the folder holds a simulated training.</exception>
-    public void ProtectSimulation()
+    public void ThrowIfHoldsSimulation()
     {
-        if (File.Exists(Locate("summary.json")))
+        if (File.Exists(GetPath("summary.json")))
             throw new FaultException(new Fault(ClientFaults.OutputHoldsAnotherJob,
                 "The folder holds the results of a simulation.", path, "Give another folder with --out."));
     }
@@ -254,22 +254,22 @@ public sealed class ResultFolder(string path)
     }
 
     // A user's file may have the same name as a result table. A file counts as the table's only if its header matches.
-    private bool Holds(ResultTable table)
+    private bool ContainsTableFile(ResultTable table)
     {
-        var name = CsvTables.NameFile(table);
-        return File.Exists(Locate(name)) && Read(name, text => CsvTables.HasHeader(text, table));
+        var name = CsvTables.GetFileName(table);
+        return File.Exists(GetPath(name)) && Read(name, text => CsvTables.HasHeader(text, table));
     }
 
     // The files that belong to the result in this folder.
-    private List<string> ListOwnFiles(bool withModel)
+    private List<string> ListResultFiles(bool withModel)
     {
-        if (!File.Exists(Locate("result.json")))
+        if (!File.Exists(GetPath("result.json")))
             return [];
         try
         {
-            var result = JobResult.Parse(File.ReadAllBytes(Locate("result.json")));
-            var files = CsvTables.List(result).Where(Holds).Select(CsvTables.NameFile).ToList();
-            files.AddRange(Figures.List(result).Select(NameFile));
+            var result = JobResult.Parse(File.ReadAllBytes(GetPath("result.json")));
+            var files = CsvTables.List(result).Where(ContainsTableFile).Select(CsvTables.GetFileName).ToList();
+            files.AddRange(Figures.List(result).Select(GetFileName));
             if (withModel && (result.WeightsSha256 is not null || result.Predictor is not null))
                 files.AddRange(ModelFiles);
             return files;
@@ -284,7 +284,7 @@ public sealed class ResultFolder(string path)
     /// <exception cref="FaultException">FA-3001: the file could not be written.</exception>
     internal void WriteText(string name, string text) => Write(name, Encoding.UTF8.GetBytes(text));
 
-    internal static string NameFile(Figure figure) => $"{figure.Name}.svg";
+    internal static string GetFileName(Figure figure) => $"{figure.Name}.svg";
 
     private static string FormatRounds(IEnumerable<RoundLine> rounds) =>
         string.Concat(rounds.Select(line => JsonSerializer.Serialize(line, MetricsJson.Compact) + "\n"));
@@ -295,18 +295,18 @@ public sealed class ResultFolder(string path)
         using var json = JsonDocument.Parse(text);
         var schema = json.RootElement.TryGetProperty("schema", out var value) ? value.GetString() : null;
         if (schema is not null && schema != RunSummary.CurrentSchema)
-            throw Unreadable("summary.json", $"another version of FedActors wrote them ({schema})");
+            throw CreateUnreadableFault("summary.json", $"another version of FedActors wrote them ({schema})");
         return JsonSerializer.Deserialize<RunSummary>(text, MetricsJson.Indented)!;
     }
 
-    private string Locate(string name) => Path.Combine(path, name);
+    private string GetPath(string name) => Path.Combine(path, name);
 
     private void Write(string name, byte[] content) => Write(name, file => file.Write(content));
 
     private void Write(string name, Action<Stream> write)
     {
         // The temporary file is in the same folder, because a rename is atomic only there.
-        var temporary = Locate($".{name}.{Environment.ProcessId}.tmp");
+        var temporary = GetPath($".{name}.{Environment.ProcessId}.tmp");
         try
         {
             Directory.CreateDirectory(path);
@@ -315,13 +315,13 @@ public sealed class ResultFolder(string path)
                 write(file);
                 file.Flush(flushToDisk: true);
             }
-            File.Move(temporary, Locate(name), overwrite: true);
+            File.Move(temporary, GetPath(name), overwrite: true);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             TryDelete(temporary);
             throw new FaultException(new Fault(FileFaults.OutputUnwritable,
-                $"A result could not be written: {failure.Message}", Locate(name),
+                $"A result could not be written: {failure.Message}", GetPath(name),
                 "Free space, or choose another folder with --out. Then run the same command again. A simulation "
                     + "continues after its last committed round."));
         }
@@ -343,19 +343,19 @@ public sealed class ResultFolder(string path)
     {
         try
         {
-            return parse(File.ReadAllText(Locate(name)));
+            return parse(File.ReadAllText(GetPath(name)));
         }
         catch (JsonException failure)
         {
-            throw Unreadable(name, $"line {failure.LineNumber + 1} has invalid or unexpected JSON");
+            throw CreateUnreadableFault(name, $"line {failure.LineNumber + 1} has invalid or unexpected JSON");
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw Unreadable(name, failure.Message);
+            throw CreateUnreadableFault(name, failure.Message);
         }
     }
 
-    private FaultException Unreadable(string name, string reason) => new(new Fault(
+    private FaultException CreateUnreadableFault(string name, string reason) => new(new Fault(
         DescribeFaults.ResultUnreadable, $"The results of a finished run cannot be read: {reason}.",
-        Locate(name), "Choose another folder with --out, or start over with --fresh."));
+        GetPath(name), "Choose another folder with --out, or start over with --fresh."));
 }

@@ -25,11 +25,11 @@ public sealed record RisksUntil(double Time, double[] Risks);
 /// <summary>Applies a trained model to a user's local table.</summary>
 public sealed class TablePredictor
 {
-    private const string AnswerColumn = "prediction";
+    private const string PredictionColumn = "prediction";
 
     private readonly TrainedModel _model;
     private readonly string[] _files;
-    private readonly HashSet<string> _needed;
+    private readonly HashSet<string> _requiredColumns;
     private readonly CancellationToken _cancellationToken;
 
     /// <param name="source">As <see cref="TableFiles.ChooseSource"/> gives it for these files.</param>
@@ -43,18 +43,18 @@ public sealed class TablePredictor
         _files = files;
         _cancellationToken = cancellationToken;
         var inputs = model.Design.Columns;
-        _needed = new(inputs.Select(input => input.Name), StringComparer.OrdinalIgnoreCase);
-        _needed.UnionWith(model.Design.Files);
+        _requiredColumns = new(inputs.Select(input => input.Name), StringComparer.OrdinalIgnoreCase);
+        _requiredColumns.UnionWith(model.Design.Files);
         if (readsTarget)
-            _needed.UnionWith(model.Design.Target.Columns);
+            _requiredColumns.UnionWith(model.Design.Target.Columns);
 
         // An expression needs its columns as they were declared. A plain input is read more leniently.
         var computed = model.Design.FillsMissing
             ? new StoredVariables(model.Design.Variables, inputs).ListSources(model.Design.Inputs).Entries
             : inputs;
-        var variableSources = model.Variables.ListSources(_needed).Entries;
+        var variableSources = model.Variables.ListSources(_requiredColumns).Entries;
         var sources = new DataDictionary(computed.UnionBy(variableSources, column => column.Name));
-        _needed.UnionWith(sources.Entries.Select(column => column.Name));
+        _requiredColumns.UnionWith(sources.Entries.Select(column => column.Name));
 
         var table = Read(source);
         if (new EncoderCheck(table).FindFaults(model.Facts.Encoders, source).ToList() is [_, ..] encoderFaults)
@@ -63,20 +63,20 @@ public sealed class TablePredictor
         if (TableRules.FindMissing(sources.Entries.Select(column => column.Name), table) is { } missing)
             throw new FaultException(missing with { Where = "the new patients" });
         if (!sources.Entries.IsEmpty)
-            table = AddVariables(table, CheckWithoutRanges(table, sources, source));
-        Table = model.Known(table);
+            table = WithVariables(table, CheckWithoutRanges(table, sources, source));
+        Table = model.NormalizeValues(table);
         Network = model.Facts.Network is not null ? new NetworkPredictor(model, source.Folders) : null;
-        Numbers = Network?.Predict(Table, cancellationToken) ?? model.Predict(Table);
-        Risks = model.Baseline is { } baseline ? SplitRisks(baseline, Numbers) : [];
-        Concerns = [.. table.Notes, .. ListConcerns(), .. Network?.Notes ?? []];
-        Notes = [.. model.Notes, .. ListAdvice(table), .. Concerns];
+        RawOutputs = Network?.Predict(Table, cancellationToken) ?? model.Predict(Table);
+        Risks = model.Baseline is { } baseline ? SplitRisks(baseline, RawOutputs) : [];
+        RowNotes = [.. table.Notes, .. ListConcerns(), .. Network?.Notes ?? []];
+        Notes = [.. model.Notes, .. ListAdvice(table), .. RowNotes];
     }
 
     /// <summary>The input table, with values converted to the model's spelling.</summary>
     public Table Table { get; }
 
     /// <summary>As <see cref="TrainedModel.Predict"/> gives them.</summary>
-    public double[] Numbers { get; }
+    public double[] RawOutputs { get; }
 
     /// <summary>Has the predicted masks; null unless the model is a network.</summary>
     public NetworkPredictor? Network { get; }
@@ -88,20 +88,20 @@ public sealed class TablePredictor
     public ImmutableArray<string> Notes { get; }
 
     /// <summary>Those of the <see cref="Notes"/> that concern single rows.</summary>
-    public ImmutableArray<string> Concerns { get; }
+    public ImmutableArray<string> RowNotes { get; }
 
     /// <summary>Returns each row's prediction: a number, a class name, or null if the model cannot predict the row. For
     /// a survival model, it is the risk at the last time.</summary>
-    public object?[] ListAnswers() => ListAnswers(_model.Facts, Risks is [.., var last] ? last.Risks : Numbers);
+    public object?[] ListPredictions() => ListAnswers(_model.Facts, Risks is [.., var last] ? last.Risks : RawOutputs);
 
     // Type inference reads a column with only F as boolean, and a column with only 1 as a number.
     private Table RereadCategoriesAsText(Table table, IEnumerable<DeclaredColumn> columns)
     {
-        var categories = columns.Where(one => one.Type == ColumnType.Category).Select(one => one.Name);
+        var categories = columns.Where(declaredColumn => declaredColumn.Type == ColumnType.Category).Select(declaredColumn => declaredColumn.Name);
         var misread = categories.Distinct().Select(table.Find).OfType<Column>().Where(column => !column.IsText)
             .Select(column => column.Name).ToList();
-        if (misread.Count > 0 && AreRead("read_csv"))
-            return ReadWith($"types = {TableFiles.WriteAsText(misread)}");
+        if (misread.Count > 0 && AreAllReadBy("read_csv"))
+            return ReadWith($"types = {TableFiles.BuildTextTypes(misread)}");
         return table;
     }
 
@@ -111,7 +111,7 @@ public sealed class TablePredictor
         return [.. baseline.Times.Select((time, k) => new RisksUntil(time, [.. rows.Select(row => row[k])]))];
     }
 
-    /// <summary>As <see cref="ListAnswers()"/>, for any <see cref="Numbers"/> of this model.</summary>
+    /// <summary>As <see cref="ListPredictions()"/>, for any <see cref="RawOutputs"/> of this model.</summary>
     internal static object?[] ListAnswers(ModelMetadata model, double[] numbers)
     {
         if (model.Outcome != OutcomeKind.Class)
@@ -138,7 +138,7 @@ public sealed class TablePredictor
     /// <exception cref="FaultException">A value breaks another part of its declaration.</exception>
     private static Table CheckWithoutRanges(Table table, DataDictionary needed, PatientSource source)
     {
-        var unbounded = new DataDictionary(needed.Entries.Select(one => one with { Minimum = null, Maximum = null }));
+        var unbounded = new DataDictionary(needed.Entries.Select(entry => entry with { Minimum = null, Maximum = null }));
         table = new DictionaryCheck(table, source).Apply(unbounded);
         var check = new DictionaryCheck(table, source);
         var notes = needed.Entries.Where(column => !check.Passes(column)).Select(column =>
@@ -150,9 +150,9 @@ public sealed class TablePredictor
     }
 
     // A derived variable replaces a user's column of the same name, which may mean something else.
-    private Table AddVariables(Table table, Table declared)
+    private Table WithVariables(Table table, Table declared)
     {
-        var variables = _model.Variables.Compute(_needed, declared);
+        var variables = _model.Variables.Compute(_requiredColumns, declared);
         var shadowed = variables.Select(variable => table.Find(variable.Name)).OfType<Column>();
         return table with
         {
@@ -167,9 +167,9 @@ public sealed class TablePredictor
         var addedColumns = new OrderedDictionary<string, object?[]>(StringComparer.OrdinalIgnoreCase);
         foreach (var (time, risks) in Risks.Count > 1 ? Risks : [])
             addedColumns[$"risk_{NumberText.Of(time)}"] = ListAnswers(_model.Facts, risks);
-        addedColumns[AnswerColumn] = ListAnswers();
+        addedColumns[PredictionColumn] = ListPredictions();
         // The table can be the result of an earlier prediction.
-        var columns = table.Columns.RemoveAll(one => addedColumns.ContainsKey(one.Name));
+        var columns = table.Columns.RemoveAll(item => addedColumns.ContainsKey(item.Name));
         csv.WriteRecord(columns.Select(column => column.Name).Concat(addedColumns.Keys).ToArray());
         for (var row = 0; row < table.Rows; row++)
         {
@@ -187,7 +187,7 @@ public sealed class TablePredictor
                 + $"{NumberText.Of(baseline.Times.Max())}.";
         foreach (var column in design.Columns.Select(input => table.Find(input.Name)).OfType<Column>())
         {
-            if (ColumnChecks.PointsAdvice(column, table) is { } advice)
+            if (ColumnChecks.GetThousandsSeparatorAdvice(column, table) is { } advice)
                 yield return $"'{column.Name}': {advice}";
         }
     }
@@ -202,22 +202,22 @@ public sealed class TablePredictor
     private Table ReadAsWritten()
     {
         var copy = Table;
-        if (AreRead("read_csv"))
+        if (AreAllReadBy("read_csv"))
             copy = ReadWith("all_varchar = true, header = true");
-        else if (AreRead("read_json"))
-            copy = ReadWith($"columns = {TableFiles.WriteAsText(Table.Columns.Select(column => column.Name))}");
+        else if (AreAllReadBy("read_json"))
+            copy = ReadWith($"columns = {TableFiles.BuildTextTypes(Table.Columns.Select(column => column.Name))}");
         return copy.Rows == Table.Rows ? copy : Table;
     }
 
-    private bool AreRead(string reader) =>
-        _files.Length > 0 && _files.All(file => PatientSqlQuery.ReaderOf(file) == reader);
+    private bool AreAllReadBy(string reader) =>
+        _files.Length > 0 && _files.All(file => PatientSqlQuery.GetReaderFunction(file) == reader);
 
     private Table ReadWith(string options)
     {
-        var from = TableFiles.WriteReading([.. _files.Select(Path.GetFullPath)], missingMarkers: [], options);
+        var from = TableFiles.BuildReaderCall([.. _files.Select(Path.GetFullPath)], missingMarkers: [], options);
         return Read(TableFiles.ChooseSource([], $"SELECT * FROM {from}"));
     }
 
     private Table Read(PatientSource source) =>
-        PatientSqlQuery.ReadAny(source, name => !_needed.Contains(name), _cancellationToken).Table;
+        PatientSqlQuery.ReadAny(source, name => !_requiredColumns.Contains(name), _cancellationToken).Table;
 }

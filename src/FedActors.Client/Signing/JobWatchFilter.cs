@@ -27,7 +27,7 @@ internal sealed class JobWatchFilter(ProgressLog progress)
         if (progress.IsBrief && (isRoutine || isOldFailure))
             return;
         foreach (var line in text.Split('\n'))
-            progress.Say(UnverifiedReply.LineLead + line);
+            progress.Say(UnverifiedReply.LinePrefix + line);
         _saidAt = progress.Clock.GetTimestamp();
     }
 }

@@ -22,7 +22,7 @@ namespace FedActors.Client.Signing;
 /// <exception cref="FaultException">FA-7206: the endpoint has no identity.</exception>
 public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ReconnectDelay = TimeSpan.FromSeconds(1);
 
     // A hub may restart while a job runs.
     private static readonly TimeSpan MaxOutage = TimeSpan.FromMinutes(5);
@@ -33,12 +33,12 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     /// and is sent as it is.</summary>
     public OperatorRequest.ProposeStudy SignStudy(string file)
     {
-        if (!file.EndsWith(LocalStudyStore.SignedEnding, StringComparison.Ordinal))
+        if (!file.EndsWith(LocalStudyStore.SignedExtension, StringComparison.Ordinal))
             return Sign(StudyFile.Read(file, onNote: progress.Note));
         try
         {
             var signed = JsonSerializer.Deserialize<SignedStudy>(File.ReadAllText(file), StudyJson.Options);
-            return Propose(signed ?? throw new JsonException());
+            return CreateProposal(signed ?? throw new JsonException());
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {
@@ -78,7 +78,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         if (newest.IsRetracted)
             throw new FaultException(
                 new Fault(StudyFaults.StudyEnded, newest.DescribeEnd(), name, "Nothing is left to do."));
-        return Send(
+        return SignProposal(
             newest with { Version = newest.Version + 1, Reason = "The study is retracted.", IsRetracted = true });
     }
 
@@ -138,24 +138,24 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         if (finalStatus.IsDone)
             return;
         throw new FaultException(finalStatus.Fault?.ToFault() ?? new Fault(JobFaults.JobFailed,
-            $"{UnverifiedReply.Lead}Job '{finalStatus.Name}' has {finalStatus.Stage}: {finalStatus.Reason}", "",
+            $"{UnverifiedReply.SentencePrefix}Job '{finalStatus.Name}' has {finalStatus.Stage}: {finalStatus.Reason}", "",
             "'fedactors job show' says more."));
     }
 
     internal OperatorRequest.ProposeStudy Sign(StudyPlan plan)
     {
         if (plan.Version == 1
-            && StudyRules.CheckCase(plan.Name, hub.Memory!.ListStudies(), "study.name") is { } caseConflict)
+            && StudyRules.CheckCase(plan.Name, hub.StudyStore!.ListStudies(), "study.name") is { } caseConflict)
             throw new FaultException(caseConflict);
         var planned = StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
-        progress.Note(StudyAccess.Derive(plan, planned, StudyAccess.DefaultMinCount).Forecast());
-        return Send(plan);
+        progress.Note(StudyAccess.Derive(plan, planned, StudyAccess.DefaultMinCount).DescribeForResearcher());
+        return SignProposal(plan);
     }
 
-    private OperatorRequest.ProposeStudy Send(StudyPlan plan) =>
-        Propose(SignedStudy.Sign(_person.Roster.Federation, plan, _person.Name, _person.SiteKey));
+    private OperatorRequest.ProposeStudy SignProposal(StudyPlan plan) =>
+        CreateProposal(SignedStudy.Sign(_person.Roster.Federation, plan, _person.Name, _person.SiteKey));
 
-    private static OperatorRequest.ProposeStudy Propose(SignedStudy study) =>
+    private static OperatorRequest.ProposeStudy CreateProposal(SignedStudy study) =>
         new(JsonSerializer.Serialize(study, StudyJson.Options)) { Files = [.. study.Plan.ListFiles()] };
 
     internal async Task<Submitted> SubmitAsync(
@@ -163,15 +163,15 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     {
         var job = Sign(PlannedRuns.Choose(submission.Job, study, progress), study, path);
         var request = new OperatorRequest.SubmitJob(
-            JsonSerializer.Serialize(job, StudyJson.Options), path, study.CountEnds(job.Job.Terms.FullName))
+            JsonSerializer.Serialize(job, StudyJson.Options), path, study.GetUnverifiedEndCount(job.Job.Terms.FullName))
         {
             Files = [.. submission.Files.Intersect(job.Job.Terms.Files)],
         };
-        var reply = await OperatorClient.AnswerAsync(hub, request, cancellationToken);
+        var reply = await OperatorClient.RunSingleAsync(hub, request, cancellationToken);
         var accepted = (JobAccepted)reply.Document;
         if (study.DescribeReview(accepted.Job) is { } review)
             progress.Note(review);
-        return new Submitted(accepted, reply.Text, reply.Mark);
+        return new Submitted(accepted, reply.Text, reply.UnverifiedNotice);
     }
 
     private SignedJob Sign(CompiledJob job, VerifiedStudy study, string path)
@@ -244,11 +244,11 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
                 if (progress.Clock.GetElapsedTime(unreachableSince.Value) > MaxOutage)
                     throw;
             }
-            await Task.Delay(Pause, progress.Clock, cancellationToken);
+            await Task.Delay(ReconnectDelay, progress.Clock, cancellationToken);
         }
     }
 }
 
 /// <summary>The hub's answer to a submitted job.</summary>
 /// <inheritdoc cref="VerifiedReply" path="/param"/>
-public sealed record Submitted(JobAccepted Document, string Text, string? Mark);
+public sealed record Submitted(JobAccepted Document, string Text, string? UnverifiedNotice);

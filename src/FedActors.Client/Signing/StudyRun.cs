@@ -19,7 +19,7 @@ namespace FedActors.Client.Signing;
 /// <param name="Job">Its name in the study.</param>
 public sealed record PlannedOutcome(string Job, string Folder, JobResult? Result, Fault? Fault)
 {
-    /// <inheritdoc cref="Chapter.Run"/>
+    /// <inheritdoc cref="ReportedJob.Run"/>
     public string Run { get; init; } = "";
 
     /// <summary>Writes the report of a whole study, with its failed jobs.</summary>
@@ -31,17 +31,17 @@ public sealed record PlannedOutcome(string Job, string Folder, JobResult? Result
         string folder, ProgressLog progress)
     {
         var byHospital = planned.Where(job => job.Limits.ShowsHospitals).Select(job => job.Job.ShortName).ToHashSet();
-        var reportedJobs = outcomes.Select(one => new Chapter(one.Job, one.Result)
+        var reportedJobs = outcomes.Select(outcome => new ReportedJob(outcome.Job, outcome.Result)
         {
-            Fault = one.Fault,
-            Run = one.Run,
-            ShowsHospitals = byHospital.Contains(one.Job),
+            Fault = outcome.Fault,
+            Run = outcome.Run,
+            ShowsHospitals = byHospital.Contains(outcome.Job),
         });
         new ResultFolder(folder).WriteStudy(new StudyPaper(study, [.. reportedJobs], history));
         progress.Say($"The study's report is {Path.Combine(folder, ResultFolder.StudyPage)}. "
             + $"{ResultFolder.StudyDocument} and {ResultFolder.StudySupplement} beside it have the same for Word.");
-        var results = outcomes.Select(one => one.Result).OfType<JobResult>().ToList();
-        foreach (var trained in outcomes.Where(one => one.Result?.ModelSha256 is not null))
+        var results = outcomes.Select(outcome => outcome.Result).OfType<JobResult>().ToList();
+        foreach (var trained in outcomes.Where(outcome => outcome.Result?.ModelSha256 is not null))
         {
             var card = ModelCardView.Collect(study, trained.Result!, results, isSimulation: history is null);
             var file = new ResultFolder(folder).WriteStudyCard(trained.Job, card);
@@ -93,7 +93,7 @@ public sealed class StudyRun(HubEndpoint hub, ProgressLog progress)
         var record = await _researcher.FetchStudyAsync(study.Plan.Name, cancellationToken);
         var history = new StudyHistory(study.Versions, record.Timelines, Identify)
         {
-            Submitted = [.. record.Jobs.Select(job => job.Terms.FullName)],
+            SubmittedJobs = [.. record.Jobs.Select(job => job.Terms.FullName)],
         };
         var jobs = new StudyReader(AnalysisCatalog.BuiltIn.Create).ReadPlanned(study.Signed).Known;
         PlannedOutcome.Report(study.Plan, jobs, outcomes, history, folder, progress);

@@ -45,12 +45,12 @@ public sealed class DecryptedResult
         using var reader = person.ReadReaderKey();
         if (export.Result.Open(person.SiteKey.Public.Hash, reader) is not var (key, bytes)
             || JobOutcome.Parse(bytes) is not { } outcome)
-            throw UnverifiedReply.Refuse("Your key does not open the result that the hub has sent.");
+            throw UnverifiedReply.CreateVerificationFault("Your key does not open the result that the hub has sent.");
 
         var members = person.Members;
         var evidence = CollectEvidence(export, key, outcome, members);
         if (evidence.FindInvalidSignature(members.Roster, members.ListFormerKeys) is { } forgery)
-            throw UnverifiedReply.Refuse(forgery.What);
+            throw UnverifiedReply.CreateVerificationFault(forgery.What);
         if (evidence.FindLackOfSigners() is { } lack)
             throw new FaultException(lack with { What = $"{lack.What} A revoked or replaced key does not count." });
         return new DecryptedResult(key, outcome, evidence);
@@ -72,8 +72,8 @@ public sealed class DecryptedResult
         var result = RequireResult();
         if (ResultPart.Model.Decrypt(_key, encrypted) is { } bytes && Digest.Of(bytes) is var hash
             && $"{hash}" == result.WeightsSha256)
-            return GlobalModel.Unread(bytes, hash).As(result.ModelFacts!.Layout);
-        throw UnverifiedReply.Refuse("The hub has sent other weights than the hospitals have signed.");
+            return GlobalModel.WithUnknownLayout(bytes, hash).As(result.ModelFacts!.Layout);
+        throw UnverifiedReply.CreateVerificationFault("The hub has sent other weights than the hospitals have signed.");
     }
 
     private static ResultEvidence CollectEvidence(
@@ -99,7 +99,7 @@ public sealed class DecryptedResult
             return true;
         if (members.HasFormerKey(verdict.Hospital))
             return false;
-        throw UnverifiedReply.Refuse(
+        throw UnverifiedReply.CreateVerificationFault(
             $"The hub has sent a verdict on the result that {verdict.Hospital} has not signed.");
     }
 

@@ -19,52 +19,52 @@ namespace FedActors.Client.Verification;
 internal sealed class LocalStudyStore(string folder, Action<string> warn)
 {
     /// <summary>The extension of a file that holds a signed study version.</summary>
-    public const string SignedEnding = ".signed";
+    public const string SignedExtension = ".signed";
 
     private const string VersionFile = "versions";
     private const string DictionaryFile = "dictionary";
-    private const string JobEnding = ".job";
+    private const string JobExtension = ".job";
 
-    private readonly ConcurrentDictionary<string, object> _unstored = [];
+    private readonly ConcurrentDictionary<string, object> _unsavedRecords = [];
 
     /// <summary>Returns the path of a version's local copy, which the author can resend if the hub loses it.</summary>
     /// <param name="index">The zero-based index in the study's list of versions.</param>
-    public string LocateVersion(string study, int index) =>
-        Path.Combine(Locate(study), $"version-{index + 1}{SignedEnding}");
+    public string GetVersionPath(string study, int index) =>
+        Path.Combine(GetStudyFolder(study), $"version-{index + 1}{SignedExtension}");
 
     /// <param name="name">STUDY.JOB.</param>
-    public string LocateJob(string name) => Path.Combine(Locate(name.Split('.')[0]), name + JobEnding);
+    public string GetJobPath(string name) => Path.Combine(GetStudyFolder(name.Split('.')[0]), name + JobExtension);
 
     /// <summary>Null if this machine has not seen the study.</summary>
     /// <exception cref="FaultException">FA-8216: the file is damaged.</exception>
     public KnownStudyVersions? FindStudy(string study) =>
-        StudyRules.IsName(study) ? Read<KnownStudyVersions>(Path.Combine(Locate(study), VersionFile)) : null;
+        StudyRules.IsName(study) ? Read<KnownStudyVersions>(Path.Combine(GetStudyFolder(study), VersionFile)) : null;
 
     /// <summary>Null if the person has submitted no such job from this machine.</summary>
     /// <param name="name">STUDY.JOB.</param>
     /// <inheritdoc cref="FindStudy" path="/exception"/>
-    public JobHeader? FindJob(string name) => HospitalId.IsPlain(name) ? Read<JobHeader>(LocateJob(name)) : null;
+    public JobHeader? FindJob(string name) => HospitalId.IsPlain(name) ? Read<JobHeader>(GetJobPath(name)) : null;
 
     /// <summary>The jobs that the person has submitted to a study from this machine.</summary>
     /// <inheritdoc cref="FindStudy" path="/exception"/>
     public IEnumerable<JobHeader> ListJobs(string study)
     {
-        string[] files = Directory.Exists(Locate(study)) ? Directory.GetFiles(Locate(study), $"*{JobEnding}") : [];
+        string[] files = Directory.Exists(GetStudyFolder(study)) ? Directory.GetFiles(GetStudyFolder(study), $"*{JobExtension}") : [];
         return files.Order(StringComparer.Ordinal).Select(Read<JobHeader>).OfType<JobHeader>();
     }
 
     /// <summary>The names of the studies that this machine has seen.</summary>
     public IEnumerable<string> ListStudies() =>
-        ListFolders().Where(study => File.Exists(Path.Combine(Locate(study), VersionFile)));
+        ListFolders().Where(study => File.Exists(Path.Combine(GetStudyFolder(study), VersionFile)));
 
     /// <summary>Returns the full names (STUDY.JOB) of the user's jobs that have this short name.</summary>
-    public List<string> Complete(string job)
+    public List<string> FindFullJobNames(string job)
     {
         var names = ListFolders().Select(study => $"{study}.{job}");
         return [.. names.Where(name => FindJob(name) is not null)];
     }
 
-    public void Remember(VerifiedStudy study)
+    public void Save(VerifiedStudy study)
     {
         var summary = study.Summarise();
         var name = study.Plan.Name;
@@ -72,25 +72,25 @@ internal sealed class LocalStudyStore(string folder, Action<string> warn)
         if (storedCount >= summary.Versions.Length)
             return;
         foreach (var (index, version) in study.Versions.Index().Skip(storedCount))
-            Write(LocateVersion(name, index), version);
-        Write(Path.Combine(Locate(name), VersionFile), summary);
+            Write(GetVersionPath(name, index), version);
+        Write(Path.Combine(GetStudyFolder(name), VersionFile), summary);
     }
 
     /// <param name="job">A job that the hub has accepted.</param>
     public void Remember(JobHeader job)
     {
-        if (FindJob(job.Terms.FullName)?.IsSameAs(job) != true)
-            Write(LocateJob(job.Terms.FullName), job);
+        if (FindJob(job.Terms.FullName)?.IsSameIgnoringAuthor(job) != true)
+            Write(GetJobPath(job.Terms.FullName), job);
     }
 
     /// <summary>Returns the columns with the labels and order that were first stored for this study, and stores any new
     /// columns. A notebook derives a job's name from its content, so changed labels would turn the same query into a
     /// new job that spends privacy budget again.</summary>
-    public ImmutableArray<DeclaredColumn> KeepLabels(string study, ImmutableArray<DeclaredColumn> columns)
+    public ImmutableArray<DeclaredColumn> GetOrStoreLabels(string study, ImmutableArray<DeclaredColumn> columns)
     {
         if (!StudyRules.IsName(study))
             return columns;
-        var file = Path.Combine(Locate(study), DictionaryFile);
+        var file = Path.Combine(GetStudyFolder(study), DictionaryFile);
         var stored = Read<DeclaredColumn[]>(file) ?? [];
 
         // A column's text is its declaration without the labels.
@@ -104,11 +104,11 @@ internal sealed class LocalStudyStore(string folder, Action<string> warn)
     private IEnumerable<string> ListFolders() =>
         Directory.Exists(folder) ? Directory.GetDirectories(folder).Select(study => Path.GetFileName(study)) : [];
 
-    private string Locate(string study) => Path.Combine(folder, study);
+    private string GetStudyFolder(string study) => Path.Combine(folder, study);
 
     private T? Read<T>(string file) where T : class
     {
-        if (_unstored.TryGetValue(file, out var stored))
+        if (_unsavedRecords.TryGetValue(file, out var stored))
             return (T)stored;
         try
         {
@@ -128,11 +128,11 @@ internal sealed class LocalStudyStore(string folder, Action<string> warn)
         {
             PrivateFile.MakeFolder(Path.GetDirectoryName(file)!);
             PrivateFile.ReplaceShared(file, JsonSerializer.SerializeToUtf8Bytes(value, StudyJson.Options));
-            _unstored.TryRemove(file, out _);
+            _unsavedRecords.TryRemove(file, out _);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _unstored[file] = value;
+            _unsavedRecords[file] = value;
             warn($"{FileFaults.OutputUnwritable.Code()}: {file} cannot be written. So a later command would not notice "
                 + "if the hub went back to an older version or job. Let this user write the identity folder.");
         }

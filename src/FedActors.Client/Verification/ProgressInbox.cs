@@ -84,7 +84,7 @@ public sealed class ProgressInbox(Digest job)
     private JobProgressReport? Read(EncryptedProgress progress, HybridKey reader, Roster roster)
     {
         using var key = progress.Boxes.Select(wrappedKey => wrappedKey.Open(reader))
-            .FirstOrDefault(one => one is not null);
+            .FirstOrDefault(secretKey => secretKey is not null);
         if (key is null || roster.KeyOf(progress.Hospital) is not { } signer)
             return null;
         return progress.Read(key, job, signer.Verifies) is { } text ? JobProgressReport.Parse(text) : null;

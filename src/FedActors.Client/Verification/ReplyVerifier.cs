@@ -24,21 +24,21 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
     public VerifiedReply Check(OperatorRequest request, OperatorReply reply, KnownStudyVersions? knownVersions) =>
         (request, reply.Document) switch
         {
-            (ShowStudy requested, StudyDetails study) => Show(CheckStudy(requested.Name, study, knownVersions)),
+            (ShowStudy requested, StudyDetails study) => CreateStudyReply(CheckStudy(requested.Name, study, knownVersions)),
             (ProposeStudy sent, StudyDetails study) =>
-                CheckProposal(ReadSent<SignedStudy>(sent.Signed), study, knownVersions),
+                CheckProposal(ParseSigned<SignedStudy>(sent.Signed), study, knownVersions),
             (ShowDataset requested, DatasetDetails dataset) => CheckDataset(requested, dataset),
-            (ListMembers, MemberListing listing) => ShowOwnMembers(listing),
-            (SubmitJob sent, JobAccepted job) => CheckSubmission(ReadSent<SignedJob>(sent.Signed), job),
+            (ListMembers, MemberListing listing) => CreateLocalMembersReply(listing),
+            (SubmitJob sent, JobAccepted job) => CheckSubmission(ParseSigned<SignedJob>(sent.Signed), job),
             (PullRequests, RequestListing listing) => CheckRequests(listing),
-            _ => Fits(request, reply.Document) ? Quote(reply.Document) : throw UnverifiedReply.RefuseKind(),
+            _ => MatchesRequest(request, reply.Document) ? MarkUnverified(reply.Document) : throw UnverifiedReply.CreateWrongTypeFault(),
         };
 
     /// <summary>The study that a request is about; null if it is about none.</summary>
-    public static string? NameStudy(OperatorRequest request) => request switch
+    public static string? GetStudyName(OperatorRequest request) => request switch
     {
         ShowStudy requested => requested.Name,
-        ProposeStudy sent => ReadSent<SignedStudy>(sent.Signed).Plan.Name,
+        ProposeStudy sent => ParseSigned<SignedStudy>(sent.Signed).Plan.Name,
         _ => null,
     };
 
@@ -50,8 +50,8 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
     {
         var study = VerifiedStudy.Check(details, name, members, store.ListJobs(name), knownVersions);
         if (knownVersions is not null)
-            study.RequireVersions(knownVersions, index => store.LocateVersion(name, index));
-        store.Remember(study);
+            study.RequireVersions(knownVersions, index => store.GetVersionPath(name, index));
+        store.Save(study);
         return study;
     }
 
@@ -64,35 +64,35 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
     {
         RequireJob(name, job.Job.Terms.FullName);
         if (!job.HasValidSignature(members.Roster) && !members.HasFormerKeySigned(job.Author, job.Hash, job.Signature))
-            throw UnverifiedReply.Refuse("The hub has sent a job that no researcher has signed.");
+            throw UnverifiedReply.CreateVerificationFault("The hub has sent a job that no researcher has signed.");
         if (store.FindJob(job.Job.Terms.FullName) is not { } local)
             return false;
-        if (!local.IsSameAs(job.ToHeader()))
+        if (!local.IsSameIgnoringAuthor(job.ToHeader()))
             throw new FaultException(new Fault(StudyFaults.SignatureWrong,
                 $"The hub answers about another job than the one that you have signed as '{name}'.", "",
                 "If the hub was restored from a backup, a colleague may have taken this name. Then delete "
-                    + $"{store.LocateJob(local.Terms.FullName)} to read her job. Else tell the federation's office."));
+                    + $"{store.GetJobPath(local.Terms.FullName)} to read her job. Else tell the federation's office."));
         return true;
     }
 
-    private static T ReadSent<T>(string json) => JsonSerializer.Deserialize<T>(json, StudyJson.Options)!;
+    private static T ParseSigned<T>(string json) => JsonSerializer.Deserialize<T>(json, StudyJson.Options)!;
 
-    private static VerifiedReply Show(VerifiedStudy study)
+    private static VerifiedReply CreateStudyReply(VerifiedStudy study)
     {
-        var sanitized = UnverifiedReply.RemoveControls(study.Shown);
-        var notice = UnverifiedReply.Mark("What this says about the jobs, the times of proposals and who is away");
+        var sanitized = UnverifiedReply.RemoveControlCharacters(study.DisplayDetails);
+        var notice = UnverifiedReply.FormatNotice("What this says about the jobs, the times of proposals and who is away");
         return new VerifiedReply(sanitized, notice);
     }
 
-    private static VerifiedReply Quote(HubReply reply)
+    private static VerifiedReply MarkUnverified(HubReply reply)
     {
-        var document = RemoveFigures(UnverifiedReply.RemoveControls(reply));
+        var document = RemoveMetrics(UnverifiedReply.RemoveControlCharacters(reply));
         if (document is JobStatus { Fault: { } fault } status)
-            document = status with { Fault = UnverifiedReply.Quote(RequireNumber(fault), addsPrefix: true) };
-        return new VerifiedReply(document, UnverifiedReply.Mark("This answer"));
+            document = status with { Fault = UnverifiedReply.Quote(RequireKnownFaultCode(fault), addsPrefix: true) };
+        return new VerifiedReply(document, UnverifiedReply.FormatNotice("This answer"));
     }
 
-    private static FailureReply.Reason RequireNumber(FailureReply.Reason fault)
+    private static FailureReply.Reason RequireKnownFaultCode(FailureReply.Reason fault)
     {
         try
         {
@@ -100,12 +100,12 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
         }
         catch (FormatException)
         {
-            throw UnverifiedReply.Refuse("The hub names a fault that does not exist.");
+            throw UnverifiedReply.CreateVerificationFault("The hub names a fault that does not exist.");
         }
     }
 
     // Metrics derive from aggregates that the hub cannot read. Only the hospitals' signed reports may supply them.
-    private static HubReply RemoveFigures(HubReply reply) => reply switch
+    private static HubReply RemoveMetrics(HubReply reply) => reply switch
     {
         CommittedRound round => round.WithoutFigures(),
         RoundListing listing => listing with { Rounds = [.. listing.Rounds.Select(round => round.WithoutFigures())] },
@@ -119,8 +119,8 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
     {
         var study = CheckStudy(sent.Plan.Name, reply, knownVersions);
         if (study.FindVersion(sent.Hash) is null)
-            throw UnverifiedReply.Refuse("The hub shows the study without the version that you have sent.");
-        return Show(study);
+            throw UnverifiedReply.CreateVerificationFault("The hub shows the study without the version that you have sent.");
+        return CreateStudyReply(study);
     }
 
     private VerifiedReply CheckDataset(ShowDataset requested, DatasetDetails reply)
@@ -131,41 +131,41 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
             Name = requested.Name,
             Hospitals = [.. signed.Hospitals.Select(UntrustedText.Safe)],
             Differences =
-                [.. signed.Differences.Select(difference => UnverifiedReply.Lead + UntrustedText.Safe(difference))],
+                [.. signed.Differences.Select(difference => UnverifiedReply.SentencePrefix + UntrustedText.Safe(difference))],
         };
-        return new VerifiedReply(dataset, UnverifiedReply.Mark("Which hospitals have this dataset"));
+        return new VerifiedReply(dataset, UnverifiedReply.FormatNotice("Which hospitals have this dataset"));
     }
 
-    private VerifiedReply ShowOwnMembers(MemberListing hubListing)
+    private VerifiedReply CreateLocalMembersReply(MemberListing hubListing)
     {
         var local = MembersText.Describe(members);
         if (hubListing.Version == local.Version)
             return new VerifiedReply(local);
         return new VerifiedReply(
-            local, $"{UnverifiedReply.Lead}It uses the members file of version {hubListing.Version}.");
+            local, $"{UnverifiedReply.SentencePrefix}It uses the members file of version {hubListing.Version}.");
     }
 
     private VerifiedReply CheckSubmission(SignedJob sent, JobAccepted accepted)
     {
         if (accepted.Job != sent.Job.Terms.FullName || !accepted.Accepted)
-            throw UnverifiedReply.Refuse(
+            throw UnverifiedReply.CreateVerificationFault(
                 $"The hub has confirmed something else than your job '{sent.Job.Terms.FullName}'.");
         store.Remember(sent.ToHeader());
-        return Quote(accepted);
+        return MarkUnverified(accepted);
     }
 
     private VerifiedReply CheckRequests(RequestListing listing)
     {
         if (!listing.Requests.All(request => request.IsSignedByItsKey(members.Roster.Federation)))
-            throw UnverifiedReply.Refuse("The hub has sent a request for the office that its key has not signed.");
-        return Quote(listing);
+            throw UnverifiedReply.CreateVerificationFault("The hub has sent a request for the office that its key has not signed.");
+        return MarkUnverified(listing);
     }
 
-    private bool Fits(OperatorRequest request, HubReply reply) => (request, reply) switch
+    private bool MatchesRequest(OperatorRequest request, HubReply reply) => (request, reply) switch
     {
         (ShowJob requested, JobDetails job) => RequireJob(requested.Name, job.Name),
-        (WatchJob requested, _) => FitsWatch(requested.Name, reply),
-        (WatchRounds requested, _) => FitsWatch(requested.Job, reply),
+        (WatchJob requested, _) => MatchesWatchedJob(requested.Name, reply),
+        (WatchRounds requested, _) => MatchesWatchedJob(requested.Job, reply),
         (AbortJob requested, JobChanged changed) => RequireJob(requested.Name, changed.Job),
         (PauseJob requested, JobChanged changed) => RequireJob(requested.Name, changed.Job),
         (ResumeJob requested, JobChanged changed) => RequireJob(requested.Name, changed.Job),
@@ -183,7 +183,7 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
         _ => false,
     };
 
-    private bool FitsWatch(string? name, HubReply reply) => reply switch
+    private bool MatchesWatchedJob(string? name, HubReply reply) => reply switch
     {
         CommittedRound round => RequireJob(name, round.Job),
         FailedAttempt attempt => RequireJob(name, attempt.Job),
@@ -195,18 +195,18 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
     // Throws if the reply concerns another job. If the request names no job, any job is accepted.
     private bool RequireJob(string? requested, string repliedName)
     {
-        if (requested is null || requested == repliedName || MayAbbreviate(requested, repliedName))
+        if (requested is null || requested == repliedName || IsUnambiguousShortName(requested, repliedName))
             return true;
         throw new FaultException(new Fault(StudyFaults.SignatureWrong,
             $"The hub answers about another job than '{requested}'.", "",
             "Write the job's name as STUDY.JOB. If the fault stays, tell the federation's office."));
     }
 
-    private bool MayAbbreviate(string requested, string repliedName)
+    private bool IsUnambiguousShortName(string requested, string repliedName)
     {
         if (repliedName.Split('.', 2)[^1] != requested || store.FindJob(requested) is not null)
             return false;
-        if (store.Complete(requested) is [_, ..] local)
+        if (store.FindFullJobNames(requested) is [_, ..] local)
             return local.SequenceEqual([repliedName]);
         var isFullName = requested.Contains('.') && store.FindStudy(requested.Split('.')[0]) is not null;
         return !isFullName;

@@ -12,7 +12,7 @@ internal static class RoundRecordFormatter
     private const int MaxPoints = 200;
 
     /// <summary>Returns the hub's round with the loss and metrics from the hospitals' progress report.</summary>
-    public static CommittedRound Complete(CommittedRound round, ProgressInbox reports)
+    public static CommittedRound WithReportedMetrics(CommittedRound round, ProgressInbox reports)
     {
         if (reports.Find(round.Round, round.Attempt) is not { } record)
             return round;
@@ -48,12 +48,12 @@ internal static class RoundRecordFormatter
         var rounds = records.ToList();
         var losses = rounds.Where(round => round is { Iteration: > 0, Failed: 0 })
             .Select(round => new RoundGrid.Point(round.Iteration, round.Loss));
-        List<RoundGrid.Curve> curves = [Thin("Training loss", losses)];
+        List<RoundGrid.Curve> curves = [Downsample("Training loss", losses)];
 
         var evaluations = rounds.Select(FindEvaluation).OfType<RoundFigure>().ToList();
         var points = evaluations.Select(evaluation => new RoundGrid.Point(evaluation.Round, evaluation.Value));
         if (evaluations.Count > 0)
-            curves.Add(Thin($"{evaluations[0].Name} at the hospitals", points));
+            curves.Add(Downsample($"{evaluations[0].Name} at the hospitals", points));
         return [.. curves.Where(curve => curve.Points.Length > 0)];
     }
 
@@ -71,7 +71,7 @@ internal static class RoundRecordFormatter
         }
     }
 
-    private static RoundGrid.Curve Thin(string name, IEnumerable<RoundGrid.Point> points)
+    private static RoundGrid.Curve Downsample(string name, IEnumerable<RoundGrid.Point> points)
     {
         var finitePoints = points.Where(point => double.IsFinite(point.Value)).ToList();
         var stride = finitePoints.Count / MaxPoints + 1;

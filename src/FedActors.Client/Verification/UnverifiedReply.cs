@@ -12,56 +12,56 @@ namespace FedActors.Client.Verification;
 internal static class UnverifiedReply
 {
     /// <summary>The prefix that attributes a sentence to the hub.</summary>
-    public const string Lead = "The hub says: ";
+    public const string SentencePrefix = "The hub says: ";
 
     /// <summary>The prefix of each progress line that comes from the hub.</summary>
-    public const string LineLead = "hub: ";
+    public const string LinePrefix = "hub: ";
 
-    private static readonly JsonSerializerOptions WithoutControls =
+    private static readonly JsonSerializerOptions SanitizingOptions =
         new(ReplyJson.Options) { Converters = { new SanitizingStringConverter() } };
 
     /// <summary>Says which parts of an answer nobody has signed.</summary>
     /// <param name="parts">Such as "This answer".</param>
-    public static string Mark(string parts) => $"{parts} is the hub's word. No signature covers it.";
+    public static string FormatNotice(string parts) => $"{parts} is the hub's word. No signature covers it.";
 
     /// <summary>FA-8213, for a reply that has failed its check.</summary>
-    internal static FaultException Refuse(string what) => new(new Fault(StudyFaults.SignatureWrong, what, "",
+    internal static FaultException CreateVerificationFault(string what) => new(new Fault(StudyFaults.SignatureWrong, what, "",
         "Nothing of this reply was used. Try again. If the fault stays, tell the federation's office."));
 
     /// <summary>FA-8213, for a reply that does not fit its request.</summary>
-    internal static FaultException RefuseKind() => Refuse("The hub has answered another question.");
+    internal static FaultException CreateWrongTypeFault() => CreateVerificationFault("The hub has answered another question.");
 
     /// <summary>Reads a reply. No list of it holds null.</summary>
     /// <exception cref="JsonException">The text is no such reply.</exception>
     internal static T Parse<T>(string json)
     {
         var bytes = Encoding.UTF8.GetBytes(json);
-        RefuseGaps(bytes);
+        ThrowIfListHasNull(bytes);
         return JsonSerializer.Deserialize<T>(bytes, ReplyJson.Options) ?? throw new JsonException();
     }
 
     /// <summary>The same reply, in which each text is one line without control characters. A signed part stays as it
     /// is.</summary>
-    internal static HubReply RemoveControls(HubReply reply) =>
-        (HubReply)reply.ToJson().Deserialize(reply.GetType(), WithoutControls)!;
+    internal static HubReply RemoveControlCharacters(HubReply reply) =>
+        (HubReply)reply.ToJson().Deserialize(reply.GetType(), SanitizingOptions)!;
 
     /// <param name="addsPrefix">False on the hub's own machine.</param>
-    internal static FailureReply Quote(FailureReply failure, bool addsPrefix)
+    internal static FailureReply SanitizeFailure(FailureReply failure, bool addsPrefix)
     {
         var faults = failure.Error.Faults.Select(fault => Quote(fault, addsPrefix));
         return new FailureReply(failure.Error with { Faults = [.. faults] });
     }
 
-    /// <inheritdoc cref="Quote(FailureReply, bool)"/>
+    /// <inheritdoc cref="SanitizeFailure(FailureReply, bool)"/>
     internal static FailureReply.Reason Quote(FailureReply.Reason fault, bool addsPrefix) => fault with
     {
-        What = (addsPrefix ? Lead : "") + UntrustedText.RemoveControls(fault.What),
+        What = (addsPrefix ? SentencePrefix : "") + UntrustedText.RemoveControls(fault.What),
         Where = UntrustedText.RemoveControls(fault.Where),
-        Fix = (addsPrefix ? Lead : "") + UntrustedText.RemoveControls(fault.Fix),
+        Fix = (addsPrefix ? SentencePrefix : "") + UntrustedText.RemoveControls(fault.Fix),
     };
 
     // The serializer checks the properties of a record for null, but not the items of a list.
-    private static void RefuseGaps(byte[] json)
+    private static void ThrowIfListHasNull(byte[] json)
     {
         var reader = new Utf8JsonReader(json);
         var isValueOfKey = false;

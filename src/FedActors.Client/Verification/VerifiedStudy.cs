@@ -21,7 +21,7 @@ public sealed class VerifiedStudy
     {
         Versions = [.. evidence.Earlier, details.Signed];
         _answers = evidence.Answers;
-        Shown = details with { Evidence = null };
+        DisplayDetails = details with { Evidence = null };
         Jobs = jobs;
     }
 
@@ -46,7 +46,7 @@ public sealed class VerifiedStudy
         .ToDictionary(entry => entry.Hospital, entry => entry.Answer.Use!.Timeline);
 
     /// <summary>For display only. The dates, the job stages and the hospitals' absence are unverified.</summary>
-    internal StudyDetails Shown { get; }
+    internal StudyDetails DisplayDetails { get; }
 
     private IEnumerable<StudyProtocol.StudyUse> Uses =>
         _answers.Select(entry => entry.Answer.Use).OfType<StudyProtocol.StudyUse>();
@@ -62,20 +62,20 @@ public sealed class VerifiedStudy
         KnownStudyVersions? knownVersions = null)
     {
         if (reply.Evidence is not { } evidence || reply.Versions.Length != evidence.Earlier.Length + 1)
-            throw UnverifiedReply.Refuse("The hub has sent a study without the signatures of all its versions.");
+            throw UnverifiedReply.CreateVerificationFault("The hub has sent a study without the signatures of all its versions.");
         ImmutableArray<SignedStudy> versions = [.. evidence.Earlier, reply.Signed];
         CheckVersions(versions, name, members);
-        if (!JsonElement.DeepEquals(Describe(reply, evidence).ToJson(), reply.ToJson()))
-            throw UnverifiedReply.Refuse("The hub's description of the study does not follow from what was signed.");
+        if (!JsonElement.DeepEquals(RebuildDetails(reply, evidence).ToJson(), reply.ToJson()))
+            throw UnverifiedReply.CreateVerificationFault("The hub's description of the study does not follow from what was signed.");
 
         var signedEvidence = CheckAnswers(evidence, reply.Signed, members);
         if (!reply.Signed.HasValidSignature(members.Roster)
             && knownVersions?.Versions.Contains(reply.Signed.Hash) != true)
-            RequireWitness(reply.Signed, signedEvidence);
+            RequireHospitalConfirmation(reply.Signed, signedEvidence);
         var listed = evidence.Jobs.Where(job => CheckJob(job, versions, signedEvidence, members)).ToList();
         var jobs = localJobs.Where(job => versions.Any(version => version.Hash == job.Study)).Concat(listed);
         return new VerifiedStudy(
-            Describe(reply, signedEvidence), signedEvidence, [.. jobs.DistinctBy(job => job.Terms.Name)]);
+            RebuildDetails(reply, signedEvidence), signedEvidence, [.. jobs.DistinctBy(job => job.Terms.Name)]);
     }
 
     /// <summary>Refuses a study that lacks a version which this machine has seen.</summary>
@@ -110,17 +110,17 @@ public sealed class VerifiedStudy
 
     /// <summary>Returns how often a job has ended, according to the hub. The value is unverified, and is only sent back
     /// to the hub unsigned.</summary>
-    public int CountEnds(string job) => Shown.Jobs.FirstOrDefault(header => header.Name == job)?.Ends ?? 0;
+    public int GetUnverifiedEndCount(string job) => DisplayDetails.Jobs.FirstOrDefault(header => header.Name == job)?.Ends ?? 0;
 
     /// <inheritdoc cref="StudyStatus.ListRenewals"/>
-    public string[] ListRenewals(string job) => Shown.ListRenewals(job);
+    public string[] ListRenewals(string job) => DisplayDetails.ListRenewals(job);
 
     /// <summary>Says whose officers will see a job's result first; null if none will, or if the job is over.</summary>
     /// <param name="job">STUDY.JOB.</param>
     public string? DescribeReview(string job)
     {
-        var reviewers = Shown.Hospitals.Where(one => one.Use?.Reviews == true).Select(one => one.Hospital).ToList();
-        if (reviewers.Count == 0 || Shown.Jobs.Any(header => header.Name == job && header.IsOver))
+        var reviewers = DisplayDetails.Hospitals.Where(approval => approval.Use?.Reviews == true).Select(approval => approval.Hospital).ToList();
+        if (reviewers.Count == 0 || DisplayDetails.Jobs.Any(header => header.Name == job && header.IsOver))
             return null;
         return $"The result of {job} will wait until the data officer of {string.Join(", ", reviewers)} has seen it.";
     }
@@ -135,10 +135,10 @@ public sealed class VerifiedStudy
         return hasOneBegun || hospitals.Except(denials.Select(entry => entry.Hospital)).Any();
     }
 
-    private static StudyDetails Describe(StudyDetails reply, StudyEvidence evidence)
+    private static StudyDetails RebuildDetails(StudyDetails reply, StudyEvidence evidence)
     {
         var times = reply.Versions.Select(version => version.ProposedAt).ToList();
-        var absentHospitals = reply.Hospitals.Where(one => one.Away).Select(one => one.Hospital).ToList();
+        var absentHospitals = reply.Hospitals.Where(approval => approval.Away).Select(approval => approval.Hospital).ToList();
         return StudyDetails.Describe(
             reply.Signed, evidence, times, absentHospitals, reply.Jobs) with { New = reply.New };
     }
@@ -148,23 +148,23 @@ public sealed class VerifiedStudy
         foreach (var (index, version) in versions.Index())
         {
             if (version.Plan.Name != name || version.Federation != members.Roster.Federation)
-                throw UnverifiedReply.Refuse($"The hub has sent another study than '{name}'.");
+                throw UnverifiedReply.CreateVerificationFault($"The hub has sent another study than '{name}'.");
             if (!version.HasValidSignature(members.Roster)
                 && !members.HasFormerKeySigned(version.Author, version.Hash, version.Signature))
-                throw UnverifiedReply.Refuse("The hub has sent a study that no researcher has signed.");
+                throw UnverifiedReply.CreateVerificationFault("The hub has sent a study that no researcher has signed.");
             var breaksRule = StudyRules.FindFaults(version).Any()
                 || index > 0 && StudyVersions.Check(versions[..index], version, DateTimeOffset.MinValue) is not null;
             if (breaksRule)
-                throw UnverifiedReply.Refuse("The hub has sent a version of the study that no hospital would accept.");
+                throw UnverifiedReply.CreateVerificationFault("The hub has sent a version of the study that no hospital would accept.");
         }
     }
 
     // A study may outlive its author's key. But a thief of the former key could forge a version, so a hospital must
     // confirm that it knows the version.
-    private static void RequireWitness(SignedStudy newest, StudyEvidence signedEvidence)
+    private static void RequireHospitalConfirmation(SignedStudy newest, StudyEvidence signedEvidence)
     {
         if (!signedEvidence.Answers.Any(entry => entry.Answer.Number != JobFaults.SignerUnknown))
-            throw UnverifiedReply.Refuse(
+            throw UnverifiedReply.CreateVerificationFault(
                 $"Version {newest.Plan.Version} of the study has a former key of {newest.Author}, "
                 + "and no hospital has confirmed that it knows this version. One of its hospitals must be connected.");
     }
@@ -176,11 +176,11 @@ public sealed class VerifiedStudy
         var hospitals = evidence.Answers.Select(entry => entry.Hospital).ToList();
         if (!hospitals.SequenceEqual(newest.Plan.Hospitals.Intersect(hospitals))
             || evidence.Answers.Any(entry => entry.Answer.Request != newest.Hash))
-            throw UnverifiedReply.Refuse("The hub has sent answers that do not belong to this version of the study.");
+            throw UnverifiedReply.CreateVerificationFault("The hub has sent answers that do not belong to this version of the study.");
         var signedEvidence = evidence.KeepSignedAnswers(members.Roster);
         var unsigned = hospitals.Except(signedEvidence.Answers.Select(entry => entry.Hospital));
         if (unsigned.Where(hospital => !members.HasFormerKey(hospital)).ToList() is [var forged, ..])
-            throw UnverifiedReply.Refuse($"The hub has sent an answer that {forged} has not signed.");
+            throw UnverifiedReply.CreateVerificationFault($"The hub has sent an answer that {forged} has not signed.");
         return signedEvidence;
     }
 
@@ -191,12 +191,12 @@ public sealed class VerifiedStudy
     {
         var study = versions.FirstOrDefault(version => version.Hash == job.Study)?.Plan;
         if (study is null || job.Terms.Study != study.Name || !study.People.Contains(job.Author))
-            throw UnverifiedReply.Refuse("The hub lists a job that does not belong to this study.");
+            throw UnverifiedReply.CreateVerificationFault("The hub lists a job that does not belong to this study.");
         if (job.HasValidSignature(members.Roster))
             return true;
         if (!members.HasFormerKeySigned(job.Author, job.ComputeHash(), job.Signature))
-            throw UnverifiedReply.Refuse("The hub lists a job that no researcher has signed.");
-        var planned = study.Jobs.FirstOrDefault(one => one.Terms.Name == JobRun.Parse(job.Terms.Name).Job);
+            throw UnverifiedReply.CreateVerificationFault("The hub lists a job that no researcher has signed.");
+        var planned = study.Jobs.FirstOrDefault(compiledJob => compiledJob.Terms.Name == JobRun.Parse(job.Terms.Name).Job);
         var hasBegun =
             signedEvidence.Answers.Any(entry => entry.Answer.Use?.Timeline.HasBegun(job.Terms.FullName) == true);
         return hasBegun && planned?.Rename(job.Terms.Name).Hash == job.Plan;

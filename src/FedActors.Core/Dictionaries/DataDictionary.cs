@@ -29,7 +29,7 @@ public sealed class DataDictionary
     /// <summary>Whether the column says whose a row is, who is held out, or which encoder made the row. No
     /// dictionary file declares such a column, and no pattern stands for it.</summary>
     public static bool IsReserved(string column) =>
-        column.ToUpperInvariant() is "HOSPITAL" or "PATIENT" or "HELD_OUT" || EncodedColumns.IsMark(column);
+        column.ToUpperInvariant() is "HOSPITAL" or "PATIENT" or "HELD_OUT" || EncodedColumns.IsMarkerColumn(column);
 
     /// <summary>FA-2078, for a job that reads the column <c>hospital</c> and lacks its values.</summary>
     /// <param name="where">The key that names the column.</param>
@@ -77,7 +77,7 @@ public sealed class DataDictionary
             return declared;
         if (StudyPlan.IsHospital(column))
             throw RefuseUnknownHospitals(where);
-        var nearest = SpellingSuggestion.Of(column, Entries.Select(entry => entry.Name));
+        var nearest = SpellingSuggestion.FindClosest(column, Entries.Select(entry => entry.Name));
         var hint = nearest is null ? "" : $"Did you mean '{nearest}'? ";
         throw new FaultException(new Fault(JobFaults.ColumnNotDeclared,
             $"The dictionary declares no column '{UntrustedText.Safe(column)}'.", where,

@@ -7,7 +7,7 @@ namespace FedActors.Core.Dictionaries;
 public static class DeclarationRules
 {
     /// <summary>The limit for both ends of a range, and for a step. No step is smaller than its inverse.</summary>
-    public const double Largest = 1e18;
+    public const double MaxMagnitude = 1e18;
 
     private const int MaxEncoderLength = 300;
 
@@ -30,13 +30,13 @@ public static class DeclarationRules
     private static IEnumerable<Fault> CheckNumber(DeclaredColumn column)
     {
         const string Fix = "Correct the range.";
-        if (column.Minimum is < -Largest or > Largest)
+        if (column.Minimum is < -MaxMagnitude or > MaxMagnitude)
             yield return new Fault(InputFaults.ValueOutOfRange, "minimum is out of range.", "minimum", Fix);
-        if (column.Maximum is < -Largest or > Largest)
+        if (column.Maximum is < -MaxMagnitude or > MaxMagnitude)
             yield return new Fault(InputFaults.ValueOutOfRange, "maximum is out of range.", "maximum", Fix);
         if (column.Minimum >= column.Maximum)
             yield return new Fault(InputFaults.ValueOutOfRange, "minimum is not below maximum.", "minimum", Fix);
-        if (column.Step is < 1 / Largest or > Largest)
+        if (column.Step is < 1 / MaxMagnitude or > MaxMagnitude)
             yield return new Fault(
                 InputFaults.ValueOutOfRange, "step is out of range.", "step", "Give a step above 0.");
         if (column.Encoder is { Length: 0 or > MaxEncoderLength })

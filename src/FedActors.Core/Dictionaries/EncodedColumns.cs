@@ -13,15 +13,15 @@ public sealed record EncodedColumns(string Encoder, ImmutableArray<string> Colum
 {
     /// <summary>The usual name of the marker. <c>ct_encoder</c> marks only the columns that begin with <c>ct_</c>.
     /// </summary>
-    public const string Mark = "encoder";
+    public const string MarkerColumnName = "encoder";
 
     // A placeholder for "the same encoder as the previous entry". No real encoder has an empty name.
-    private const string Repeated = "";
+    private const string SameAsPrevious = "";
 
     /// <summary>Whether a column of this name is a marker.</summary>
-    public static bool IsMark(string column) =>
-        column.Equals(Mark, StringComparison.OrdinalIgnoreCase)
-        || column.EndsWith($"_{Mark}", StringComparison.OrdinalIgnoreCase);
+    public static bool IsMarkerColumn(string column) =>
+        column.Equals(MarkerColumnName, StringComparison.OrdinalIgnoreCase)
+        || column.EndsWith($"_{MarkerColumnName}", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>The encoders of these columns, in the order of their first column.</summary>
     public static ImmutableArray<EncodedColumns> List(IEnumerable<DeclaredColumn> columns) =>
@@ -32,10 +32,10 @@ public sealed record EncodedColumns(string Encoder, ImmutableArray<string> Colum
     ];
 
     /// <summary>The markers of a new table with these columns: the name of each marker, and its encoder.</summary>
-    public static List<KeyValuePair<string, string>> ListMarks(IEnumerable<DeclaredColumn> columns) =>
+    public static List<KeyValuePair<string, string>> ListMarkerColumns(IEnumerable<DeclaredColumn> columns) =>
     [
         .. columns.Where(column => column.Encoder is not null)
-            .Select(column => KeyValuePair.Create(NameMark(column.Name), column.Encoder!))
+            .Select(column => KeyValuePair.Create(GetMarkerColumnName(column.Name), column.Encoder!))
             .DistinctBy(mark => mark.Key, StringComparer.OrdinalIgnoreCase),
     ];
 
@@ -45,7 +45,7 @@ public sealed record EncodedColumns(string Encoder, ImmutableArray<string> Colum
     /// </summary>
     public static ImmutableArray<DeclaredColumn> Abbreviate(ImmutableArray<DeclaredColumn> entries)
     {
-        return [.. entries.Select((entry, k) => Repeats(k) ? entry with { Encoder = Repeated } : entry)];
+        return [.. entries.Select((entry, k) => Repeats(k) ? entry with { Encoder = SameAsPrevious } : entry)];
 
         bool Repeats(int k) => k > 0 && entries[k].Encoder is not null && entries[k].Encoder == entries[k - 1].Encoder;
     }
@@ -56,14 +56,14 @@ public sealed record EncodedColumns(string Encoder, ImmutableArray<string> Colum
         var restored = entries.ToBuilder();
         for (var k = 1; k < restored.Count; k++)
         {
-            if (restored[k].Encoder == Repeated)
-                restored[k] = restored[k] with { Encoder = restored[k - 1].Encoder ?? Repeated };
+            if (restored[k].Encoder == SameAsPrevious)
+                restored[k] = restored[k] with { Encoder = restored[k - 1].Encoder ?? SameAsPrevious };
         }
         return restored.ToImmutable();
     }
 
     /// <summary>The hash by which a policy allows the encoder: that of its file, or else that of its text.</summary>
-    public Digest Identify()
+    public Digest ComputeHash()
     {
         if (Encoder.Split(' ') is ["sha256", var hashText, ..] && Digest.TryParse(hashText, out var fileHash))
             return fileHash;
@@ -71,7 +71,7 @@ public sealed record EncodedColumns(string Encoder, ImmutableArray<string> Colum
     }
 
     /// <summary>The columns for people, such as "f1 to f960".</summary>
-    public string NameColumns() => Columns.Length > 2 ? $"{Columns[0]} to {Columns[^1]}" : string.Join(", ", Columns);
+    public string FormatColumns() => Columns.Length > 2 ? $"{Columns[0]} to {Columns[^1]}" : string.Join(", ", Columns);
 
-    private static string NameMark(string column) => column[..(column.LastIndexOf('_') + 1)] + Mark;
+    private static string GetMarkerColumnName(string column) => column[..(column.LastIndexOf('_') + 1)] + MarkerColumnName;
 }

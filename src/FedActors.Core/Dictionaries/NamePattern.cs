@@ -39,10 +39,10 @@ public sealed class NamePattern(string text)
         // The earliest place of each part leaves the most room for the later parts.
         foreach (var part in _parts.AsSpan(1..^1))
         {
-            var at = rest.IndexOf(part);
-            if (at < 0)
+            var index = rest.IndexOf(part);
+            if (index < 0)
                 return false;
-            rest = rest[(at + part.Length)..];
+            rest = rest[(index + part.Length)..];
         }
         return rest.EndsWith(_parts[^1]);
     }

@@ -29,7 +29,7 @@ public sealed class NoisySum(StepNoise noise, int hospitals, IRandomSource rando
     public async ValueTask ReleaseAsync(
         IPatientVectors patients, Memory<long> released, CancellationToken cancellationToken)
     {
-        using var stream = Grid.Open(random);
+        using var stream = Grid.OpenNoiseStream(random);
         var sum = await DrawAndAddAsync(patients, stream, cancellationToken);
         Grid.Release(sum, noise.WeightCap, stream, released.Span);
     }

@@ -26,7 +26,7 @@ public sealed class StepNoise(NoiseBudget budget, int length, int weightCap)
     // Covers the rounding of a square root, and the small difference between shares of noise and one draw.
     private const double Margin = 1 + 1e-9;
 
-    private readonly ConcurrentDictionary<int, QuantizationGrid> _byParticipants = [];
+    private readonly ConcurrentDictionary<int, QuantizationGrid> _gridsByHospitalCount = [];
 
     public NoiseBudget Budget => budget;
 
@@ -70,13 +70,13 @@ public sealed class StepNoise(NoiseBudget budget, int length, int weightCap)
     /// <summary>The noise of a job's only sum. It has the job's clip and sampling rate.</summary>
     /// <param name="length">The numbers in an answer.</param>
     public static StepNoise ForOnlySum(JobContext job, int length) =>
-        new(new NoiseBudget(job.Privacy), Math.Max(1, length), ChooseCapOfSum(job)) { RingBits = 64 };
+        new(new NoiseBudget(job.Privacy), Math.Max(1, length), GetWeightCapForSums(job)) { RingBits = 64 };
 
     /// <summary>The noise of one of a job's sums. All patients take part, and the clip is 1.</summary>
     /// <param name="parts">1 to <see cref="NoiseBudget.MostCostlySum"/>.</param>
     /// <inheritdoc cref="ForOnlySum"/>
     public static StepNoise ForSum(JobContext job, NoiseBudget budget, int length, int parts, int rounds = 1) =>
-        new(budget, Math.Max(1, length), ChooseCapOfSum(job))
+        new(budget, Math.Max(1, length), GetWeightCapForSums(job))
         {
             Privacy = budget.Privacy with { Clip = 1, SamplingRate = 1 },
             Parts = parts,
@@ -92,26 +92,26 @@ public sealed class StepNoise(NoiseBudget budget, int length, int weightCap)
     /// <exception cref="FaultException">FA-6006: no noise reaches the epsilon. FA-6050: a share of the noise is too
     /// small.</exception>
     /// <exception cref="ArgumentException">The ring has no room.</exception>
-    public QuantizationGrid ChooseGrid(int hospitals) => _byParticipants.GetOrAdd(hospitals, CreateGrid);
+    public QuantizationGrid ChooseGrid(int hospitals) => _gridsByHospitalCount.GetOrAdd(hospitals, CreateGrid);
 
     /// <summary>The fixed-point encoding of a step with <see cref="RingBits"/>. Its sums are in units of the
     /// clip.</summary>
     /// <exception cref="ArgumentException">The ring has no room.</exception>
-    public FixedPointEncoding ChooseCode(int hospitals) =>
+    public FixedPointEncoding CreateEncoding(int hospitals) =>
         new(RingBits!.Value, hospitals, weightCap, range: 1, Dimension,
-            maxScaleBits: QuantizationGrid.BitsFor(Multiplier));
+            maxScaleBits: QuantizationGrid.GetMaxBits(Multiplier));
 
     /// <summary>Writes the noise into the view of an attempt. So all noise in one sum belongs to one plan.</summary>
     public CanonicalWriter WriteTo(CanonicalWriter writer, int hospitals)
     {
         writer.Int32((int)Privacy.Mode);
         if (Privacy.IsDistributed)
-            writer.Double(ChooseGrid(hospitals).ShareSigma).Int32(Privacy.HonestSharesOf(hospitals));
+            writer.Double(ChooseGrid(hospitals).ShareSigma).Int32(Privacy.CountHonestShares(hospitals));
         return writer;
     }
 
     /// <summary>The room that one hospital's noise needs in a word of the ring.</summary>
-    public double MeasureTail(int hospitals)
+    public double GetNoiseHeadroom(int hospitals)
     {
         // The chance that a draw lies beyond 12 standard deviations is 10^-32.
         return Privacy.IsDistributed ? Math.Ceiling(12 * ChooseGrid(hospitals).ShareSigma) : 0;
@@ -124,7 +124,7 @@ public sealed class StepNoise(NoiseBudget budget, int length, int weightCap)
     {
         double varianceFactor = included ?? invited;
         if (Privacy.IsDistributed)
-            varianceFactor = Math.Max(varianceFactor, Privacy.SurvivorsOf(invited)) / Privacy.HonestSharesOf(invited);
+            varianceFactor = Math.Max(varianceFactor, Privacy.CountSurvivors(invited)) / Privacy.CountHonestShares(invited);
         return Multiplier * Privacy.Clip * Math.Sqrt(varianceFactor) / Privacy.SamplingRate;
     }
 
@@ -147,7 +147,7 @@ public sealed class StepNoise(NoiseBudget budget, int length, int weightCap)
         const string Fix = "Set job.secure-aggregation.ring-bits = 64, or a smaller weight-cap.";
         try
         {
-            if (Privacy.IsDistributed && ChooseCode(hospitals).ToRing(MeasureTail(hospitals)).Overflows(hospitals))
+            if (Privacy.IsDistributed && CreateEncoding(hospitals).ToRing(GetNoiseHeadroom(hospitals)).Overflows(hospitals))
                 return [new Fault(InputFaults.NotAllowedTogether,
                     "The ring has no room for the noise of so many hospitals.", "noise-multiplier", Fix)];
             ChooseGrid(hospitals);
@@ -164,7 +164,7 @@ public sealed class StepNoise(NoiseBudget budget, int length, int weightCap)
         }
     }
 
-    private static int ChooseCapOfSum(JobContext job) =>
+    private static int GetWeightCapForSums(JobContext job) =>
         Math.Max(job.Settings.SecureAggregation.WeightCap, MaxNominalPatients);
 
     private QuantizationGrid CreateGrid(int hospitals)
@@ -173,10 +173,10 @@ public sealed class StepNoise(NoiseBudget budget, int length, int weightCap)
         var maxUnits = (int)Math.Min(1L << 25, (long)MaxPatientsPerNominal * weightCap);
         if (RingBits is null)
             return new QuantizationGrid(
-                Dimension, Privacy.Clip, Multiplier, 1, QuantizationGrid.BitsFor(Multiplier), maxUnits);
+                Dimension, Privacy.Clip, Multiplier, 1, QuantizationGrid.GetMaxBits(Multiplier), maxUnits);
 
-        var shares = Privacy.IsDistributed ? Privacy.HonestSharesOf(hospitals) : 1;
+        var shares = Privacy.IsDistributed ? Privacy.CountHonestShares(hospitals) : 1;
         return new QuantizationGrid(
-            Dimension, Privacy.Clip, Multiplier, shares, ChooseCode(hospitals).ScaleBits, maxUnits);
+            Dimension, Privacy.Clip, Multiplier, shares, CreateEncoding(hospitals).ScaleBits, maxUnits);
     }
 }

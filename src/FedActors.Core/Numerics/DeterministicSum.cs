@@ -23,14 +23,14 @@ public static class DeterministicSum
         if (left.Length != right.Length)
             throw new ArgumentException($"The vectors have {left.Length} and {right.Length} terms.", nameof(right));
         var sum = Vector512<double>.Zero;
-        var at = 0;
-        for (; at <= left.Length - Count; at += Count)
+        var index = 0;
+        for (; index <= left.Length - Count; index += Count)
             sum =
-                Vector512.FusedMultiplyAdd(Vector512.Create(left.Slice(at, Count)),
-                    Vector512.Create(right.Slice(at, Count)), sum);
-        if (at == left.Length)
+                Vector512.FusedMultiplyAdd(Vector512.Create(left.Slice(index, Count)),
+                    Vector512.Create(right.Slice(index, Count)), sum);
+        if (index == left.Length)
             return Total(sum);
-        return Total(Vector512.FusedMultiplyAdd(LoadRest(left, at), LoadRest(right, at), sum));
+        return Total(Vector512.FusedMultiplyAdd(LoadRest(left, index), LoadRest(right, index), sum));
     }
 
     /// <summary>Eight numbers in double precision.</summary>
@@ -67,12 +67,12 @@ public static class DeterministicSum
 
     // The last terms, and then zeros.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static Vector512<double> LoadRest(ReadOnlySpan<double> terms, int at)
+    private static Vector512<double> LoadRest(ReadOnlySpan<double> terms, int index)
     {
         if (!Avx512F.IsSupported || terms.Length < Count)
-            return CopyRest(terms[at..]);
+            return CopyRest(terms[index..]);
         // A lane beyond the last one gives 0.
-        var lanes = Vector512<long>.Indices + Vector512.Create((long)(Count - (terms.Length - at)));
+        var lanes = Vector512<long>.Indices + Vector512.Create((long)(Count - (terms.Length - index)));
         return Vector512.Shuffle(Vector512.Create(terms[^Count..]), lanes);
     }
 

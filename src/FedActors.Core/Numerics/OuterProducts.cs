@@ -8,7 +8,7 @@ namespace FedActors.Core.Numerics;
 public static class OuterProducts
 {
     // So many rows share one pass over the matrix.
-    private const int RowsAtOnce = 4;
+    private const int RowsPerBlock = 4;
 
     /// <summary>Adds weight × x xᵀ to an upper triangle, or to a diagonal.</summary>
     public static void Add(ReadOnlySpan<double> x, double weight, Span<double> matrix)
@@ -35,8 +35,8 @@ public static class OuterProducts
     {
         var order = weights.IsEmpty ? 0 : rows.Length / weights.Length;
         var row = 0;
-        for (; row + RowsAtOnce <= weights.Length && matrix.Length != order; row += RowsAtOnce)
-            AddFour(rows.Slice(row * order, RowsAtOnce * order), weights.Slice(row, RowsAtOnce), matrix);
+        for (; row + RowsPerBlock <= weights.Length && matrix.Length != order; row += RowsPerBlock)
+            AddRowBlock(rows.Slice(row * order, RowsPerBlock * order), weights.Slice(row, RowsPerBlock), matrix);
         for (; row < weights.Length; row++)
             Add(rows.Slice(row * order, order), weights[row], matrix);
     }
@@ -63,9 +63,9 @@ public static class OuterProducts
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private static void AddFour(ReadOnlySpan<double> rows, ReadOnlySpan<double> weights, Span<double> matrix)
+    private static void AddRowBlock(ReadOnlySpan<double> rows, ReadOnlySpan<double> weights, Span<double> matrix)
     {
-        var order = rows.Length / RowsAtOnce;
+        var order = rows.Length / RowsPerBlock;
         for (var k = 0; k < order; k++)
         {
             var destination = matrix[..(order - k)];
@@ -76,7 +76,7 @@ public static class OuterProducts
                 rowBlock.AddTo(destination);
                 continue;
             }
-            for (var row = 0; row < RowsAtOnce; row++)
+            for (var row = 0; row < RowsPerBlock; row++)
             {
                 var x = rows.Slice(row * order + k, destination.Length);
                 if (x[0] != 0)
@@ -142,25 +142,25 @@ public static class OuterProducts
 
         // AddTo has checked that four numbers follow.
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        private static Vector256<double> Load(ReadOnlySpan<double> numbers, int at) =>
-            Vector256.LoadUnsafe(in MemoryMarshal.GetReference(numbers), (nuint)at);
+        private static Vector256<double> Load(ReadOnlySpan<double> numbers, int index) =>
+            Vector256.LoadUnsafe(in MemoryMarshal.GetReference(numbers), (nuint)index);
 
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        private Vector256<double> AddVector(int at, Vector256<double> sums)
+        private Vector256<double> AddVector(int index, Vector256<double> sums)
         {
-            sums = Vector256.FusedMultiplyAdd(Load(_rows, at), _first, sums);
-            sums = Vector256.FusedMultiplyAdd(Load(_rows, _stride + at), _second, sums);
-            sums = Vector256.FusedMultiplyAdd(Load(_rows, 2 * _stride + at), _third, sums);
-            return Vector256.FusedMultiplyAdd(Load(_rows, 3 * _stride + at), _fourth, sums);
+            sums = Vector256.FusedMultiplyAdd(Load(_rows, index), _first, sums);
+            sums = Vector256.FusedMultiplyAdd(Load(_rows, _stride + index), _second, sums);
+            sums = Vector256.FusedMultiplyAdd(Load(_rows, 2 * _stride + index), _third, sums);
+            return Vector256.FusedMultiplyAdd(Load(_rows, 3 * _stride + index), _fourth, sums);
         }
 
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        private double AddOne(int at, double sum)
+        private double AddOne(int index, double sum)
         {
-            sum = Math.FusedMultiplyAdd(_rows[at], _first[0], sum);
-            sum = Math.FusedMultiplyAdd(_rows[_stride + at], _second[0], sum);
-            sum = Math.FusedMultiplyAdd(_rows[2 * _stride + at], _third[0], sum);
-            return Math.FusedMultiplyAdd(_rows[3 * _stride + at], _fourth[0], sum);
+            sum = Math.FusedMultiplyAdd(_rows[index], _first[0], sum);
+            sum = Math.FusedMultiplyAdd(_rows[_stride + index], _second[0], sum);
+            sum = Math.FusedMultiplyAdd(_rows[2 * _stride + index], _third[0], sum);
+            return Math.FusedMultiplyAdd(_rows[3 * _stride + index], _fourth[0], sum);
         }
     }
 }

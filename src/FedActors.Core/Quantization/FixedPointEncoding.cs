@@ -104,10 +104,10 @@ public sealed record FixedPointEncoding : UpdateEncoding
     public double Scale => Math.ScaleB(1, ScaleBits);
 
     /// <summary>Number of words in an encoded update.</summary>
-    public int Words => TrainingAt + new UpdateTrailer(this).Length;
+    public int Words => TrailerIndex + new UpdateTrailer(this).Length;
 
     /// <summary>Index of the constant 1.</summary>
-    public int ConstantOneAt => Values + 1;
+    public int ConstantOneIndex => Values + 1;
 
     /// <inheritdoc />
     public override int Bytes => checked(Words * ValueBytes);
@@ -116,9 +116,9 @@ public sealed record FixedPointEncoding : UpdateEncoding
 
     private int FailedIndex => Values + 3;
 
-    private int CountsAt => Values + HiddenCoordinates;
+    private int CountsIndex => Values + HiddenCoordinates;
 
-    private int TrainingAt => CountsAt + Counts;
+    private int TrailerIndex => CountsIndex + Counts;
 
     /// <summary>log2 of the largest power of two with parties·weight·range·scale at most 2^(w-2).</summary>
     public static int ChooseScaleBits(int ringBits, int parties, int weight, double range)
@@ -136,16 +136,16 @@ public sealed record FixedPointEncoding : UpdateEncoding
     public override double GetRange(long weight) => weight <= FullWeight ? Range : Range * FullWeight / weight;
 
     /// <inheritdoc />
-    public override void WriteValues(int at, ReadOnlySpan<double> values, long weight, Span<byte> encoded)
+    public override void WriteValues(int index, ReadOnlySpan<double> values, long weight, Span<byte> encoded)
     {
         var range = GetRange(weight);
         var factor = weight * Scale;
-        var vectorizedCount = RingBits == 32 ? WriteVectors(values, range, factor, encoded[(sizeof(int) * at)..]) : 0;
+        var vectorizedCount = RingBits == 32 ? WriteVectors(values, range, factor, encoded[(sizeof(int) * index)..]) : 0;
         for (var i = vectorizedCount; i < values.Length; i++)
         {
             if (!(Math.Abs(values[i]) <= range))
                 throw new ArgumentException("A coordinate is not finite or is beyond the range.", nameof(values));
-            Put(encoded, at + i, (long)Math.Round(values[i] * factor, MidpointRounding.ToEven));
+            WriteWord(encoded, index + i, (long)Math.Round(values[i] * factor, MidpointRounding.ToEven));
         }
     }
 
@@ -159,12 +159,12 @@ public sealed record FixedPointEncoding : UpdateEncoding
         if (details.Weight < 1 || details.Weight > WeightCap)
             throw new ArgumentException(
                 $"The weight must be from 1 to {WeightCap}, not {details.Weight}.", nameof(details));
-        Put(encoded, Values, details.Weight);
-        Put(encoded, ConstantOneAt, 1);
-        Put(encoded, ShortenedIndex, details.IsShortened ? 1 : 0);
-        Put(encoded, FailedIndex, details.HasFailed ? 1 : 0);
-        PutAll(encoded, CountsAt, details.Counts.AsSpan());
-        PutAll(encoded, TrainingAt, new UpdateTrailer(this).Write(details));
+        WriteWord(encoded, Values, details.Weight);
+        WriteWord(encoded, ConstantOneIndex, 1);
+        WriteWord(encoded, ShortenedIndex, details.IsShortened ? 1 : 0);
+        WriteWord(encoded, FailedIndex, details.HasFailed ? 1 : 0);
+        WriteWords(encoded, CountsIndex, details.Counts.AsSpan());
+        WriteWords(encoded, TrailerIndex, new UpdateTrailer(this).Write(details));
     }
 
     /// <summary>
@@ -185,9 +185,9 @@ public sealed record FixedPointEncoding : UpdateEncoding
             throw new ArgumentException($"The weight must be from 1 to {WeightCap}, not {weight}.", nameof(weight));
         residues.Clear();
         for (var i = 0; i < integers.Length; i++)
-            Put(residues, i, integers[i]);
-        Put(residues, Values, weight);
-        Put(residues, ConstantOneAt, 1);
+            WriteWord(residues, i, integers[i]);
+        WriteWord(residues, Values, weight);
+        WriteWord(residues, ConstantOneIndex, 1);
     }
 
     /// <summary>Replaces counts of an encoded update by random words. They cover the whole range that the secure sum
@@ -203,7 +203,7 @@ public sealed record FixedPointEncoding : UpdateEncoding
             // With 128 bits, the remainder has no bias that anybody could measure.
             var bits = new UInt128(words.Next(), words.Next());
             var aboveSmallest = (Int128)(bits % choices);
-            Put(encoded, CountsAt + index, (long)(aboveSmallest - largest));
+            WriteWord(encoded, CountsIndex + index, (long)(aboveSmallest - largest));
         }
     }
 
@@ -217,12 +217,12 @@ public sealed record FixedPointEncoding : UpdateEncoding
         var words = sum.Span;
         if (!IsSumOf(words, parties))
             return null;
-        var weight = Word(words, Values);
+        var weight = ReadWord(words, Values);
         var mean = MeanVector.FromIntegers(sum[..(ValueBytes * Values)], RingBits, Scale * weight);
-        var counts = ImmutableCollectionsMarshal.AsImmutableArray(ReadWords(words, CountsAt, TrainingAt));
+        var counts = ImmutableCollectionsMarshal.AsImmutableArray(ReadWords(words, CountsIndex, TrailerIndex));
         var decoded = new DecodedSum(
-            mean, weight, parties, (int)Word(words, ShortenedIndex), (int)Word(words, FailedIndex), counts);
-        return new UpdateTrailer(this).Read(ReadWords(words, TrainingAt, Words), decoded);
+            mean, weight, parties, (int)ReadWord(words, ShortenedIndex), (int)ReadWord(words, FailedIndex), counts);
+        return new UpdateTrailer(this).Read(ReadWords(words, TrailerIndex, Words), decoded);
     }
 
     /// <summary>The ring parameters of this encoding.</summary>
@@ -239,12 +239,12 @@ public sealed record FixedPointEncoding : UpdateEncoding
     {
         if (sum.Length != Bytes)
             return false;
-        var weight = Word(sum, Values);
-        var shortened = Word(sum, ShortenedIndex);
-        var failed = Word(sum, FailedIndex);
-        return Word(sum, ConstantOneAt) == parties && weight >= parties && weight <= (long)parties * WeightCap
+        var weight = ReadWord(sum, Values);
+        var shortened = ReadWord(sum, ShortenedIndex);
+        var failed = ReadWord(sum, FailedIndex);
+        return ReadWord(sum, ConstantOneIndex) == parties && weight >= parties && weight <= (long)parties * WeightCap
             && shortened >= 0 && shortened <= parties && failed >= 0 && failed <= parties
-            && new UpdateTrailer(this).Fit(ReadWords(sum, TrainingAt, Words), parties, weight);
+            && new UpdateTrailer(this).Fit(ReadWords(sum, TrailerIndex, Words), parties, weight);
     }
 
     // Writes words of 32 bits, and returns their number. It stops before a value that is beyond the range.
@@ -276,16 +276,16 @@ public sealed record FixedPointEncoding : UpdateEncoding
     {
         var words = new long[end - start];
         for (var i = 0; i < words.Length; i++)
-            words[i] = Word(sum, start + i);
+            words[i] = ReadWord(sum, start + i);
         return words;
     }
 
     // This method needs a little-endian machine. Of the platforms that .NET 10 supports, only s390x is not.
-    private long Word(ReadOnlySpan<byte> sum, int index) => RingBits == 32
+    private long ReadWord(ReadOnlySpan<byte> sum, int index) => RingBits == 32
         ? MemoryMarshal.Cast<byte, int>(sum)[index]
         : MemoryMarshal.Cast<byte, long>(sum)[index];
 
-    private void Put(Span<byte> residues, int index, long value)
+    private void WriteWord(Span<byte> residues, int index, long value)
     {
         if (RingBits == 32)
             MemoryMarshal.Cast<byte, int>(residues)[index] = int.CreateSaturating(value);
@@ -293,9 +293,9 @@ public sealed record FixedPointEncoding : UpdateEncoding
             MemoryMarshal.Cast<byte, long>(residues)[index] = value;
     }
 
-    private void PutAll(Span<byte> residues, int start, ReadOnlySpan<long> words)
+    private void WriteWords(Span<byte> residues, int start, ReadOnlySpan<long> words)
     {
         for (var i = 0; i < words.Length; i++)
-            Put(residues, start + i, words[i]);
+            WriteWord(residues, start + i, words[i]);
     }
 }

@@ -12,24 +12,24 @@ namespace FedActors.Core.Quantization;
 public sealed class GlobalModel
 {
     // A float32 model up to this size caches its values as doubles. A larger model converts them on each use.
-    private const int MaxKept = 1 << 25;
+    private const int MaxCachedBytes = 1 << 25;
 
     private readonly byte[] _content;
     private readonly int _length;
-    private double[]? _widened;
+    private double[]? _cachedDoubles;
 
     internal GlobalModel(Digest hash, byte[] content, int length, ElementType element) =>
         (Hash, _content, _length, Element) = (hash, content, length, element);
 
     /// <summary>No model. Its hash is the default digest, and nobody stores or sends it.</summary>
-    public static GlobalModel None { get; } = Unread([], default);
+    public static GlobalModel None { get; } = WithUnknownLayout([], default);
 
     /// <summary>Whether this is <see cref="None"/>.</summary>
     public bool IsEmpty => _content.Length == 0;
 
     /// <summary>A model whose layout is not known yet. <see cref="As"/> reads it.</summary>
     /// <inheritdoc cref="Own" path="/param"/>
-    public static GlobalModel Unread(byte[] bytes, Digest hash) => new(hash, bytes, 0, ElementType.Float32);
+    public static GlobalModel WithUnknownLayout(byte[] bytes, Digest hash) => new(hash, bytes, 0, ElementType.Float32);
 
     /// <summary>Creates a model from its parameters and state, and calculates its hashes.</summary>
     /// <param name="parameters">All finite.</param>
@@ -117,14 +117,14 @@ public sealed class GlobalModel
 
     private ReadOnlySpan<double> Numbers => Element == ElementType.Float64
         ? MemoryMarshal.Cast<byte, double>(_content)
-        : _widened ?? Widen();
+        : _cachedDoubles ?? ConvertToDoubles();
 
-    private double[] Widen()
+    private double[] ConvertToDoubles()
     {
         var numbers = new double[_content.Length / Element.Size()];
         Element.Read(_content, numbers);
-        if (_content.Length <= MaxKept)
-            _widened = numbers;
+        if (_content.Length <= MaxCachedBytes)
+            _cachedDoubles = numbers;
         return numbers;
     }
 }

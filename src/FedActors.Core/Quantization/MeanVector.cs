@@ -36,22 +36,22 @@ public sealed class MeanVector : IEnumerable<double>
         FromDoubles(MemoryMarshal.AsBytes(numbers).ToArray());
 
     /// <summary>Converts consecutive numbers.</summary>
-    /// <param name="at">The index of the first of them.</param>
+    /// <param name="index">The index of the first of them.</param>
     /// <param name="numbers">Overwritten.</param>
-    public void Read(int at, Span<double> numbers)
+    public void Read(int index, Span<double> numbers)
     {
         if (_type == WordType.Binary64)
         {
-            MemoryMarshal.Cast<byte, double>(_words.Span).Slice(at, numbers.Length).CopyTo(numbers);
+            MemoryMarshal.Cast<byte, double>(_words.Span).Slice(index, numbers.Length).CopyTo(numbers);
         }
         else if (_type == WordType.Integer32)
         {
-            var words = MemoryMarshal.Cast<byte, int>(_words.Span).Slice(at, numbers.Length);
+            var words = MemoryMarshal.Cast<byte, int>(_words.Span).Slice(index, numbers.Length);
             Divide(words, numbers, _unit);
         }
         else
         {
-            var words = MemoryMarshal.Cast<byte, long>(_words.Span).Slice(at, numbers.Length);
+            var words = MemoryMarshal.Cast<byte, long>(_words.Span).Slice(index, numbers.Length);
             for (var i = 0; i < numbers.Length; i++)
                 numbers[i] = words[i] / _unit;
         }

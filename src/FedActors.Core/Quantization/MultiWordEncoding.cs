@@ -53,14 +53,14 @@ public static class MultiWordEncoding
             return;
         }
         answer[HospitalsAt]++;
-        var at = NumbersAt;
+        var position = NumbersAt;
         foreach (var number in numbers)
         {
             var rest = number / FirstUnit;
             for (var k = 0; k < Digits; k++)
             {
                 var digit = Math.Round(rest);
-                answer[at++] += digit + Offset;
+                answer[position++] += digit + Offset;
                 rest = (rest - digit) * DigitBase;
             }
         }

@@ -31,12 +31,12 @@ public abstract record UpdateEncoding
     public abstract double GetRange(long weight);
 
     /// <summary>Encodes some consecutive values of an update.</summary>
-    /// <param name="at">The index of the first of them.</param>
+    /// <param name="index">The index of the first of them.</param>
     /// <param name="values">Each within ±<see cref="GetRange"/>.</param>
     /// <param name="weight">The party's weight.</param>
     /// <param name="encoded">Length <see cref="Bytes"/>. Only the bytes of these values change.</param>
     /// <exception cref="ArgumentException">A value is not finite or is beyond the range.</exception>
-    public abstract void WriteValues(int at, ReadOnlySpan<double> values, long weight, Span<byte> encoded);
+    public abstract void WriteValues(int index, ReadOnlySpan<double> values, long weight, Span<byte> encoded);
 
     /// <summary>Encodes everything after the values.</summary>
     /// <param name="details">They fit this code.</param>

@@ -235,9 +235,9 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
         /// <summary>A coefficient without any number.</summary>
         public static Term Hide(string name) => new(name, null, null, null, null, null);
 
-        internal Term WithoutNaN() => new(Name, Keep(Estimate), Keep(StandardError), Keep(Low), Keep(High), Keep(P));
+        internal Term WithoutNaN() => new(Name, NullIfNaN(Estimate), NullIfNaN(StandardError), NullIfNaN(Low), NullIfNaN(High), NullIfNaN(P));
 
-        private static double? Keep(double? number) => number is double.NaN ? null : number;
+        private static double? NullIfNaN(double? number) => number is double.NaN ? null : number;
     }
 
     /// <param name="Code">FA-nnnn.</param>

@@ -28,13 +28,13 @@ internal sealed class RowLayout<TRow>
     public RowLayout(string table)
     {
         _table = table;
-        _fields = Array.ConvertAll(_constructor.GetParameters(), Describe);
+        _fields = Array.ConvertAll(_constructor.GetParameters(), CreateField);
     }
 
-    private IEnumerable<Field> LabelFields => _fields.Where(one => one.Type == typeof(string));
+    private IEnumerable<Field> LabelFields => _fields.Where(item => item.Type == typeof(string));
 
     private IEnumerable<Field> NumberFields =>
-        _fields.Where(one => one.Type == typeof(double) || one.Type == typeof(PublishedCount));
+        _fields.Where(item => item.Type == typeof(double) || item.Type == typeof(PublishedCount));
 
     /// <summary>The names of the labels, then those of the numbers.</summary>
     /// <exception cref="ArgumentException">The rows differ in the columns that the job names.</exception>
@@ -43,8 +43,8 @@ internal sealed class RowLayout<TRow>
         var labels = LabelFields.Select(field => field.Column);
         if (rows.Count == 0)
             return [.. labels, .. NumberFields.Select(field => field.Column)];
-        var numbers = NameNumbers(rows[0]).ToList();
-        if (!rows.All(row => NameNumbers(row).SequenceEqual(numbers)))
+        var numbers = ListNumberColumns(rows[0]).ToList();
+        if (!rows.All(row => ListNumberColumns(row).SequenceEqual(numbers)))
             throw new ArgumentException($"The rows of the table {_table} differ in their columns.", nameof(rows));
         return [.. labels, .. numbers];
     }
@@ -62,13 +62,13 @@ internal sealed class RowLayout<TRow>
 
         // The columns with fixed names come first. The others are those that remain.
         var fixedValues =
-            NumberFields.ToDictionary(field => field, field => Take(field, one => one.Column == field.Column));
+            NumberFields.ToDictionary(field => field, field => Take(field, namedValue => namedValue.Column == field.Column));
         return (TRow)_constructor.Invoke(Array.ConvertAll(_fields, ReadField));
 
         object ReadField(Field field)
         {
             if (field.Type == typeof(string))
-                return labels[field.Column].FirstOrDefault() ?? throw RefuseMissing(field);
+                return labels[field.Column].FirstOrDefault() ?? throw CreateMissingColumnException(field);
             if (field.Type == typeof(double))
                 return fixedValues[field].Value;
             if (field.Type == typeof(PublishedCount))
@@ -80,15 +80,15 @@ internal sealed class RowLayout<TRow>
 
         NamedValue Take(Field field, Predicate<NamedValue> fits)
         {
-            var found = remainingValues.Find(fits) ?? throw RefuseMissing(field);
+            var found = remainingValues.Find(fits) ?? throw CreateMissingColumnException(field);
             remainingValues.Remove(found);
             return found;
         }
     }
 
-    private JsonException RefuseMissing(Field field) => new($"The table {_table} lacks the column {field.Column}.");
+    private JsonException CreateMissingColumnException(Field field) => new($"The table {_table} lacks the column {field.Column}.");
 
-    private IEnumerable<string> NameNumbers(TRow row) => ListNumbers(row).Select(number => number.Column);
+    private IEnumerable<string> ListNumberColumns(TRow row) => ListNumbers(row).Select(number => number.Column);
 
     private IEnumerable<NamedValue> ListNumbers(TRow row) =>
         _fields.SelectMany(IEnumerable<NamedValue> (field) => field.Property.GetValue(row) switch
@@ -101,7 +101,7 @@ internal sealed class RowLayout<TRow>
             _ => throw new NotSupportedException($"{typeof(TRow).Name}.{field.Property.Name} cannot be a column."),
         });
 
-    private Field Describe(ParameterInfo parameter)
+    private Field CreateField(ParameterInfo parameter)
     {
         var column = parameter.GetCustomAttribute<ColumnNameAttribute>()?.Name switch
         {

@@ -98,13 +98,13 @@ public sealed record PrivacyPlan(
 
     /// <summary>Minimum number of hospitals in a sum with shared noise, if <paramref name="participants"/> hospitals
     /// were invited.</summary>
-    public int SurvivorsOf(int participants) => DescribeSharing().CountSurvivors(participants);
+    public int CountSurvivors(int participants) => DescribeSharing().CountSurvivors(participants);
 
     /// <summary>What the noise demands of a sum, if the hospitals share it.</summary>
     public SharedNoise DescribeSharing() => new(MinimumSurvivors, MinimumSurvivorShare, AssumedColluders);
 
     /// <summary>Minimum number of honest hospitals whose noise is in such a sum.</summary>
-    public int HonestSharesOf(int participants) => SurvivorsOf(participants) - AssumedColluders;
+    public int CountHonestShares(int participants) => CountSurvivors(participants) - AssumedColluders;
 
     /// <summary>Whether the noise is shared among the hospitals of a secure sum.</summary>
     public bool IsDistributed => Mode == PrivacyMode.PatientDistributed;
@@ -125,8 +125,8 @@ public sealed record PrivacyPlan(
         faults.AddRange(PrivacyRange.Delta(Delta));
         faults.AddRange(PrivacyRange.SamplingRate(SamplingRate));
         faults.AddRange(PrivacyRange.Clip(Clip));
-        if (IsDistributed && MinimumSurvivorShare == 0 && HonestSharesOf(0) < 1)
-            faults.Add(LackHonestHospital(0, "minimum-survivors", $"Set it to {AssumedColluders + 1} or more."));
+        if (IsDistributed && MinimumSurvivorShare == 0 && CountHonestShares(0) < 1)
+            faults.Add(CreateNoHonestHospitalFault(0, "minimum-survivors", $"Set it to {AssumedColluders + 1} or more."));
         return faults;
     }
 
@@ -135,9 +135,9 @@ public sealed record PrivacyPlan(
     {
         if (!IsDistributed)
             yield break;
-        var survivors = SurvivorsOf(participants);
-        if (survivors <= participants && HonestSharesOf(participants) < 1)
-            yield return LackHonestHospital(participants, "assumed-colluders", $"Set it to {survivors - 1} or fewer.");
+        var survivors = CountSurvivors(participants);
+        if (survivors <= participants && CountHonestShares(participants) < 1)
+            yield return CreateNoHonestHospitalFault(participants, "assumed-colluders", $"Set it to {survivors - 1} or fewer.");
         if (MinimumSurvivors > participants)
             yield return new Fault(PrivacyFaults.ModeNeedsOtherSettings,
                 $"The noise is shared by at least {MinimumSurvivors} survivors, "
@@ -166,8 +166,8 @@ public sealed record PrivacyPlan(
                 "noise-multiplier", "Give one of them: each follows from the other.");
     }
 
-    private Fault LackHonestHospital(int participants, string key, string fix) =>
+    private Fault CreateNoHonestHospitalFault(int participants, string key, string fix) =>
         new(PrivacyFaults.ModeNeedsOtherSettings,
-        $"The job assumes that {AssumedColluders} of {SurvivorsOf(participants)} survivors collude. "
+        $"The job assumes that {AssumedColluders} of {CountSurvivors(participants)} survivors collude. "
             + "Then no honest hospital adds noise.", key, fix);
 }

@@ -22,12 +22,12 @@ public sealed class AnalysisRun
     private const int MaxFaults = 5;
 
     private readonly IAnalysis _analysis;
-    private readonly Lazy<MaxVectorLengths> _longest;
+    private readonly Lazy<MaxVectorLengths> _maxVectorLengths;
 
     private AnalysisRun(CompiledJob compiled, JobContext job, AnalysisFactory analyses)
     {
         var analysis = analyses(job);
-        _longest = new(() => FindLongest(analyses));
+        _maxVectorLengths = new(() => ComputeMaxVectorLengths(analyses));
         Compiled = compiled;
         Job = job;
         _analysis = analysis;
@@ -46,7 +46,7 @@ public sealed class AnalysisRun
     public AnalysisLimits Limits { get; }
 
     /// <inheritdoc cref="IAnalysis.MaxVectorLengths"/>
-    public MaxVectorLengths MaxVectorLengths => _longest.Value;
+    public MaxVectorLengths MaxVectorLengths => _maxVectorLengths.Value;
 
     /// <summary>Null for a job without differential privacy.</summary>
     public NoiseBudget? Budget => Limits.MainNoise?.Budget;
@@ -64,7 +64,7 @@ public sealed class AnalysisRun
     /// The summary that the hub needs to schedule the job. Read it from the run of the job as signed, without a
     /// <see cref="JobStart"/>.
     /// </summary>
-    public JobOutline Outline => field ??= DrawOutline();
+    public JobOutline Outline => field ??= CreateOutline();
 
     /// <summary>Reads a job, and builds its analysis.</summary>
     /// <exception cref="FaultException">The job has faults, or this node does not know its analysis or a setting.
@@ -105,7 +105,7 @@ public sealed class AnalysisRun
         _analysis.MeasureNeed(hospitals, data);
 
     /// <summary>The job's maximum privacy cost (epsilon, delta); zero for a job without differential privacy.</summary>
-    public PrivacyBudget Price()
+    public PrivacyBudget ComputePrivacyCost()
     {
         if (Budget is not { } budget)
             return default;
@@ -139,11 +139,11 @@ public sealed class AnalysisRun
         if (_analysis.NextStep(state) is not { } step)
             return null;
         if (state.Sums >= Limits.MaxRounds)
-            throw Mismatch($"This is round {state.Sums + 1}, but the job has at most {Limits.MaxRounds}.");
+            throw CreateMismatchException($"This is round {state.Sums + 1}, but the job has at most {Limits.MaxRounds}.");
         if (!HasPlannedNoise(state, step))
-            throw Mismatch($"The step '{step.Name}' does not have the noise that its job has planned.");
+            throw CreateMismatchException($"The step '{step.Name}' does not have the noise that its job has planned.");
         if (step.Length > MaxVectorLengths.MeasureCapacity(step, state.Find<FixedHospitals>()?.Names.Length ?? 1))
-            throw RefuseLength(step);
+            throw CreateLengthException(step);
         return step;
     }
 
@@ -154,7 +154,7 @@ public sealed class AnalysisRun
     /// <exception cref="FaultException">The job is finished, or an exact job began with other hospitals.</exception>
     public RoundTask PlanRound(AnalysisState state, ImmutableArray<HospitalId> participants)
     {
-        var step = NextStep(state) ?? throw Mismatch($"This is round {state.Sums + 1}, but the job ends before it.");
+        var step = NextStep(state) ?? throw CreateMismatchException($"This is round {state.Sums + 1}, but the job ends before it.");
         return PlanRound(state, step, participants);
     }
 
@@ -165,7 +165,7 @@ public sealed class AnalysisRun
         if (!Limits.IsExact)
             return new RoundTask(this, state, step, participants, quorum);
         if (state.Find<FixedHospitals>() is { } first && !first.ToIds().SequenceEqual(participants))
-            throw Mismatch($"Every sum of this exact job must hold {string.Join(", ", first.Names)}.");
+            throw CreateMismatchException($"Every sum of this exact job must hold {string.Join(", ", first.Names)}.");
 
         // The thresholds of the secure sum follow from this quorum. So no hospital signs a smaller survivor set.
         return new RoundTask(this, state, step, participants, quorum.NeedingAll(participants));
@@ -208,17 +208,17 @@ public sealed class AnalysisRun
 
     // Ignore inputs inherited from an earlier model. They depend on that job's aggregates, which the vector lengths
     // must not reveal.
-    private MaxVectorLengths FindLongest(AnalysisFactory analyses)
+    private MaxVectorLengths ComputeMaxVectorLengths(AnalysisFactory analyses)
     {
         if (Job.Start.Inherited.Length == 0)
             return _analysis.MaxVectorLengths;
         return Open(Compiled with { Start = JobStart.None }, analyses).MaxVectorLengths;
     }
 
-    private JobOutline DrawOutline() =>
+    private JobOutline CreateOutline() =>
         new(UntrustedText.Safe(Limits.Method ?? Job.Settings.Analysis), EnumText.Of(Job.Privacy.Mode))
         {
-            Guarantee = Job.HasNoise ? $"{Price()}" : "",
+            Guarantee = Job.HasNoise ? $"{ComputePrivacyCost()}" : "",
             SharedNoise = Quorum.Noise,
             SpareReleases = Limits.MainNoise is { } noise ? noise.Budget.Reserve / noise.Parts : 0,
             NeedsNominalPatients = Model is { NeedsNominalPatients: true },
@@ -228,14 +228,14 @@ public sealed class AnalysisRun
             ModelBytes = Model?.Bytes ?? 0,
         };
 
-    private static FaultException Mismatch(string what) => new(new Fault(
+    private static FaultException CreateMismatchException(string what) => new(new Fault(
         SumFaults.SecaggPlanMismatch, what, "", "Use the same version of FedActors at the hub and the hospitals."));
 
-    private static FaultException RefuseLength(Step step) => new(new Fault(SumFaults.SecaggPlanMismatch,
+    private static FaultException CreateLengthException(Step step) => new(new Fault(SumFaults.SecaggPlanMismatch,
         $"The step '{step.Name}' is longer than its job has planned. Its length could tell the hub something.", "job",
         "Remove the inputs that are constant or too rare. An analysis of your own must declare Longest."));
 
-    private static FaultException RefuseNoise(string what) => new(new Fault(SumFaults.SecaggPlanMismatch, what,
+    private static FaultException CreateNoiseException(string what) => new(new Fault(SumFaults.SecaggPlanMismatch, what,
         "job.privacy", "The analysis has a fault. Its Limits.Noise must list its noise, all of one budget."));
 
     // Officers approve the budget. A step may take its length and its parts from earlier sums, but nothing else.
@@ -243,12 +243,12 @@ public sealed class AnalysisRun
     {
         if (step.Noise is not { } noise)
             return !Job.HasNoise;
-        return IsOfBudget(noise) && SpentBudget.Read(state, step.Sets) + noise.Parts <= noise.Budget.Parts;
+        return IsCoveredByBudget(noise) && SpentBudget.Read(state, step.Sets) + noise.Parts <= noise.Budget.Parts;
     }
 
-    private bool IsOfBudget(StepNoise noise) => noise.Budget == Budget && noise.IsCovered();
+    private bool IsCoveredByBudget(StepNoise noise) => noise.Budget == Budget && noise.IsCovered();
 
-    private bool KeepsGuarantee(NoiseBudget budget) => Job.Privacy == budget.Privacy with { Clip = Job.Privacy.Clip };
+    private bool MatchesJobPrivacy(NoiseBudget budget) => Job.Privacy == budget.Privacy with { Clip = Job.Privacy.Clip };
 
     private void CheckStart()
     {
@@ -260,11 +260,11 @@ public sealed class AnalysisRun
 
     private void CheckBudget()
     {
-        var plansRequestedNoise = Budget is { } budget ? KeepsGuarantee(budget) : !Job.HasNoise;
+        var plansRequestedNoise = Budget is { } budget ? MatchesJobPrivacy(budget) : !Job.HasNoise;
         if (!plansRequestedNoise)
-            throw RefuseNoise("The analysis does not plan the noise that its job asks for.");
-        if (!Limits.Noise.All(IsOfBudget))
-            throw RefuseNoise("The job's privacy budget does not cover a step of the analysis.");
+            throw CreateNoiseException("The analysis does not plan the noise that its job asks for.");
+        if (!Limits.Noise.All(IsCoveredByBudget))
+            throw CreateNoiseException("The job's privacy budget does not cover a step of the analysis.");
         if (Job.HasNoise && Job.Privacy.EvaluationShare != 0 && Model is null)
             throw new FaultException(new Fault(PrivacyFaults.ModeNeedsOtherSettings,
                 "The job trains no model, so it evaluates none.", "job.privacy.evaluation-share",

@@ -17,7 +17,7 @@ public static class AuxiliaryTotals
     {
         var range = encoding.GetRange(weight);
         var values =
-            Array.ConvertAll(totals, one => Math.Clamp(one / weight * encoding.Range / Headroom, -range, range));
+            Array.ConvertAll(totals, number => Math.Clamp(number / weight * encoding.Range / Headroom, -range, range));
         encoding.WriteValues(encoding.Values - values.Length, values, weight, encoded);
     }
 

@@ -16,8 +16,8 @@ namespace FedActors.Core.Steps;
 public sealed class JobHistory
 {
     // Caches for the last round. All hospitals of a simulation share one history, and make the same calls.
-    private RoundTask? _planned;
-    private DescribedRound? _described;
+    private RoundTask? _cachedRound;
+    private DescribedRound? _cachedShape;
 
     private JobHistory(
         AnalysisRun run, AnalysisState state, ImmutableList<RoundRecord> rounds, Digest link, Fault? end = null)
@@ -29,12 +29,12 @@ public sealed class JobHistory
         Link = link;
         try
         {
-            End = end;
+            EndingFault = end;
             NextStep = end is null ? run.NextStep(state) : null;
         }
         catch (FaultException e)
         {
-            End = e.Faults[0];
+            EndingFault = e.Faults[0];
         }
     }
 
@@ -55,7 +55,7 @@ public sealed class JobHistory
     public Step? NextStep { get; }
 
     /// <summary>Why a sum has ended the job; else null.</summary>
-    public Fault? End { get; }
+    public Fault? EndingFault { get; }
 
     public int NextRound => Rounds.Count + 1;
 
@@ -63,19 +63,19 @@ public sealed class JobHistory
     public IEnumerable<HospitalId> Hospitals => Rounds.SelectMany(round => round.Included).Distinct();
 
     /// <summary>Whether <see cref="Write"/> loses nothing. A trained model needs a step that describes it.</summary>
-    public bool CanBeStored => NextStep is not null && (Trained is null || NextStep.Model is not null);
+    public bool CanBeStored => NextStep is not null && (TrainedModel is null || NextStep.Model is not null);
 
     // The model of the last step that improved one.
-    private IJobModel? Trained { get; init; }
+    private IJobModel? TrainedModel { get; init; }
 
     // The number of the study's hospitals.
-    private int Members { get; init; }
+    private int MemberCount { get; init; }
 
     /// <param name="weights">The job's start weights; <see cref="GlobalModel.None"/> if it names none.</param>
     /// <param name="members">The number of the study's hospitals.</param>
     /// <exception cref="FaultException">The weights do not fit the job.</exception>
     public static JobHistory Begin(AnalysisRun run, GlobalModel weights, int members) =>
-        new(run, run.Start(weights), [], run.Hash) { Members = members };
+        new(run, run.Start(weights), [], run.Hash) { MemberCount = members };
 
     /// <summary>Reads <see cref="Write"/>. Null if the parts are damaged, or belong to another job.</summary>
     public static JobHistory? Read(AnalysisRun run, IReadOnlyList<byte[]> parts, int members)
@@ -93,8 +93,8 @@ public sealed class JobHistory
         var hasTrained = stored.Rounds.Any(round => round.Iteration > 0);
         return new JobHistory(run, state, [.. stored.Rounds], stored.Link)
         {
-            Members = members,
-            Trained = hasTrained ? run.NextStep(state)?.Model : null,
+            MemberCount = members,
+            TrainedModel = hasTrained ? run.NextStep(state)?.Model : null,
         };
     }
 
@@ -109,35 +109,35 @@ public sealed class JobHistory
 
     /// <summary>The round in which these hospitals answer the next step.</summary>
     /// <inheritdoc cref="AnalysisRun.PlanRound(AnalysisState, ImmutableArray{HospitalId})" path="/exception"/>
-    public RoundTask Plan(ImmutableArray<HospitalId> participants)
+    public RoundTask PlanRound(ImmutableArray<HospitalId> participants)
     {
-        if (_planned is { } cached
+        if (_cachedRound is { } cached
             && (cached.Participants == participants || cached.Participants.SequenceEqual(participants)))
             return cached;
-        return _planned = Run.PlanRound(State, NextStep!, participants).FixCode(Members);
+        return _cachedRound = Run.PlanRound(State, NextStep!, participants).FixCode(MemberCount);
     }
 
     /// <summary>Everything that the hospitals of a round must agree on. Masks cancel only between equal shapes.
     /// </summary>
     /// <inheritdoc cref="RoundTask.Encoding" path="/exception"/>
-    public SumShape Describe(RoundTask round)
+    public SumShape GetSumShape(RoundTask round)
     {
-        if (_described is { } cached && ReferenceEquals(cached.Round, round))
+        if (_cachedShape is { } cached && ReferenceEquals(cached.Round, round))
             return cached.Shape;
         var plan = new CanonicalWriter("FA/plan/v1").Digest(Link).Digest(State.Hash).Int32(Run.Limits.Revision);
         round.Encoding.WriteTo(plan.Text(round.Step.Name).Int32(round.Step.Iteration));
         round.Step.Noise?.WriteTo(plan, round.Participants.Length);
         var shape = new SumShape(round.Encoding.RingBits, round.PaddedWords, round.Thresholds, plan.Seal());
-        _described = new DescribedRound(round, shape);
+        _cachedShape = new DescribedRound(round, shape);
         return shape;
     }
 
     /// <summary>The length that the weights are padded to when they leave a hospital.</summary>
-    public int MeasurePaddedModelLength() =>
+    public int GetPaddedModelLength() =>
         checked((int)Math.Max(Run.MaxVectorLengths.WeightBytes, State.Weights.Bytes));
 
     /// <summary>The <see cref="Link"/> after this sum.</summary>
-    public Digest Extend(SealedSum sum) => Extend(Link, sum);
+    public Digest ComputeNextLink(SealedSum sum) => Extend(Link, sum);
 
     /// <summary>The link that follows this link and this sum.</summary>
     public static Digest Extend(Digest link, SealedSum sum) =>
@@ -148,7 +148,7 @@ public sealed class JobHistory
     /// <param name="buffers">Has the memory for the next model; null for new memory.</param>
     public JobHistory? Update(SealedSum sum, ReadOnlyMemory<byte> words, JobBuffers? buffers = null)
     {
-        var round = Plan(sum.Offer.Participants);
+        var round = PlanRound(sum.Offer.Participants);
         var hospitals = sum.ListHospitals();
         var withoutPadding = words[..Math.Min(words.Length, round.Encoding.Bytes)];
         if (round.Encoding.Decode(withoutPadding, hospitals.Length) is not { } decoded)
@@ -157,19 +157,19 @@ public sealed class JobHistory
         var record = round.Describe(sum.Offer.Id, hospitals, decoded, next);
         if (end is not null)
             record = record with { Iteration = 0 };
-        return new JobHistory(Run, next, Rounds.Add(record), Extend(sum), end)
+        return new JobHistory(Run, next, Rounds.Add(record), ComputeNextLink(sum), end)
         {
-            Members = Members,
-            Trained = end is null ? round.Step.Model ?? Trained : Trained,
+            MemberCount = MemberCount,
+            TrainedModel = end is null ? round.Step.Model ?? TrainedModel : TrainedModel,
         };
     }
 
     /// <summary>What the job publishes if it ends here. Before its last round, this is its newest model.</summary>
     /// <param name="members">The hospitals of the job's study.</param>
-    public JobOutcome Conclude(ImmutableArray<HospitalId> members)
+    public JobOutcome CreateOutcome(ImmutableArray<HospitalId> members)
     {
-        if (NextStep is not null || End is not null)
-            return ConcludeEarly(End);
+        if (NextStep is not null || EndingFault is not null)
+            return CreateEarlyOutcome(EndingFault);
         try
         {
             var result = Run.Finish(State, Rounds, members);
@@ -177,12 +177,12 @@ public sealed class JobHistory
         }
         catch (FaultException e)
         {
-            return ConcludeEarly(e.Faults[0]);
+            return CreateEarlyOutcome(e.Faults[0]);
         }
     }
 
     private static GlobalModel ReadModel(byte[] bytes) =>
-        bytes.Length == 0 ? GlobalModel.None : GlobalModel.Unread(bytes, Digest.Of(bytes));
+        bytes.Length == 0 ? GlobalModel.None : GlobalModel.WithUnknownLayout(bytes, Digest.Of(bytes));
 
     private (AnalysisState Next, Fault? End) TryUpdate(RoundTask round, DecodedSum sum)
     {
@@ -198,10 +198,10 @@ public sealed class JobHistory
     }
 
     // An exact fit that is not finished has no estimates.
-    private JobOutcome ConcludeEarly(Fault? fault)
+    private JobOutcome CreateEarlyOutcome(Fault? fault)
     {
         var outcome = new JobOutcome(Result: null, fault, Model: default, [.. Rounds]) { IsFinal = fault is not null };
-        if (Trained is not { } model || Run.Limits.IsExact)
+        if (TrainedModel is not { } model || Run.Limits.IsExact)
             return outcome;
         var summary = new RoundSummary(Run, Run.Quorum, Rounds);
         var described = summary.Begin() with { Model = JsonNode.Parse(model.Description)!.AsObject() };

@@ -107,7 +107,7 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
         if (run.Limits.MainNoise is not { } noise)
             return described;
 
-        var cost = run.Price();
+        var cost = run.ComputePrivacyCost();
         var caveat = Job.Terms.EarlierJob is { } earlier
             ? $"Epsilon does not cover the model of '{earlier}', from which this job started."
             : "";

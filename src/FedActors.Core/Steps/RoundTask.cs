@@ -54,7 +54,7 @@ public sealed record RoundTask(
     /// <summary>Whether the sum of these vectors could wrap.</summary>
     /// <inheritdoc cref="Encoding" path="/exception"/>
     public bool Overflows() =>
-        Encoding.ToRing(Step.Noise?.MeasureTail(Participants.Length) ?? 0).Overflows(Participants.Length);
+        Encoding.ToRing(Step.Noise?.GetNoiseHeadroom(Participants.Length) ?? 0).Overflows(Participants.Length);
 
     /// <summary>What a round with differential privacy asks of the ledger. All rounds of a job share one
     /// grant.</summary>

@@ -44,7 +44,7 @@ public sealed record SumStep : Step
     public override FixedPointEncoding ChooseCode(int hospitals)
     {
         if (Noise is not null)
-            return Noise.ChooseCode(hospitals);
+            return Noise.CreateEncoding(hospitals);
         return new FixedPointEncoding(64, hospitals, weightCap: 1, range: 1, values: 1, Length, maxScaleBits: 8);
     }
 
@@ -102,7 +102,7 @@ public sealed record SumStep : Step
     private static void Encode(StepInput input, double[] answer, bool hasFailed, Span<byte> encoded)
     {
         input.Code.Encode([0], weight: 1, encoded, Array.ConvertAll(answer, ToWhole), hasFailed);
-        int[] withheld = [.. Enumerable.Range(0, answer.Length).Where(at => answer[at] == MultiWordEncoding.Withheld)];
+        int[] withheld = [.. Enumerable.Range(0, answer.Length).Where(index => answer[index] == MultiWordEncoding.Withheld)];
         input.Code.Scramble(withheld, input.Random, encoded);
     }
 

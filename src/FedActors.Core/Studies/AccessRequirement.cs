@@ -7,7 +7,7 @@ namespace FedActors.Core.Studies;
 /// <param name="Jobs">The names of the jobs that have the feature. Empty if only the study's keys cause it.</param>
 public sealed record AccessRequirement(AccessFeature Feature, ImmutableArray<string> Jobs)
 {
-    private const int MaxNamed = 3;
+    private const int MaxJobsShown = 3;
 
     public AccessLevel Level => Feature == AccessFeature.ExactJob ? AccessLevel.Planned : AccessLevel.Trusted;
 
@@ -33,5 +33,5 @@ public sealed record AccessRequirement(AccessFeature Feature, ImmutableArray<str
     };
 
     /// <summary>The feature and its first jobs, as a part of a sentence.</summary>
-    public override string ToString() => Jobs.IsEmpty ? Name : $"{Name} (job {TruncatedList.Of(Jobs, MaxNamed)})";
+    public override string ToString() => Jobs.IsEmpty ? Name : $"{Name} (job {TruncatedList.Of(Jobs, MaxJobsShown)})";
 }

@@ -54,7 +54,7 @@ public sealed record StudyAccess(ImmutableArray<AccessRequirement> Needs)
     }
 
     /// <summary>Tells a researcher the level before any hospital does, and whether a new policy allows it.</summary>
-    public string Forecast()
+    public string DescribeForResearcher()
     {
         if (Level <= DefaultMaximum)
             return $"{this}";
@@ -69,7 +69,7 @@ public sealed record StudyAccess(ImmutableArray<AccessRequirement> Needs)
         if (Level == AccessLevel.Private)
             return "The access level is private, because all jobs have differential privacy.";
         var causes = Needs.Where(need => need.Level == Level);
-        return $"The access level is {EnumText.Of(Level)}, because of {Join(causes)}.";
+        return $"The access level is {EnumText.Of(Level)}, because of {JoinNeeds(causes)}.";
     }
 
     private static StudyAccess Derive(IEnumerable<StudyJob> jobs, bool explores, int studyMinCount, long policyMinCount)
@@ -96,8 +96,8 @@ public sealed record StudyAccess(ImmutableArray<AccessRequirement> Needs)
         }
     }
 
-    private static string Join(IEnumerable<AccessRequirement> needs) => string.Join(", and ", needs);
+    private static string JoinNeeds(IEnumerable<AccessRequirement> needs) => string.Join(", and ", needs);
 
     private static string Explain(AccessLevel level, IEnumerable<AccessRequirement> needs) =>
-        $"The level {EnumText.Of(level)} is needed for {Join(needs)}.";
+        $"The level {EnumText.Of(level)} is needed for {JoinNeeds(needs)}.";
 }

@@ -73,5 +73,5 @@ public sealed record StudyJob
     /// <summary>A job of a study with these hospitals.</summary>
     /// <param name="hospitals">Sorted.</param>
     public static StudyJob Of(AnalysisRun run, ImmutableArray<HospitalId> hospitals) =>
-        new(run, run.Price()) { NeedsAll = run.NeedsAll(hospitals) };
+        new(run, run.ComputePrivacyCost()) { NeedsAll = run.NeedsAll(hospitals) };
 }

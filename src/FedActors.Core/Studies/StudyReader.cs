@@ -33,7 +33,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
 
     /// <summary>Whether the study's budget pays for its planned jobs and these others. Their Renyi divergences add up.
     /// The order follows from the study alone, so it is fixed before the first release.</summary>
-    public static bool CanPay(StudyPlan study, IReadOnlyList<StudyJob> planned, IEnumerable<StudyJob> others)
+    public static bool FitsBudget(StudyPlan study, IReadOnlyList<StudyJob> planned, IEnumerable<StudyJob> others)
     {
         if (study.Budget is not { } budget)
             return !planned.Concat(others).Any(job => job.HasNoise);
@@ -45,7 +45,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
             .. RdpAccountant.IntegerOrders.Select(order => new CompositionRule((int)order, budget.Delta)),
             CompositionRule.Basic,
         ];
-        var chosen = rules.Select(rule => Admit(PrivacyFilter.Start(rule), planned)).FirstOrDefault(one => one != null);
+        var chosen = rules.Select(rule => Admit(PrivacyFilter.Start(rule), planned)).FirstOrDefault(privacyFilter => privacyFilter != null);
         return Admit(chosen, others) is not null;
 
         PrivacyFilter? Admit(PrivacyFilter? filter, IEnumerable<StudyJob> jobs) => jobs.Where(job => job.HasNoise)
@@ -55,7 +55,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
     /// <summary>
     /// The composed epsilon of these jobs with differential privacy, for display. A single job shows its declared cost.
     /// </summary>
-    public static double MeasureEpsilon(IReadOnlyList<StudyJob> jobs, double delta)
+    public static double ComputeTotalEpsilon(IReadOnlyList<StudyJob> jobs, double delta)
     {
         var accountant = jobs.Aggregate(RdpAccountant.Integer, (soFar, job) => soFar.Compose(job.Terms.Whole));
         return jobs.Count <= 1 ? jobs.Sum(job => job.Cost.Epsilon) : accountant.Spent(delta).Epsilon;
@@ -67,11 +67,11 @@ public sealed class StudyReader(AnalysisFactory analyses)
     {
         var settings = job.Job.Settings;
         if (settings.Dataset != study.Dataset)
-            return Exceed(
+            return CreateExcessFault(
                 $"The job reads the dataset '{settings.Dataset}', but its study has '{study.Dataset}'.", where,
                 "dataset");
         if (job.Limits.Columns.RemoveAll(study.Covers).RemoveAll(StudyPlan.IsHospital) is [_, ..] others)
-            return Exceed(
+            return CreateExcessFault(
                 $"The job reads columns that its study does not list: {string.Join(", ", others)}.", where, "inputs");
         if (settings.MinimumCount != study.MinimumCount)
             return new Fault(JobFaults.JobBeyondStudy,
@@ -79,13 +79,13 @@ public sealed class StudyReader(AnalysisFactory analyses)
                 $"{where}: job.minimum-count",
                 "Remove the key from the job. To change the study's number, run 'fedactors study amend'.");
         if (job.HasNoise && study.Budget is null)
-            return Exceed("The job has noise, but its study has no privacy budget.", where, "privacy");
-        if (settings.Variables.FirstOrDefault(one => one.Contradicts(study.Variables)) is { } variable)
-            return Exceed($"The study defines the variable '{variable.Name}' otherwise.", where, "variables");
-        if (settings.Variables.FirstOrDefault(one => study.Columns.Any(one.HasName)) is { } column)
-            return Exceed($"'{column.Name}' is a column of the study, and no variable.", where, "variables");
+            return CreateExcessFault("The job has noise, but its study has no privacy budget.", where, "privacy");
+        if (settings.Variables.FirstOrDefault(expression => expression.Contradicts(study.Variables)) is { } variable)
+            return CreateExcessFault($"The study defines the variable '{variable.Name}' otherwise.", where, "variables");
+        if (settings.Variables.FirstOrDefault(expression => study.Columns.Any(expression.HasName)) is { } column)
+            return CreateExcessFault($"'{column.Name}' is a column of the study, and no variable.", where, "variables");
         if (settings.Population is { } population && population.Contradicts(study.Populations))
-            return Exceed($"The study defines the population '{population.Name}' otherwise.", where, "population");
+            return CreateExcessFault($"The study defines the population '{population.Name}' otherwise.", where, "population");
         return null;
     }
 
@@ -120,9 +120,9 @@ public sealed class StudyReader(AnalysisFactory analyses)
 
     /// <summary>Checks a study, and returns its planned jobs.</summary>
     /// <exception cref="FaultException">The study or one of its jobs has faults.</exception>
-    public PlannedJobs ReadPlanned(SignedStudy study) => _planned.GetOrAdd(study.Hash, () => Check(study));
+    public PlannedJobs ReadPlanned(SignedStudy study) => _planned.GetOrAdd(study.Hash, () => ValidateAndReadPlanned(study));
 
-    private PlannedJobs Check(SignedStudy study)
+    private PlannedJobs ValidateAndReadPlanned(SignedStudy study)
     {
         if (StudyRules.FindFaults(study).ToList() is [_, ..] faults)
             throw new FaultException(faults);
@@ -133,15 +133,15 @@ public sealed class StudyReader(AnalysisFactory analyses)
             throw new FaultException(
                 StudyRules.OutOfRange("privacy", "Give an epsilon above 0, and a delta between 0 and 1."));
 
-        var jobs = ReadEach(study);
-        if (!CanPay(plan, jobs.Known, []))
+        var jobs = ReadPlannedJobs(study);
+        if (!FitsBudget(plan, jobs.Known, []))
             throw new FaultException(new Fault(JobFaults.StudyBudgetSpent,
                 $"The planned jobs together cost more than the study's {plan.Budget}.", "study.privacy",
                 "Raise epsilon or delta of the study, or lower those of the jobs."));
         return jobs;
     }
 
-    private PlannedJobs ReadEach(SignedStudy study)
+    private PlannedJobs ReadPlannedJobs(SignedStudy study)
     {
         var known = ImmutableArray.CreateBuilder<StudyJob>();
         var unknown = ImmutableArray.CreateBuilder<UnknownJob>();
@@ -163,14 +163,14 @@ public sealed class StudyReader(AnalysisFactory analyses)
     private static StudyJob Read(StudyPlan study, CompiledJob compiled, Func<AnalysisRun> open, string where)
     {
         if (compiled.Terms.Study != study.Name || compiled.Start != JobStart.None)
-            throw new FaultException(Exceed("The job was not made for this study.", where, "name"));
+            throw new FaultException(CreateExcessFault("The job was not made for this study.", where, "name"));
 
         if (study.CheckName(compiled) is { } reserved)
             throw new FaultException(reserved with { Where = $"{where}: {reserved.Where}" });
 
         var job = StudyJob.Of(open(), study.Hospitals);
-        if (job.Job.Settings.Hospitals is { } hospitals && !hospitals.SequenceEqual(study.NameHospitals()))
-            throw new FaultException(Exceed("The job was made for other hospitals than its study has.", where, "name"));
+        if (job.Job.Settings.Hospitals is { } hospitals && !hospitals.SequenceEqual(study.ListHospitalNames()))
+            throw new FaultException(CreateExcessFault("The job was made for other hospitals than its study has.", where, "name"));
         if ((FindExcess(study, job, where) ?? CheckHospitalColumn(study, job, where)) is { } excess)
             throw new FaultException(excess);
         return job;
@@ -198,7 +198,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
         }
     }
 
-    private static Fault Exceed(string what, string where, string key) => new(
+    private static Fault CreateExcessFault(string what, string where, string key) => new(
         JobFaults.JobBeyondStudy, UntrustedText.Safe(what), $"{where}: job.{key}",
         "Change the job, or widen the study with 'fedactors study amend'.");
 

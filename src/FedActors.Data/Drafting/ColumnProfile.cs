@@ -12,10 +12,10 @@ namespace FedActors.Data.Drafting;
 /// <param name="Remark">Anything suspicious, with what to do; empty if the column is fine.</param>
 public sealed partial record ColumnProfile(string Name, string Kind, int Missing, string Values, string Remark)
 {
-    private const int Shown = 4;
+    private const int MaxValuesShown = 4;
 
     // From here on, a double cannot hold every whole number.
-    private const double Rounded = 1L << 53;
+    private const double MaxExactInteger = 1L << 53;
 
     private const string LikeAnId = "Its name looks like that of an id.";
 
@@ -25,7 +25,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
 
     // Three numbers and an optional time: 2015-01-02, 2.1.15, 01/02/2015 13:45.
     [GeneratedRegex(@"^\d{1,4}[-./]\d{1,2}[-./]\d{1,4}([ T]\d{1,2}:\d{2}.*)?$")]
-    private static partial Regex Date();
+    private static partial Regex DatePattern();
 
     /// <param name="type">The database's type if it is neither a number nor a word; else null.</param>
     public static ColumnProfile Of(Column column, int rows, string? type)
@@ -33,14 +33,14 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         int[] allRows = [.. Enumerable.Range(0, rows)];
         var missing = allRows.Count(column.IsMissing);
         if (type is not null)
-            return OfOther(column, allRows, missing, type);
-        return column.HoldsWords ? OfWords(column, allRows, missing) : OfNumbers(column, allRows, missing);
+            return ProfileOtherType(column, allRows, missing, type);
+        return column.HoldsWords ? ProfileStrings(column, allRows, missing) : ProfileNumbers(column, allRows, missing);
     }
 
-    private static ColumnProfile OfOther(Column column, int[] rows, int missing, string type)
+    private static ColumnProfile ProfileOtherType(Column column, int[] rows, int missing, string type)
     {
         var other = new ColumnProfile(
-            column.Name, "structure", missing, Frequent(column, rows), "Leave it out, or select a part of it.");
+            column.Name, "structure", missing, ListFrequentValues(column, rows), "Leave it out, or select a part of it.");
         if (type.StartsWith("DATE", StringComparison.Ordinal) || type.StartsWith("TIMESTAMP", StringComparison.Ordinal))
             return other with { Kind = "date", Remark = AdviseOnDates(column) };
         if (type.StartsWith("TIME", StringComparison.Ordinal))
@@ -57,7 +57,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
             + $"if({name} > current_date, {name} - INTERVAL 100 YEARS, {name}).";
     }
 
-    private static ColumnProfile OfNumbers(Column column, int[] rows, int missing)
+    private static ColumnProfile ProfileNumbers(Column column, int[] rows, int missing)
     {
         var numbers = rows.Select(column.Number).Where(number => !double.IsNaN(number)).ToList();
         missing = rows.Length - numbers.Count;
@@ -73,21 +73,21 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
             var proportion = string.Create(CultureInfo.InvariantCulture, $"{100 * mean:0.#} % yes");
             return new ColumnProfile(column.Name, "yes or no", missing, proportion, Advise());
         }
-        var range = $"{Text(min)} to {Text(max)}, mean {Text(mean)}";
+        var range = $"{FormatNumber(min)} to {FormatNumber(max)}, mean {FormatNumber(mean)}";
         return new ColumnProfile(column.Name, isInteger ? "whole number" : "number", missing, range, Advise());
 
         string Advise()
         {
-            if (max >= Rounded)
+            if (max >= MaxExactInteger)
                 return "Such long numbers are rounded. If they are ids, read them as text: "
                     + $"read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}}).";
             if (min == max)
-                return SingleValue(column, Text(min), missing);
-            if (rows.Length >= 20 && ColumnChecks.IsNumberOfPerson(column, rows))
+                return AdviseOnSingleValue(column, FormatNumber(min), missing);
+            if (rows.Length >= 20 && ColumnChecks.LooksLikePatientId(column, rows))
                 return "Every row has a different value, so the column looks like a patient id.";
-            if (isInteger && HospitalChecks.IsPatientName(column.Name))
+            if (isInteger && HospitalChecks.IsPatientIdName(column.Name))
                 return LikeAnId;
-            if (NumberChecks.Concern(column, rows.Length) is { } concern)
+            if (NumberChecks.FindWarning(column, rows.Length) is { } concern)
                 return concern;
             if (!column.IsText)
                 return "";
@@ -95,55 +95,55 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
                 .ToList();
             if (nonNumericValues.Count == 0)
                 return "The numbers have commas. The range shows how they are read.";
-            return $"Some values are not numbers, such as {string.Join(", ", nonNumericValues.Select(Short))}. "
+            return $"Some values are not numbers, such as {string.Join(", ", nonNumericValues.Select(Truncate))}. "
                 + "Correct them, or declare them as missing.";
         }
     }
 
-    private static ColumnProfile OfWords(Column column, int[] rows, int missing)
+    private static ColumnProfile ProfileStrings(Column column, int[] rows, int missing)
     {
         var values = column.Words;
         var nonMissing = rows.Length - missing;
-        if (values.Length > 0 && values.Count(value => Date().IsMatch(value)) >= 0.9 * values.Length
+        if (values.Length > 0 && values.Count(value => DatePattern().IsMatch(value)) >= 0.9 * values.Length
             || ColumnChecks.LooksLikeDates(column))
-            return new ColumnProfile(column.Name, "date", missing, Frequent(column, rows), AdviseOnTextDates());
+            return new ColumnProfile(column.Name, "date", missing, ListFrequentValues(column, rows), AdviseOnTextDates());
         var isUnique = nonMissing >= 20 && values.Length >= 0.9 * nonMissing;
         var isFreeText = nonMissing >= 20 && values.Length > 0.5 * nonMissing;
         var noun = values.Length == 1 ? "value" : "values";
         return new ColumnProfile(column.Name, isFreeText ? "text" : "category", missing,
-            $"{values.Length:#,0} {noun}: {Frequent(column, rows)}", Advise());
+            $"{values.Length:#,0} {noun}: {ListFrequentValues(column, rows)}", Advise());
 
         string AdviseOnTextDates()
         {
-            if (FormatOf(values) is not { } format)
+            if (InferDateFormat(values) is not { } format)
                 return "The dates are text. "
                     + "Some begin with the day and others with the month, so convert them hospital by hospital.";
-            var function = values.All(Date().IsMatch) ? "strptime" : "try_strptime";
+            var function = values.All(DatePattern().IsMatch) ? "strptime" : "try_strptime";
             return $"The dates are text. Convert them: {function}({Sql.Name(column.Name)}, {format}).";
         }
 
         string Advise()
         {
-            if (isUnique && HospitalChecks.IsPatientName(column.Name))
+            if (isUnique && HospitalChecks.IsPatientIdName(column.Name))
                 return LikeAnId;
             if (isUnique)
                 return "Nearly every row has another value, so it looks like a name or a free text.";
             if (values.Length == 1)
-                return SingleValue(column, values[0], missing);
-            return ColumnChecks.CaseAdvice(column.Name, values) ?? "";
+                return AdviseOnSingleValue(column, values[0], missing);
+            return ColumnChecks.GetCaseAdvice(column.Name, values) ?? "";
         }
     }
 
-    private static string SingleValue(Column column, string value, int missing) =>
+    private static string AdviseOnSingleValue(Column column, string value, int missing) =>
         missing > 0
-            ? $"It has a single value. {ColumnChecks.TickAdvice(column.Name, value)}"
+            ? $"It has a single value. {ColumnChecks.GetCheckboxAdvice(column.Name, value)}"
             : "It has a single value.";
 
     // Returns the strptime format of these dates as SQL: a single format, or a list. Returns null if some dates begin
     // with the month and others with the day.
-    private static string? FormatOf(IEnumerable<string> dates)
+    private static string? InferDateFormat(IEnumerable<string> dates)
     {
-        var formats = dates.Where(date => Date().IsMatch(date))
+        var formats = dates.Where(date => DatePattern().IsMatch(date))
             .GroupBy(date => (Mark: date.First(c => !char.IsAsciiDigit(c)),
                 IsYearFirst: date.AsSpan(0, 4).IndexOfAnyExceptInRange('0', '9') < 0,
                 Colons: date.Count(c => c == ':')))
@@ -181,19 +181,19 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         return text.Contains('T', StringComparison.Ordinal) ? $"'{date}T{time}'" : $"'{date} {time}'";
     }
 
-    private static string Frequent(Column column, int[] rows) => string.Join(", ", rows
+    private static string ListFrequentValues(Column column, int[] rows) => string.Join(", ", rows
         .Where(row => !column.IsMissing(row)).CountBy(column.Code)
-        .OrderByDescending(pair => pair.Value).ThenBy(pair => pair.Key).Take(Shown)
+        .OrderByDescending(pair => pair.Value).ThenBy(pair => pair.Key).Take(MaxValuesShown)
         .Select(pair =>
-            string.Create(CultureInfo.InvariantCulture, $"{Short(column.Words[pair.Key])} ({pair.Value:#,0})")));
+            string.Create(CultureInfo.InvariantCulture, $"{Truncate(column.Words[pair.Key])} ({pair.Value:#,0})")));
 
-    private static string Short(string value)
+    private static string Truncate(string value)
     {
         var line = value.ReplaceLineEndings(" ");
         return line.Length <= 24 ? line : line[..23] + "…";
     }
 
-    private static string Text(double value) => Math.Abs(value) is >= 1e5 and < 1e15
+    private static string FormatNumber(double value) => Math.Abs(value) is >= 1e5 and < 1e15
         ? value.ToString("0", CultureInfo.InvariantCulture)
         : NumberText.Of(value, 5);
 }

@@ -19,8 +19,8 @@ namespace FedActors.Data.Drafting;
 public static class DictionaryDraft
 {
     // With fewer rows, any category can have another value for most patients.
-    private const int Enough = 20;
-    private const int MaxValues = 1000;
+    private const int MinRowsForCardinalityCheck = 20;
+    private const int MaxLevels = 1000;
     private const int MaxDecimals = 6;
 
     /// <summary>The entries of all columns that can have one.</summary>
@@ -28,19 +28,19 @@ public static class DictionaryDraft
     {
         var encoders = new EncoderCheck(table);
         return new DataDictionary(table.Columns.AsParallel().AsOrdered()
-            .Where(column => !PatientRoles.IsRole(column.Name) && ExplainUnfit(column, table.Rows) is null)
-            .Select(column => AddEncoder(Propose(column, table.Rows), encoders.Propose(column))));
+            .Where(column => !PatientRoles.IsRole(column.Name) && ExplainUnusable(column, table.Rows) is null)
+            .Select(column => WithEncoder(Propose(column, table.Rows), encoders.FindMostFrequentEncoder(column))));
     }
 
     /// <summary>Why a column gets no entry, and what to do; null if it gets one.</summary>
-    public static string? ExplainUnfit(Column column, int rows)
+    public static string? ExplainUnusable(Column column, int rows)
     {
         if (!column.HoldsWords || column.HoldsPaths)
             return null;
         if (ColumnChecks.LooksLikeDates(column))
-            return $"'{column.Name}' holds {ColumnChecks.DateKind(column)}s. {ColumnChecks.DateAdvice(column)}";
+            return $"'{column.Name}' holds {ColumnChecks.GetDateKind(column)}s. {ColumnChecks.GetDateAdvice(column)}";
         var nonMissing = Enumerable.Range(0, rows).Count(row => !column.IsMissing(row));
-        if (column.Words.Length > MaxValues || nonMissing >= Enough && 2 * column.Words.Length > nonMissing)
+        if (column.Words.Length > MaxLevels || nonMissing >= MinRowsForCardinalityCheck && 2 * column.Words.Length > nonMissing)
             return $"'{column.Name}' has {column.Words.Length:#,0} different words, as names, ids or numbers with a "
                 + "unit have. Convert or group them in the query, or declare the column in a dictionary.";
         return null;
@@ -49,10 +49,10 @@ public static class DictionaryDraft
     /// <summary>The entry of a column whose values are codes, even if they are numbers.</summary>
     public static DeclaredColumn ProposeCategory(Column column, int rows)
     {
-        var missing = ListWords(column, ColumnChecks.IsMissingMark);
+        var missing = ListValuesWhere(column, ColumnChecks.IsMissingMark);
         var texts = column.IsText ? column.Words : Enumerable.Range(0, rows).Select(column.Text).OfType<string>();
         // As in R, the code 2 comes before 10.
-        var values = texts.Except(missing).OrderBy(Column.NumberOf)
+        var values = texts.Except(missing).OrderBy(Column.ParseNumber)
             .ThenBy(text => text, StringComparer.OrdinalIgnoreCase).ThenBy(text => text, StringComparer.Ordinal);
         return new DeclaredColumn(column.Name, ColumnType.Category)
         {
@@ -67,16 +67,16 @@ public static class DictionaryDraft
     {
         if (!entry.Missing.IsEmpty)
             yield return $"In '{entry.Name}', these words count as missing: {string.Join(' ', entry.Missing)}";
-        if (ColumnChecks.CaseAdvice(entry.Name, entry.Values) is { } advice)
+        if (ColumnChecks.GetCaseAdvice(entry.Name, entry.Values) is { } advice)
             yield return $"'{entry.Name}': {advice}";
-        if (entry.Values.Count(value => char.IsAsciiDigit(value[0]) && double.IsNaN(Column.NumberOf(value))) > Enough)
+        if (entry.Values.Count(value => char.IsAsciiDigit(value[0]) && double.IsNaN(Column.ParseNumber(value))) > MinRowsForCardinalityCheck)
             yield return $"'{entry.Name}' counts as a category, but many of its values begin with a digit. If they "
                 + "are numbers with a unit, convert them in the query.";
     }
 
     // An embedding feature can be 0 in all rows. It is still numeric rather than boolean, because other images give
     // other values.
-    private static DeclaredColumn AddEncoder(DeclaredColumn entry, string? encoder)
+    private static DeclaredColumn WithEncoder(DeclaredColumn entry, string? encoder)
     {
         if (encoder is null)
             return entry;
@@ -92,8 +92,8 @@ public static class DictionaryDraft
     {
         if (column.HoldsPaths)
             return new DeclaredColumn(column.Name, ColumnType.File);
-        var missingMarkers = ListWords(column, ColumnChecks.IsMissingMark);
-        if (column.IsText && column.Words.Except(missingMarkers).All(text => !double.IsNaN(Table.AnswerOf(text))))
+        var missingMarkers = ListValuesWhere(column, ColumnChecks.IsMissingMark);
+        if (column.IsText && column.Words.Except(missingMarkers).All(text => !double.IsNaN(Table.ParseBoolean(text))))
             return new DeclaredColumn(column.Name, ColumnType.Boolean) { Missing = missingMarkers };
         return column.HoldsWords ? ProposeCategory(column, rows) : ProposeNumber(column, rows);
     }
@@ -102,37 +102,37 @@ public static class DictionaryDraft
     {
         var entry = new DeclaredColumn(column.Name, ColumnType.Number)
         {
-            Missing = ListWords(column, ColumnChecks.IsMissingAmongNumbers),
+            Missing = ListValuesWhere(column, ColumnChecks.IsMissingAmongNumbers),
         };
-        var (min, max) = column.Range(rows);
+        var (min, max) = column.GetRange(rows);
         var isInteger = Enumerable.Range(0, rows).Select(column.Number)
             .All(number => double.IsNaN(number) || double.IsInteger(number));
         if (isInteger && min >= 0 && max <= 1)
             return entry with { Type = ColumnType.Boolean };
-        entry = entry with { Step = isInteger ? 1 : FindLastDecimal(column, rows) };
+        entry = entry with { Step = isInteger ? 1 : FindDecimalStep(column, rows) };
         if (!double.IsFinite(max - min))
             return entry;
         var width = Math.Max(max > min ? max - min : Math.Abs(max), 1e-12);
         var power = (int)Math.Floor(Math.Log10(width / 2));
         if (isInteger)
             power = Math.Max(0, power);
-        var low = Math.Floor(min / Scale(1, power));
-        var high = Math.Max(low + 1, Math.Ceiling(max / Scale(1, power)));
+        var low = Math.Floor(min / TimesPowerOfTen(1, power));
+        var high = Math.Max(low + 1, Math.Ceiling(max / TimesPowerOfTen(1, power)));
         return entry with
         {
             // A quotient can be rounded to the wrong side.
-            Minimum = Math.Min(min, Scale(low, power)),
-            Maximum = Math.Max(max, Scale(high, power)),
-            Step = entry.Step ?? Scale(1, (int)Math.Floor(Math.Log10(width / 1000))),
+            Minimum = Math.Min(min, TimesPowerOfTen(low, power)),
+            Maximum = Math.Max(max, TimesPowerOfTen(high, power)),
+            Step = entry.Step ?? TimesPowerOfTen(1, (int)Math.Floor(Math.Log10(width / 1000))),
         };
     }
 
     // Null if the values have more decimals than a measurement. A rounding error, as in 5.6999998, is no decimal.
-    private static double? FindLastDecimal(Column column, int rows)
+    private static double? FindDecimalStep(Column column, int rows)
     {
         foreach (var decimals in Enumerable.Range(0, MaxDecimals + 1))
         {
-            var step = Scale(1, -decimals);
+            var step = TimesPowerOfTen(1, -decimals);
             if (HasDecimals(column, rows, new StepGrid(step), decimals))
                 return step;
         }
@@ -158,9 +158,9 @@ public static class DictionaryDraft
     }
 
     // Parses the decimal text instead of multiplying, because 3 * 0.1 is not 0.3 in binary floating point.
-    private static double Scale(double mantissa, int power) =>
+    private static double TimesPowerOfTen(double mantissa, int power) =>
         double.Parse($"{(long)mantissa}e{power}", CultureInfo.InvariantCulture);
 
-    private static ImmutableArray<string> ListWords(Column column, Func<string, bool> isWanted) =>
+    private static ImmutableArray<string> ListValuesWhere(Column column, Func<string, bool> isWanted) =>
         [.. column.Words.Where(isWanted).Order(StringComparer.Ordinal)];
 }

@@ -8,19 +8,19 @@ namespace FedActors.Data.Drafting;
 /// <summary>Generates synthetic patients that conform to a dictionary. The columns are drawn independently.</summary>
 public static class MockPatients
 {
-    private const int ColumnsOfPattern = 3;
-    private const double DefaultWidth = 100;
-    private const double MissingShare = 0.05;
+    private const int ColumnsPerPattern = 3;
+    private const double DefaultRangeWidth = 100;
+    private const double MissingProbability = 0.05;
 
     /// <summary>Returns the header, and then one row for each patient. The seed is fixed, so each call returns the same
     /// rows.</summary>
-    public static IEnumerable<string[]> MakeLines(DataDictionary dictionary, int patients, string[] hospitals)
+    public static IEnumerable<string[]> GenerateRows(DataDictionary dictionary, int patients, string[] hospitals)
     {
-        var names = dictionary.Entries.SelectMany(entry => Enumerable.Range(1, ColumnsOfPattern)
+        var names = dictionary.Entries.SelectMany(entry => Enumerable.Range(1, ColumnsPerPattern)
             .Select(number => entry.Name.Replace("*", $"{number}", StringComparison.Ordinal)));
         var columns = dictionary.Expand(names.Distinct(StringComparer.OrdinalIgnoreCase)).Entries;
         var random = new SplitMix64(1);
-        var encoderColumns = EncodedColumns.ListMarks(columns);
+        var encoderColumns = EncodedColumns.ListMarkerColumns(columns);
         yield return
         [
             PatientRoles.Hospital, PatientRoles.Patient, .. columns.Select(column => column.Name),
@@ -39,7 +39,7 @@ public static class MockPatients
 
     private static string Draw(DeclaredColumn column, string patient, SplitMix64 random)
     {
-        if (!column.Missing.IsEmpty && random.NextUniform() < MissingShare)
+        if (!column.Missing.IsEmpty && random.NextUniform() < MissingProbability)
             return column.Missing[0];
         return column.Type switch
         {
@@ -52,8 +52,8 @@ public static class MockPatients
 
     private static double DrawNumber(DeclaredColumn column, SplitMix64 random)
     {
-        var low = column.Minimum ?? column.Maximum - DefaultWidth ?? 0;
-        var high = column.Maximum ?? low + DefaultWidth;
+        var low = column.Minimum ?? column.Maximum - DefaultRangeWidth ?? 0;
+        var high = column.Maximum ?? low + DefaultRangeWidth;
         // The mean of two uniform draws has a triangular distribution.
         var number = low + (high - low) * (random.NextUniform() + random.NextUniform()) / 2;
         var digits = column.Step % 1 == 0 ? 0 : Math.Clamp(3 - (int)Math.Log10(high - low), 0, 15);

@@ -8,7 +8,7 @@ namespace FedActors.Data.Drafting;
 public sealed class TableProfile
 {
     private readonly string[] _files;
-    private readonly List<string> _marks = [];
+    private readonly List<string> _missingMarkers = [];
     private readonly IReadOnlyDictionary<string, string> _otherTypes;
     private readonly PatientSource _source;
 
@@ -21,11 +21,11 @@ public sealed class TableProfile
         _source = TableFiles.ChooseSource(_files, query);
         var result = PatientSqlQuery.ReadAny(_source, cancellationToken: cancellationToken);
         if (AreCsv)
-            _marks.AddRange(
+            _missingMarkers.AddRange(
                 result.Table.Columns.SelectMany(column => column.Words).Where(ColumnChecks.IsMissingMark).Distinct());
-        if (_marks.Count > 0)
+        if (_missingMarkers.Count > 0)
         {
-            _source = _source with { Query = $"SELECT * FROM {TableFiles.WriteReading(FullPaths, _marks)}" };
+            _source = _source with { Query = $"SELECT * FROM {TableFiles.BuildReaderCall(FullPaths, _missingMarkers)}" };
             result = PatientSqlQuery.ReadAny(_source, cancellationToken: cancellationToken);
         }
         (Table, _otherTypes) = result;
@@ -34,37 +34,37 @@ public sealed class TableProfile
     public Table Table { get; }
 
     /// <summary>Says which texts of a CSV file count as missing; null if there are none.</summary>
-    public string? MarksNotice => _marks.Count == 0 ? null
-        : $"Counts as missing: {string.Join(", ", _marks)}. In a query, write: "
-            + $"read_csv('FILE', nullstr = {TableFiles.WriteMarks(_marks)}).";
+    public string? MissingMarkersNotice => _missingMarkers.Count == 0 ? null
+        : $"Counts as missing: {string.Join(", ", _missingMarkers)}. In a query, write: "
+            + $"read_csv('FILE', nullstr = {TableFiles.BuildNullStrings(_missingMarkers)}).";
 
     private bool AreCsv => _files.Length > 0 && _files.All(PatientSqlQuery.IsCsv);
 
     private string[] FullPaths => [.. _files.Select(Path.GetFullPath)];
 
-    private bool HasFileNames => _files.Length > 1 && _files.Select(PatientSqlQuery.ReaderOf).Distinct().Count() == 1;
+    private bool HasFileNames => _files.Length > 1 && _files.Select(PatientSqlQuery.GetReaderFunction).Distinct().Count() == 1;
 
     /// <summary>What each column holds.</summary>
     public List<ColumnProfile> ListProfiles() => [.. Table.Columns.Select(Describe)];
 
     /// <summary>The source of a drafted query.</summary>
     /// <param name="folder">That of the job file. The query names its files from there.</param>
-    public PatientSource LocateFrom(string folder) => _files.Length > 0 ? _source with { Folders = [folder] } : _source;
+    public PatientSource GetSourceRelativeTo(string folder) => _files.Length > 0 ? _source with { Folders = [folder] } : _source;
 
-    /// <inheritdoc cref="LocateFrom" path="/param"/>
+    /// <inheritdoc cref="GetSourceRelativeTo" path="/param"/>
     public QueryDraft DraftQuery(string folder)
     {
         var relative = _files.Select(file => Path.GetRelativePath(folder, file)).ToList();
-        var decimalIdColumns = ListIdsWithPoints();
+        var decimalIdColumns = ListDecimalIdColumns();
         var draft = new QueryDraft(WriteFrom(relative, decimalIdColumns), Table)
         {
-            Points = AreCsv ? [] : decimalIdColumns,
-            Others = [.. _otherTypes.Keys],
+            DecimalIdColumns = AreCsv ? [] : decimalIdColumns,
+            UnsupportedColumns = [.. _otherTypes.Keys],
         };
         if (!HasFileNames)
             return draft;
-        var hospitalExpression = WritePlaceOfFile(relative);
-        var readerCall = TableFiles.WriteReading(FullPaths, _marks, "filename = true");
+        var hospitalExpression = BuildHospitalExpression(relative);
+        var readerCall = TableFiles.BuildReaderCall(FullPaths, _missingMarkers, "filename = true");
         var hospitalSource =
             _source with { Query = $"SELECT {hospitalExpression} AS {Sql.Name(hospitalExpression)} FROM {readerCall}" };
         return draft with { Files = PatientSqlQuery.ReadAny(hospitalSource).Table.Columns[0] };
@@ -72,7 +72,7 @@ public sealed class TableProfile
 
     // Returns the SQL that derives the hospital from a file's path: the folder name if file names repeat across
     // folders, else the file name.
-    private static string WritePlaceOfFile(List<string> files)
+    private static string BuildHospitalExpression(List<string> files)
     {
         var hasFolders = files.Select(Path.GetDirectoryName).Distinct().Count() > 1;
         var repeatsNames = files.Select(Path.GetFileName).Distinct().Count() < files.Count;
@@ -84,7 +84,7 @@ public sealed class TableProfile
     private ColumnProfile Describe(Column column)
     {
         var profile = ColumnProfile.Of(column, Table.Rows, _otherTypes.GetValueOrDefault(column.Name));
-        return ColumnChecks.PointsAdvice(column, Table) is { } advice ? profile with { Remark = advice } : profile;
+        return ColumnChecks.GetThousandsSeparatorAdvice(column, Table) is { } advice ? profile with { Remark = advice } : profile;
     }
 
     private string WriteFrom(List<string> files, List<string> decimalIdColumns)
@@ -93,20 +93,20 @@ public sealed class TableProfile
             return $"({_source.Query})";
         List<string> options = [];
         if (AreCsv && decimalIdColumns.Count > 0)
-            options.Add($"types = {TableFiles.WriteAsText(decimalIdColumns)}");
+            options.Add($"types = {TableFiles.BuildTextTypes(decimalIdColumns)}");
         if (HasFileNames)
             options.Add("filename = true");
-        if (options.Count == 0 && _marks.Count == 0)
-            return TableFiles.WriteFrom(files);
-        return TableFiles.WriteReading(files, _marks, [.. options]);
+        if (options.Count == 0 && _missingMarkers.Count == 0)
+            return TableFiles.BuildFromClause(files);
+        return TableFiles.BuildReaderCall(files, _missingMarkers, [.. options]);
     }
 
     // Patient ids with a decimal point: another program wrote 7 as 7.0. Read as text, different ids stay different.
-    private List<string> ListIdsWithPoints()
+    private List<string> ListDecimalIdColumns()
     {
         var query = "SELECT string_agg(column_name, chr(10)) FROM "
             + $"(DESCRIBE SELECT * FROM (\n{_source.Query}\n)) WHERE column_type IN ('DOUBLE', 'FLOAT')";
         var names = PatientSqlQuery.ReadAny(_source with { Query = query }).Table.Columns[0];
-        return [.. names.Words.SelectMany(text => text.Split('\n')).Where(QueryDraft.IsName)];
+        return [.. names.Words.SelectMany(text => text.Split('\n')).Where(QueryDraft.IsIdentifierColumn)];
     }
 }

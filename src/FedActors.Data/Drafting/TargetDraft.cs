@@ -43,7 +43,7 @@ public sealed record TargetDraft(TargetPlan Plan, string? Condition)
         return new(new TargetPlan { Column = entry.Name, Kind = outcome }, condition);
 
         string List(Func<DeclaredColumn, bool> isWanted) =>
-            TruncatedList.Of([.. draft.Entries.Where(isWanted).Select(one => one.Name).DefaultIfEmpty("none")], 30);
+            TruncatedList.Of([.. draft.Entries.Where(isWanted).Select(declaredColumn => declaredColumn.Name).DefaultIfEmpty("none")], 30);
 
         DeclaredColumn Require(string name, string option) => draft.Find(name)
             ?? throw new FaultException(new Fault(DataFaults.UnknownColumn,
@@ -59,15 +59,15 @@ public sealed record TargetDraft(TargetPlan Plan, string? Condition)
         var choices = $"Give --target {entry.Name}=VALUE. The values are: {TruncatedList.Of(values)}.";
         if (values.Length < 2)
             throw Ask($"'{entry.Name}' has the same value for all patients.",
-                ColumnChecks.TickAdvice(entry.Name, values));
+                ColumnChecks.GetCheckboxAdvice(entry.Name, values));
         if (value is null)
         {
             var isClear = entry.Type == ColumnType.Boolean
-                ? !hasTime || !ColumnChecks.DeniesEvent(entry.Name)
+                ? !hasTime || !ColumnChecks.SuggestsInvertedEvent(entry.Name)
                 : !hasTime && values.Length > 2;
             return isClear ? null : throw Ask($"Which value of '{entry.Name}' means the event?", choices);
         }
-        if (column.HadTruthValues && Table.AnswerOf(value) is var answer and (0 or 1))
+        if (column.HadTruthValues && Table.ParseBoolean(value) is var answer and (0 or 1))
             value = $"{answer}";
         if (!values.Contains(value))
             throw Ask($"No patient has '{value}' in '{entry.Name}'.", choices);

@@ -24,15 +24,15 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
 {
     private readonly List<CsvColumn> _columns = [];
 
-    /// <param name="Spellings">A table with the column's values as the file spells them.</param>
+    /// <param name="RawTextTable">A table with the column's values as the file spells them.</param>
     /// <param name="IsGuessedText">Whether the database, not the query, decided that the column is text.</param>
-    private sealed record CsvColumn(string Name, string Type, string Spellings, bool IsGuessedText);
+    private sealed record CsvColumn(string Name, string Type, string RawTextTable, bool IsGuessedText);
 
     /// <summary>The option of read_csv that reads the codes as text. Empty if no option is needed.</summary>
     /// <param name="arguments">The files and all other options of the call.</param>
     /// <param name="givenOptions">The names of the options that the query gives.</param>
     /// <param name="hexadecimalColumns">The columns with codes such as 0x1F.</param>
-    public string OptionFor(
+    public string BuildTypesOption(
         string arguments, IReadOnlySet<string> givenOptions, IReadOnlyCollection<string> hexadecimalColumns)
     {
         if (!uses.HasCodes && isCopied is null && hexadecimalColumns.Count == 0)
@@ -69,7 +69,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
     /// <param name="table">The call that reads the files.</param>
     /// <param name="types">The columns of this table.</param>
     /// <exception cref="FaultException">FA-2005: the query would take numbers for text, or see quotes.</exception>
-    public void CheckTexts(string table, List<(string Name, string Type)> types)
+    public void CheckTextColumns(string table, List<(string Name, string Type)> types)
     {
         var typeDescription = string.Join(", ", types.Select(column => $"{column.Name} {column.Type}"));
         // For the name lab, the pattern matches: lab STRUCT(value DOUBLE).
@@ -88,10 +88,10 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
             var path = string.Join('.', [.. parents, name]);
             var shownName = parent is null ? column : "FIELD";
             if (type == "VARCHAR" && parent is null && uses.IsRanked(name) && !uses.IsConverted(name)
-                && HasOtherOrder(name, table))
-                throw OtherOrder(name, "the file stores this column as text", "Convert the column", $"{column}::text");
+                && SortsDifferentlyAsText(name, table))
+                throw CreateSortOrderFault(name, "the file stores this column as text", "Convert the column", $"{column}::text");
             var seesQuotes = type == "JSON"
-                && (parent is null ? uses.SeesQuotesOf(name) : uses.SeesQuotesOf(parent, name, isStructure));
+                && (parent is null ? uses.UsesQuotedJsonValue(name) : uses.SeesQuotesOf(parent, name, isStructure));
             if (seesQuotes && SqlStatements.Run(connection, $"""
                 SELECT bool_or(kind = 'VARCHAR') AND NOT bool_or(kind IN ('OBJECT', 'ARRAY'))
                 FROM (SELECT json_type({column}) AS kind FROM {table})
@@ -109,29 +109,29 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
         }
     }
 
-    /// <summary>Checks the files of all calls of <see cref="OptionFor"/>.</summary>
+    /// <summary>Checks the files of all calls of <see cref="BuildTypesOption"/>.</summary>
     /// <exception cref="FaultException">FA-2005: a code would change.</exception>
     public void Check()
     {
-        foreach (var column in _columns.Where(one => one.Type == "DOUBLE" && uses.IsKey(one.Name)))
+        foreach (var column in _columns.Where(csvColumn => csvColumn.Type == "DOUBLE" && uses.IsKey(csvColumn.Name)))
             Check([column], keepsSpelling: uses.BecomesText(column.Name));
-        foreach (var column in _columns.Where(one => one.Type == "BOOLEAN" && uses.IsCast(one.Name, isNumber: false)))
-            CheckWords(column);
-        if (_columns.Find(one => IsPlainText(one) && uses.IsRanked(one.Name) && HasOtherOrder(one.Name, one.Spellings))
+        foreach (var column in _columns.Where(csvColumn => csvColumn.Type == "BOOLEAN" && uses.IsCast(csvColumn.Name, isNumber: false)))
+            CheckBooleanSpellings(column);
+        if (_columns.Find(csvColumn => IsUnconvertedText(csvColumn) && uses.IsRanked(csvColumn.Name) && SortsDifferentlyAsText(csvColumn.Name, csvColumn.RawTextTable))
             is { } rankedColumn)
-            throw OtherOrder(rankedColumn.Name, "decimal commas or words such as NA make this column text",
+            throw CreateSortOrderFault(rankedColumn.Name, "decimal commas or words such as NA make this column text",
                 "Let the file give numbers: read_csv('FILE', decimal_separator = ','), or "
                     + "read_csv('FILE', nullstr = ['', 'NA']). Or convert the column",
                 $"read_csv('FILE', types = {{{Sql.Text(rankedColumn.Name)}: 'VARCHAR'}})");
-        var naturalJoinColumns = _columns.GroupBy(one => one.Name, StringComparer.OrdinalIgnoreCase)
+        var naturalJoinColumns = _columns.GroupBy(csvColumn => csvColumn.Name, StringComparer.OrdinalIgnoreCase)
             .Where(same => uses.HasNaturalJoin && same.Count() > 1).Select(same => same.ToList());
         // If one side of a comparison is a number, DuckDB makes numbers of the other side too.
-        foreach (var compared in uses.Comparisons.Select(involves => _columns.FindAll(one => involves(one.Name)))
+        foreach (var compared in uses.Comparisons.Select(involves => _columns.FindAll(csvColumn => involves(csvColumn.Name)))
             .Concat(naturalJoinColumns))
         {
-            if (compared.Exists(IsNumber) && compared.Exists(one => one.Type is "DOUBLE" or "VARCHAR"))
+            if (compared.Exists(IsNumber) && compared.Exists(csvColumn => csvColumn.Type is "DOUBLE" or "VARCHAR"))
                 Check(compared, keepsSpelling: false);
-            else if (compared.TrueForAll(IsPlainText) && compared.DistinctBy(one => one.Spellings).Count() > 1)
+            else if (compared.TrueForAll(IsUnconvertedText) && compared.DistinctBy(csvColumn => csvColumn.RawTextTable).Count() > 1)
                 CheckJoin(compared);
         }
     }
@@ -139,17 +139,17 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
     private static bool IsNumber(CsvColumn column) => column.Type is "DOUBLE" or "BIGINT";
 
     // A query that converts the column explicitly is assumed to handle its non-numeric values.
-    private bool IsPlainText(CsvColumn column) => column.IsGuessedText && !uses.IsConverted(column.Name);
+    private bool IsUnconvertedText(CsvColumn column) => column.IsGuessedText && !uses.IsConverted(column.Name);
 
     // Whether most texts of the column are numbers, and sort differently as text.
-    private bool HasOtherOrder(string name, string table) => SqlStatements.Run(connection, $"""
+    private bool SortsDifferentlyAsText(string name, string table) => SqlStatements.Run(connection, $"""
         SELECT 2 * count(number) > count(*)
             AND (count(number) < count(*) OR list(number ORDER BY word) <> list(number ORDER BY number))
         FROM (SELECT word, try_cast(replace(word, ',', '.') AS DOUBLE) AS number
               FROM (SELECT DISTINCT {Sql.Name(name)} AS word FROM {table}) WHERE word IS NOT NULL)
         """) is true;
 
-    private FaultException OtherOrder(string name, string cause, string convert, string asCodes) => new(new Fault(
+    private FaultException CreateSortOrderFault(string name, string cause, string convert, string asCodes) => new(new Fault(
         AnalysisFaults.ValueNotAllowed,
         $"The query compares the values of '{name}', as max does. But {cause}, and as text 9 is larger than 10.", where,
         $"{convert}, so that words become missing: TRY_CAST(replace({Sql.Name(name)}, ',', '.') AS DOUBLE). "
@@ -157,8 +157,8 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
 
     private void CheckJoin(List<CsvColumn> columns)
     {
-        var ids = columns.Select((one, side) =>
-            $"SELECT DISTINCT {side} AS side, {Sql.Name(one.Name)} AS id FROM {one.Spellings}");
+        var ids = columns.Select((column, side) =>
+            $"SELECT DISTINCT {side} AS side, {Sql.Name(column.Name)} AS id FROM {column.RawTextTable}");
         var name = columns[0].Name;
         if (SqlStatements.Run(connection, $"""
             SELECT true FROM ({string.Join(" UNION ALL ", ids)}) WHERE id IS NOT NULL
@@ -171,12 +171,12 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
                     + $"write for one file: read_csv('FILE', types = {{{Sql.Text(name)}: 'VARCHAR'}})."));
     }
 
-    private void CheckWords(CsvColumn column)
+    private void CheckBooleanSpellings(CsvColumn column)
     {
         var name = Sql.Name(column.Name);
         var text = Sql.Text(column.Name);
         if (SqlStatements.Run(connection,
-            $"SELECT true FROM {column.Spellings} WHERE lower({name}::VARCHAR) NOT IN ('true', 'false') LIMIT "
+            $"SELECT true FROM {column.RawTextTable} WHERE lower({name}::VARCHAR) NOT IN ('true', 'false') LIMIT "
                 + $"1") is true)
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"The query casts {text} to text, but reads it as true and false. Words such as yes or F would change.",
@@ -186,8 +186,8 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
     // One file may write 7 where another one writes 007 or 7.0, because spreadsheets change whole columns in this way.
     private void Check(List<CsvColumn> columns, bool keepsSpelling)
     {
-        var codes = columns.Select((one, side) =>
-            $"SELECT DISTINCT {side} AS side, trim({Sql.Name(one.Name)}::VARCHAR) AS code FROM {one.Spellings}");
+        var codes = columns.Select((csvColumn, side) =>
+            $"SELECT DISTINCT {side} AS side, trim({Sql.Name(csvColumn.Name)}::VARCHAR) AS code FROM {csvColumn.RawTextTable}");
         if (SqlStatements.Run(connection, $"""
             SELECT true
             FROM (SELECT *, replace(code, ',', '.') AS pointed, try_cast(pointed AS DOUBLE) AS number

@@ -13,9 +13,9 @@ internal sealed class CrossRowDependencySearch
 
     // Memoises visited subqueries. In a chain of CTEs, each can read its predecessor several times, which would take
     // exponential time.
-    private readonly Dictionary<(JsonNode Query, string Ids), List<Scan>> _searched = [];
-    private bool _namesIds;
-    private string? _found;
+    private readonly Dictionary<(JsonNode Query, string Ids), List<Scan>> _scanCache = [];
+    private bool _selectsPatientId;
+    private string? _firstDependency;
 
     private CrossRowDependencySearch(HashSet<string> aggregates) => _aggregates = aggregates;
 
@@ -40,64 +40,64 @@ internal sealed class CrossRowDependencySearch
         var search = new CrossRowDependencySearch(aggregates);
         var emptyScope = ImmutableDictionary.Create<string, Subquery>(StringComparer.OrdinalIgnoreCase);
         foreach (var statement in tree.Items("statements"))
-            search.InQuery(statement!["node"]!, [QueryTerm.Of(PatientRoles.Patient)], emptyScope);
-        return search._found;
+            search.VisitQuery(statement!["node"]!, [QueryTerm.Of(PatientRoles.Patient)], emptyScope);
+        return search._firstDependency;
     }
 
     // ids: the expressions over the query's result that identify the patient.
-    private List<Scan> InQuery(JsonNode query, List<QueryTerm> ids, ImmutableDictionary<string, Subquery> with)
+    private List<Scan> VisitQuery(JsonNode query, List<QueryTerm> ids, ImmutableDictionary<string, Subquery> with)
     {
-        if (_searched.TryGetValue((query, string.Concat(ids)), out var cachedScans))
+        if (_scanCache.TryGetValue((query, string.Concat(ids)), out var cachedScans))
             return cachedScans;
         foreach (var named in query["cte_map"].Items("map"))
             with = with.SetItem(named.Text("key"),
-                SubqueryOf(named!["value"]!["query"]!["node"]!, with).Renamed(named["value"].Names("aliases")));
-        var scans = query["right"] is null ? InSelect(query, ids, with) : InUnion(query, ids, with);
-        return _searched[(query, string.Concat(ids))] =
+                CreateSubquery(named!["value"]!["query"]!["node"]!, with).Renamed(named["value"].Names("aliases")));
+        var scans = query["right"] is null ? VisitSelect(query, ids, with) : VisitSetOperation(query, ids, with);
+        return _scanCache[(query, string.Concat(ids))] =
             [.. scans.DistinctBy(scan => (scan.Schema, scan.Table, string.Concat(scan.Ids)))];
     }
 
-    private List<Scan> InUnion(JsonNode union, List<QueryTerm> ids, ImmutableDictionary<string, Subquery> with)
+    private List<Scan> VisitSetOperation(JsonNode union, List<QueryTerm> ids, ImmutableDictionary<string, Subquery> with)
     {
-        Search(union, isGrouped: false);
+        VisitExpressions(union, isGrouped: false);
         var left = union["left"]!;
         var right = union["right"]!;
         var kind = union.Text("setop_type");
-        var idsOfRight = kind == "UNION_BY_NAME" ? ids : ByPlace(ids, left.Outputs(), right.Outputs());
+        var idsOfRight = kind == "UNION_BY_NAME" ? ids : RenameByPosition(ids, left.Outputs(), right.Outputs());
         if (kind is "EXCEPT" or "INTERSECT"
-            && !(HoldAnId(left.Outputs(), ids) && HoldAnId(right.Outputs(), idsOfRight)))
-            _found ??= $"{kind} without the column patient";
+            && !(ContainsPatientId(left.Outputs(), ids) && ContainsPatientId(right.Outputs(), idsOfRight)))
+            _firstDependency ??= $"{kind} without the column patient";
         // The second part of a recursive query reads the rows of the first part.
         var recursiveScope = union.Text("cte_name") is [_, ..] name
-            ? with.SetItem(name, SubqueryOf(left, with).Renamed(union.Names("aliases")))
+            ? with.SetItem(name, CreateSubquery(left, with).Renamed(union.Names("aliases")))
             : with;
-        return [.. InQuery(left, ids, with), .. InQuery(right, idsOfRight, recursiveScope)];
+        return [.. VisitQuery(left, ids, with), .. VisitQuery(right, idsOfRight, recursiveScope)];
     }
 
-    private List<Scan> InSelect(JsonNode select, List<QueryTerm> ids, ImmutableDictionary<string, Subquery> with)
+    private List<Scan> VisitSelect(JsonNode select, List<QueryTerm> ids, ImmutableDictionary<string, Subquery> with)
     {
         if ((select["from_table"] ?? select["source"]) is not { } from)
         {
-            _found ??= "something that this program cannot check";
+            _firstDependency ??= "something that this program cannot check";
             return [];
         }
-        var patientIds = new PatientIds(select, ids, table => SubqueryIn(table, with)?.Outputs ?? []);
-        _namesIds |= patientIds.AreListed;
+        var patientIds = new PatientIds(select, ids, table => FindSubquery(table, with)?.Outputs ?? []);
+        _selectsPatientId |= patientIds.IsIdInSelectList;
         var isPivot = select.Text("type") == "PIVOT";
-        Search(select, isPivot ? HoldAnId(select.Names("groups"), ids) : IsGrouped(select, patientIds));
+        VisitExpressions(select, isPivot ? ContainsPatientId(select.Names("groups"), ids) : IsGroupedByPatient(select, patientIds));
         return VisitFrom(from);
 
         List<Scan> VisitFrom(JsonNode table)
         {
             if (table.Text("type") == "PIVOT")
-                return InSelect(table, patientIds.In(table), with);
-            Search(table, isGrouped: false);
+                return VisitSelect(table, patientIds.In(table), with);
+            VisitExpressions(table, isGrouped: false);
             if (table.Text("type") == "JOIN")
-                return Joined(
-                    VisitFrom(table["left"]!), VisitFrom(table["right"]!), _namesIds && !patientIds.HaveParts);
-            if (SubqueryIn(table, with) is var (query, outputs, scope))
-                return InQuery(query, ByPlace(patientIds.In(table), outputs, query.Outputs()), scope);
-            return NameOf(table) is [_, ..] name
+                return CheckJoin(
+                    VisitFrom(table["left"]!), VisitFrom(table["right"]!), _selectsPatientId && !patientIds.HasCompositeId);
+            if (FindSubquery(table, with) is var (query, outputs, scope))
+                return VisitQuery(query, RenameByPosition(patientIds.In(table), outputs, query.Outputs()), scope);
+            return GetSourceName(table) is [_, ..] name
                 ? [new Scan(table.Text("schema_name"), name, patientIds.In(table))]
                 : [];
         }
@@ -105,41 +105,41 @@ internal sealed class CrossRowDependencySearch
 
     // allowsLookupTables: whether a table without patient ids is known to be a lookup table. Otherwise it may hold
     // patients.
-    private List<Scan> Joined(List<Scan> left, List<Scan> right, bool allowsLookupTables)
+    private List<Scan> CheckJoin(List<Scan> left, List<Scan> right, bool allowsLookupTables)
     {
-        if (left.Find(one => right.Exists(other => IsSameTable(one, other) && !MayMeet(one, other, allowsLookupTables)))
+        if (left.Find(scan => right.Exists(other => IsSameTable(scan, other) && !IsSelfJoinSafe(scan, other, allowsLookupTables)))
             is { } selfJoined)
-            _found ??= $"a join of the table {Path.GetFileName(selfJoined.Table)} with itself, not by patient";
+            _firstDependency ??= $"a join of the table {Path.GetFileName(selfJoined.Table)} with itself, not by patient";
         return [.. left, .. right];
 
-        static bool IsSameTable(Scan one, Scan other) => Same(one.Table, other.Table)
-            && (Same(one.Schema, other.Schema) || one.Schema.Length == 0 || other.Schema.Length == 0);
+        static bool IsSameTable(Scan scan, Scan other) => Same(scan.Table, other.Table)
+            && (Same(scan.Schema, other.Schema) || scan.Schema.Length == 0 || other.Schema.Length == 0);
     }
 
-    private static bool MayMeet(Scan one, Scan other, bool allowsLookupTables) => (one.Ids, other.Ids) switch
+    private static bool IsSelfJoinSafe(Scan scan, Scan other, bool allowsLookupTables) => (scan.Ids, other.Ids) switch
     {
         ([], []) => allowsLookupTables,
         ([], _) or (_, []) => false,
         // One file of FHIR can hold a patient and the patient's findings.
-        _ => one.Ids.Intersect(other.Ids).Any() || one.Ids.Concat(other.Ids).SelectMany(id => id.Columns).Any(column =>
+        _ => scan.Ids.Intersect(other.Ids).Any() || scan.Ids.Concat(other.Ids).SelectMany(id => id.Columns).Any(column =>
             column.EndsWith("subject.reference", StringComparison.OrdinalIgnoreCase)
             || column.EndsWith("patient.reference", StringComparison.OrdinalIgnoreCase)),
     };
 
     // Looks at a node and its expressions. isGrouped: whether each group of the surrounding SELECT is one patient.
-    private void Search(JsonNode node, bool isGrouped)
+    private void VisitExpressions(JsonNode node, bool isGrouped)
     {
-        _found ??= Mixing(node, isGrouped);
-        foreach (var child in node.Children().Where(child => !HasOwnIds(node, child)))
-            Search(child, isGrouped);
+        _firstDependency ??= DescribeDependency(node, isGrouped);
+        foreach (var child in node.Children().Where(child => !IsVisitedSeparately(node, child)))
+            VisitExpressions(child, isGrouped);
     }
 
     // These children have their own scope of patient ids. VisitQuery and VisitSelect handle them.
-    private static bool HasOwnIds(JsonNode node, JsonNode child) => node is JsonObject && node["class"] is null
+    private static bool IsVisitedSeparately(JsonNode node, JsonNode child) => node is JsonObject && node["class"] is null
         && child.GetPropertyName() is "cte_map" or "from_table" or "source" or "subquery" or "left" or "right";
 
-    private string? Mixing(JsonNode node, bool isGrouped) =>
-        (node.Text("type"), node.Text("class"), FunctionOf(node)) switch
+    private string? DescribeDependency(JsonNode node, bool isGrouped) =>
+        (node.Text("type"), node.Text("class"), GetFunctionName(node)) switch
         {
             ("LIMIT_MODIFIER" or "LIMIT_PERCENT_MODIFIER", _, _) => "LIMIT",
             ("DISTINCT_MODIFIER", _, _) when node.Items("distinct_on_targets").Count > 0 => "DISTINCT ON",
@@ -157,7 +157,7 @@ internal sealed class CrossRowDependencySearch
                 or "parquet_full_metadata") => "a function that describes a whole file",
             (_, "FUNCTION", var name) when !isGrouped && IsAggregate(name) =>
                 $"the aggregate {name} over several patients",
-            _ when FunctionOf(node) == "random" || (node as JsonObject)?["sample"] is JsonObject => "a sample",
+            _ when GetFunctionName(node) == "random" || (node as JsonObject)?["sample"] is JsonObject => "a sample",
             _ when node.Text("with_ordinality") == "WITH_ORDINALITY" && ReadsFile(node)
                 || node.Names("column_names").LastOrDefault()?.ToLowerInvariant()
                     is "file_row_number" or "rowid" or "ctid" => "row numbers",
@@ -168,11 +168,11 @@ internal sealed class CrossRowDependencySearch
     private bool IsAggregate(string function) => _aggregates.Contains(function)
         || function.Split('_').Any(word => word.EndsWith("agg", StringComparison.Ordinal));
 
-    private bool IsGrouped(JsonNode select, PatientIds patientIds)
+    private bool IsGroupedByPatient(JsonNode select, PatientIds patientIds)
     {
         List<JsonNode> items = [.. select.Selected().OfType<JsonNode>()];
         if (select.Text("aggregate_handling") == "FORCE_AGGREGATES")            // GROUP BY ALL
-            return patientIds.FollowFrom(items.Where(item => !item.OwnParts().Select(FunctionOf).Any(IsAggregate)));
+            return patientIds.AreDeterminedBy(items.Where(item => !item.OwnParts().Select(GetFunctionName).Any(IsAggregate)));
         // A group can name an item of the SELECT by its place or by its alias.
         var groups = select.Items("group_expressions").Select(group => items
             .Where((item, k) => group!["value"].Text("value") == $"{k + 1}"
@@ -180,36 +180,36 @@ internal sealed class CrossRowDependencySearch
             .Append(group!)).ToList();
         // ROLLUP, CUBE and GROUPING SETS have several sets of columns. Each set needs the patient.
         return select.Items("group_sets") is { Count: > 0 } sets
-            && sets.All(set => patientIds.FollowFrom(set.Children().SelectMany(groupIndex => groups[(int)groupIndex])));
+            && sets.All(set => patientIds.AreDeterminedBy(set.Children().SelectMany(groupIndex => groups[(int)groupIndex])));
     }
 
     // Renames each column to the name at the same position in the new list. Positions after a star are unknown.
-    private static List<QueryTerm> ByPlace(List<QueryTerm> ids, List<string> names, List<string> newNames) =>
-        ids.ConvertAll(id => id.With(column =>
+    private static List<QueryTerm> RenameByPosition(List<QueryTerm> ids, List<string> names, List<string> newNames) =>
+        ids.ConvertAll(id => id.Substitute(column =>
             names.FindIndex(name => Same(name, column)) is >= 0 and var index && index < newNames.Count
             && !names[..index].Concat(newNames[..(index + 1)]).Contains(Star)
                 ? QueryTerm.Of(newNames[index])
                 : QueryTerm.Of(column))!);
 
-    private static bool HoldAnId(List<string> columns, List<QueryTerm> ids) =>
+    private static bool ContainsPatientId(List<string> columns, List<QueryTerm> ids) =>
         ids.Exists(id => !id.Columns.Except(columns, StringComparer.OrdinalIgnoreCase).Any());
 
-    private static Subquery SubqueryOf(JsonNode query, ImmutableDictionary<string, Subquery> with) =>
+    private static Subquery CreateSubquery(JsonNode query, ImmutableDictionary<string, Subquery> with) =>
         new(query, query.Outputs(), with);
 
     // Null for a table or a file.
-    private static Subquery? SubqueryIn(JsonNode table, ImmutableDictionary<string, Subquery> with)
+    private static Subquery? FindSubquery(JsonNode table, ImmutableDictionary<string, Subquery> with)
     {
         var aliases = table.Names("column_name_alias");
         if (table["subquery"]?["node"] is { } query)
-            return SubqueryOf(query, with)?.Renamed(aliases);
+            return CreateSubquery(query, with)?.Renamed(aliases);
         if (table.Text("schema_name").Length > 0)
             return null;
         return with.GetValueOrDefault(table.Text("table_name"))?.Renamed(aliases);
     }
 
     // The name of a table, or the last file of a function such as read_csv. Empty for other functions.
-    private static string NameOf(JsonNode table)
+    private static string GetSourceName(JsonNode table)
     {
         if (!ReadsFile(table))
             return table.Text("table_name");
@@ -220,7 +220,7 @@ internal sealed class CrossRowDependencySearch
         return lastFile?["value"].Text("value") ?? "";
     }
 
-    private static bool ReadsFile(JsonNode table) => FunctionOf(table["function"]).Split('_')[0] is "read" or "parquet";
+    private static bool ReadsFile(JsonNode table) => GetFunctionName(table["function"]).Split('_')[0] is "read" or "parquet";
 
-    private static string FunctionOf(JsonNode? node) => node.Text("function_name").ToLowerInvariant();
+    private static string GetFunctionName(JsonNode? node) => node.Text("function_name").ToLowerInvariant();
 }

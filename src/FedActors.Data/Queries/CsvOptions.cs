@@ -17,42 +17,42 @@ namespace FedActors.Data.Queries;
 /// <param name="notes">Receives what the user should know about the files.</param>
 internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, ICollection<string> notes)
 {
-    private const int BufferBytes = 4 << 20, LargeBytes = 2 * BufferBytes;
+    private const int BufferBytes = 4 << 20, LargeInputBytes = 2 * BufferBytes;
 
     /// <returns>The further options. Each option begins with a comma.</returns>
     /// <exception cref="FaultException">FA-2050: a file does not fit the dialect, or ends with a total.</exception>
-    public string For(ImmutableArray<string> paths)
+    public string BuildOptions(ImmutableArray<string> paths)
     {
-        var options = paths.Length > 1 ? Add("files_to_sniff", "-1") : "";
+        var options = paths.Length > 1 ? FormatUnlessDeclared("files_to_sniff", "-1") : "";
         // .NET cannot unpack zstd.
         if (paths.Any(path => path.EndsWith(".zst", StringComparison.OrdinalIgnoreCase)))
-            return options + Add("sample_size", "-1");
+            return options + FormatUnlessDeclared("sample_size", "-1");
         ImmutableArray<CsvFile> files = [.. paths.Select(path => new CsvFile(path, dialect))];
-        ThrowOnFirstMismatch(files.Select(CheckEncoding));
-        CheckLastLines(files);
+        ThrowOnFirstMismatch(files.Select(FindEncodingMismatch));
+        CheckFooters(files);
         ThrowOnFirstMismatch(files.AsParallel().AsOrdered().Select(file => file.FindMismatch()));
         CheckHeaders(files);
         NoteHeaders(files);
-        NoteComparedMarks(files);
+        NoteComparedMissingMarkers(files);
 
-        options += Add("quote", Sql.Text(dialect.Quote)) + Add("escape", Sql.Text(dialect.Escape));
-        options += Add("comment", "''") + Add("skip", "0");
-        if (!Gives("delimiter", "sep") && files.Select(file => file.Mark).Distinct().ToList() is [var delimiter])
-            options += Add("delim", $"'{delimiter}'");
-        if (HaveOtherOrder(files))
+        options += FormatUnlessDeclared("quote", Sql.Text(dialect.Quote)) + FormatUnlessDeclared("escape", Sql.Text(dialect.Escape));
+        options += FormatUnlessDeclared("comment", "''") + FormatUnlessDeclared("skip", "0");
+        if (!IsDeclared("delimiter", "sep") && files.Select(file => file.Mark).Distinct().ToList() is [var delimiter])
+            options += FormatUnlessDeclared("delim", $"'{delimiter}'");
+        if (NeedUnionByName(files))
             options += ", union_by_name = true";
-        if (Gives("decimal_separator") || files.Select(file => file.Scan?.Forms).Distinct().ToList() is not [not null])
-            options += Add("sample_size", "-1");
+        if (IsDeclared("decimal_separator") || files.Select(file => file.Scan?.FormatSignature).Distinct().ToList() is not [not null])
+            options += FormatUnlessDeclared("sample_size", "-1");
         // The database's threads wait for each other's large buffers.
-        if (!Gives("max_line_size", "maximum_line_size") && paths.Sum(path => new FileInfo(path).Length) > LargeBytes)
-            options += Add("buffer_size", $"{BufferBytes}");
+        if (!IsDeclared("max_line_size", "maximum_line_size") && paths.Sum(path => new FileInfo(path).Length) > LargeInputBytes)
+            options += FormatUnlessDeclared("buffer_size", $"{BufferBytes}");
         return options;
     }
 
-    private bool Gives(params string[] options) => dialect.Gives(options);
+    private bool IsDeclared(params string[] options) => dialect.Gives(options);
 
     // The query's own options always win.
-    private string Add(string option, string value) => Gives(option) ? "" : $", {option} = {value}";
+    private string FormatUnlessDeclared(string option, string value) => IsDeclared(option) ? "" : $", {option} = {value}";
 
     private void ThrowOnFirstMismatch(IEnumerable<CsvMismatch?> findings)
     {
@@ -60,13 +60,13 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
             throw new FaultException(new Fault(DataFaults.QueryFailed, first.What, source.Where, first.Fix));
     }
 
-    private CsvMismatch? CheckEncoding(CsvFile file)
+    private CsvMismatch? FindEncodingMismatch(CsvFile file)
     {
         const string Save = "Save the file in UTF-8.";
         if (file.IsUnmarkedUtf16())
             return new($"{file.Name} seems to be in UTF-16, but has no byte order mark.", Save);
-        var detected = file.EncodingName();
-        if (detected == dialect.Encoding || (detected == CsvFile.Plain && dialect.Encoding != "utf-16"))
+        var detected = file.DetectEncoding();
+        if (detected == dialect.Encoding || (detected == CsvFile.AsciiEncoding && dialect.Encoding != "utf-16"))
             return null;
         return detected switch
         {
@@ -74,7 +74,7 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
                 $"{file.Name} has lines in UTF-8 and lines in Latin-1, so the same word would have two forms.",
                 "Export the file again. If it was joined from several files, save each in UTF-8 first."),
             CsvFile.Windows => new($"{file.Name} is not in UTF-8, but probably in Windows-1252.", Save),
-            _ when Gives("encoding") => new($"{file.Name} is in {detected}, but the query declares {dialect.Encoding}.",
+            _ when IsDeclared("encoding") => new($"{file.Name} is in {detected}, but the query declares {dialect.Encoding}.",
                 "Give each encoding its own read_csv, and join them with UNION ALL BY NAME."),
             "utf-16" => new($"{file.Name} is not in UTF-8, but in UTF-16.",
                 $"{Save} Or write: read_csv('FILE', encoding = 'utf-16')."),
@@ -100,7 +100,7 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
 
     private void NoteHeaders(ImmutableArray<CsvFile> files)
     {
-        if (Gives("skip", "header", "names", "column_names", "columns"))
+        if (IsDeclared("skip", "header", "names", "column_names", "columns"))
             return;
         if (files.Where(file => file.HasOnlyHeader).Select(file => file.Name).ToList() is [_, ..] emptyFiles)
             notes.Add($"These files have names of columns, but no patients: {TruncatedList.Of(emptyFiles)}. "
@@ -116,17 +116,17 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
 
     // Warns if the query compares a column that has missing-value markers with a string. For example, status = 'dead'
     // turns NA into false, and the result no longer shows that the value was missing.
-    private void NoteComparedMarks(ImmutableArray<CsvFile> files)
+    private void NoteComparedMissingMarkers(ImmutableArray<CsvFile> files)
     {
-        if (Gives("nullstr"))
+        if (IsDeclared("nullstr"))
             return;
         var comparedColumns = files.SelectMany(file => file.Header).Distinct()
             .Where(name => name.Length > 0 && IsComparedWithString(name)).ToHashSet();
         var markersByColumn = files.Where(file => comparedColumns.Overlaps(file.Header))
-            .SelectMany(file => file.MissingMarks()).Distinct()
-            .Where(one => comparedColumns.Contains(one.Column))
-            .Where(one => !source.Query.Contains(Sql.Text(one.Cell), StringComparison.Ordinal))
-            .GroupBy(one => one.Column, one => Sql.Text(one.Cell));
+            .SelectMany(file => file.FindMissingMarkers()).Distinct()
+            .Where(item => comparedColumns.Contains(item.Column))
+            .Where(item => !source.Query.Contains(Sql.Text(item.Cell), StringComparison.Ordinal))
+            .GroupBy(item => item.Column, item => Sql.Text(item.Cell));
         foreach (var markers in markersByColumn)
             notes.Add(
                 $"The query compares '{markers.Key}' with a word. {markers.First()} in this column then counts as "
@@ -140,11 +140,11 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
 
     // Rejects totals and remarks at the end of a file. Such a line would count as a patient, turn numeric columns into
     // text, or hide all other lines.
-    private void CheckLastLines(ImmutableArray<CsvFile> files)
+    private void CheckFooters(ImmutableArray<CsvFile> files)
     {
         foreach (var file in files)
         {
-            if (file.Footer() is not { } line)
+            if (file.FindFooter() is not { } line)
                 continue;
             var name = file.Name;
             var first = line.Cells[0];
@@ -153,7 +153,7 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
             if (line.Subtotal.Length > 0)
                 filter = $"'{line.Subtotal}";
             var isHandledByQuery = isShort
-                ? Gives("ignore_errors", "null_padding", "comment")
+                ? IsDeclared("ignore_errors", "null_padding", "comment")
                 : source.Query.Contains(filter, StringComparison.OrdinalIgnoreCase);
             if (isHandledByQuery)
                 continue;
@@ -180,9 +180,9 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
 
     // Whether all files have the first file's columns, but differ in order, case or delimiter, or have extra columns.
     // Without union_by_name, DuckDB would match column types by position and drop the extra columns.
-    private bool HaveOtherOrder(ImmutableArray<CsvFile> files)
+    private bool NeedUnionByName(ImmutableArray<CsvFile> files)
     {
-        if (files.Length < 2 || Gives("union_by_name"))
+        if (files.Length < 2 || IsDeclared("union_by_name"))
             return false;
         var headers =
             files.DistinctBy(file => string.Join(file.Mark, file.Header)).Select(file => file.Header).ToList();

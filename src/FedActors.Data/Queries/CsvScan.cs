@@ -16,23 +16,23 @@ namespace FedActors.Data.Queries;
 /// <summary>The result of one quick pass over a CSV file.</summary>
 internal sealed class CsvScan
 {
-    private const int Block = 32, Decimals = 1, Code = 2, TimeOfDay = 4;
+    private const int BlockBytes = 32, DecimalFlag = 1, CodeFlag = 2, TimeFlag = 4;
 
     // The first lines may be titles, so their formats are ignored. DuckDB samples more lines of each file than this
     // scan.
-    private const int Titles = 20, FirstLines = 1000;
+    private const int MaxTitleLines = 20, SampledLines = 1000;
 
     // For each column, the format flags seen in the sampled lines. Columns beyond the array share its last entry.
-    private readonly byte[] _forms = new byte[1 << 16];
-    private readonly byte _mark;
+    private readonly byte[] _formatFlags = new byte[1 << 16];
+    private readonly byte _delimiter;
     private long _line;
-    private int _column, _marksOfFirstLine;
+    private int _column, _delimitersInFirstLine;
     private bool _isQuoted;
 
-    private CsvScan(byte delimiter) => _mark = delimiter;
+    private CsvScan(byte delimiter) => _delimiter = delimiter;
 
     /// <summary>Which columns have decimals, codes such as 007 or times, as a text for comparing files.</summary>
-    public string Forms => Convert.ToHexString(_forms.AsSpan().TrimEnd((byte)0));
+    public string FormatSignature => Convert.ToHexString(_formatFlags.AsSpan().TrimEnd((byte)0));
 
     /// <summary>Whether the file is pure ASCII.</summary>
     public bool IsAscii { get; private set; } = true;
@@ -43,7 +43,7 @@ internal sealed class CsvScan
     /// <param name="delimiter">The field delimiter.</param>
     /// <returns>Null if a column's values change their form after the first lines. Also null if this pass cannot tell
     /// the cells apart, as in UTF-16.</returns>
-    public static CsvScan? Of(Stream file, byte delimiter)
+    public static CsvScan? TryScan(Stream file, byte delimiter)
     {
         // Each block also looks at the two bytes before it.
         var scan = new CsvScan(delimiter);
@@ -57,65 +57,65 @@ internal sealed class CsvScan
             bytes.AsSpan(^2).CopyTo(bytes);
         }
         // The last line may lack its line end.
-        scan.IsRegular &= scan._column == 0 || scan._column == scan._marksOfFirstLine;
+        scan.IsRegular &= scan._column == 0 || scan._column == scan._delimitersInFirstLine;
         return scan._isQuoted ? null : scan;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private bool TryRead(byte[] bytes)
     {
-        for (var at = 2; at < bytes.Length; at += Block)
+        for (var index = 2; index < bytes.Length; index += BlockBytes)
         {
-            var current = Vector256.Create(bytes, at);
-            var previous = Vector256.Create(bytes, at - 1);
-            var secondPrevious = Vector256.Create(bytes, at - 2);
+            var current = Vector256.Create(bytes, index);
+            var previous = Vector256.Create(bytes, index - 1);
+            var secondPrevious = Vector256.Create(bytes, index - 2);
             var quoted = _isQuoted ? uint.MaxValue : 0;
-            for (var quotes = Is(current, '"'); quotes != 0; quotes &= quotes - 1, _isQuoted = !_isQuoted)
+            for (var quotes = MatchByte(current, '"'); quotes != 0; quotes &= quotes - 1, _isQuoted = !_isQuoted)
                 quoted ^= uint.MaxValue << BitOperations.TrailingZeroCount(quotes);
             // After a quote inside a cell, as in 5'10", this method cannot tell the cells apart.
-            var cellStarts = Is(previous, _mark) | Is(previous, '\n') | Is(previous, '\r') | Is(previous, '"')
+            var cellStarts = MatchByte(previous, _delimiter) | MatchByte(previous, '\n') | MatchByte(previous, '\r') | MatchByte(previous, '"')
                 // the file's start, or its byte order mark
-                | Is(previous, 0) | Is(previous, 0xbf);
-            if ((Is(current, '"') & quoted & ~cellStarts) != 0)
+                | MatchByte(previous, 0) | MatchByte(previous, 0xbf);
+            if ((MatchByte(current, '"') & quoted & ~cellStarts) != 0)
                 return false;
-            var delimiters = Is(current, _mark) & ~quoted;
-            var lineEnds = Is(current, '\r') | Is(current, '\n') & ~Is(previous, '\r');
+            var delimiters = MatchByte(current, _delimiter) & ~quoted;
+            var lineEnds = MatchByte(current, '\r') | MatchByte(current, '\n') & ~MatchByte(previous, '\r');
             // A quoted line break, an apostrophe that may be a quote, or \" requires the full check.
-            IsRegular &= (lineEnds & quoted | Is(current, '\'') & ~quoted & (cellStarts | Is(previous, ' '))
-                | Is(current, '"') & Is(previous, '\\')) == 0;
+            IsRegular &= (lineEnds & quoted | MatchByte(current, '\'') & ~quoted & (cellStarts | MatchByte(previous, ' '))
+                | MatchByte(current, '"') & MatchByte(previous, '\\')) == 0;
             lineEnds &= ~quoted;
             // So does text after a closing quote. Zeros follow the end of the file.
-            var afterClosingQuote = Is(previous, '"') & ~quoted;
-            IsRegular &= (afterClosingQuote & ~(Is(current, '"') | delimiters | lineEnds | Is(current, 0))) == 0;
+            var afterClosingQuote = MatchByte(previous, '"') & ~quoted;
+            IsRegular &= (afterClosingQuote & ~(MatchByte(current, '"') | delimiters | lineEnds | MatchByte(current, 0))) == 0;
             // Each mask marks the digit that reveals a format: 1.5 or 1e-3 (decimal), 12:30 (time), 007 or 1_000
             // (code).
-            var exponents = Is(previous, '-') & (Is(secondPrevious, 'e') | Is(secondPrevious, 'E'))
-                | (Is(previous, 'e') | Is(previous, 'E')) & Digits(secondPrevious);
-            var decimals = Digits(current) & (Is(previous, '.') | exponents);
-            var times = Digits(current) & Is(previous, ':') & Digits(secondPrevious);
-            var codes = Digits(current) & (Is(previous, '0') & ~Digits(secondPrevious) & ~Is(secondPrevious, '.')
-                | Is(previous, '_') & Digits(secondPrevious));
+            var exponents = MatchByte(previous, '-') & (MatchByte(secondPrevious, 'e') | MatchByte(secondPrevious, 'E'))
+                | (MatchByte(previous, 'e') | MatchByte(previous, 'E')) & MatchDigits(secondPrevious);
+            var decimals = MatchDigits(current) & (MatchByte(previous, '.') | exponents);
+            var times = MatchDigits(current) & MatchByte(previous, ':') & MatchDigits(secondPrevious);
+            var codes = MatchDigits(current) & (MatchByte(previous, '0') & ~MatchDigits(secondPrevious) & ~MatchByte(secondPrevious, '.')
+                | MatchByte(previous, '_') & MatchDigits(secondPrevious));
             for (var bits = lineEnds | decimals | codes | times; bits != 0; bits &= bits - 1)
             {
                 var bit = 1u << BitOperations.TrailingZeroCount(bits);
                 var delimitersBefore = BitOperations.PopCount(delimiters & (bit - 1));
                 if ((lineEnds & bit) != 0)
                 {
-                    _marksOfFirstLine = _line == 0 ? _column + delimitersBefore : _marksOfFirstLine;
-                    IsRegular &= _column + delimitersBefore == _marksOfFirstLine;
+                    _delimitersInFirstLine = _line == 0 ? _column + delimitersBefore : _delimitersInFirstLine;
+                    IsRegular &= _column + delimitersBefore == _delimitersInFirstLine;
                     _column = -delimitersBefore;
                     _line++;
                     continue;
                 }
-                ref var seenFormats = ref _forms[Math.Min(_column + delimitersBefore, _forms.Length - 1)];
-                var format = Code;
+                ref var seenFormats = ref _formatFlags[Math.Min(_column + delimitersBefore, _formatFlags.Length - 1)];
+                var format = CodeFlag;
                 if ((decimals & bit) != 0)
-                    format = Decimals;
+                    format = DecimalFlag;
                 else if ((times & bit) != 0)
-                    format = TimeOfDay;
-                if ((seenFormats & format) != 0 || _line < Titles)
+                    format = TimeFlag;
+                if ((seenFormats & format) != 0 || _line < MaxTitleLines)
                     continue;
-                if (_line > FirstLines)
+                if (_line > SampledLines)
                     return false;
                 seenFormats |= (byte)format;
             }
@@ -125,11 +125,11 @@ internal sealed class CsvScan
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static uint Is(Vector256<byte> bytes, int value) =>
+    private static uint MatchByte(Vector256<byte> bytes, int value) =>
         Vector256.Equals(bytes, Vector256.Create((byte)value)).ExtractMostSignificantBits();
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static uint Digits(Vector256<byte> bytes) =>
+    private static uint MatchDigits(Vector256<byte> bytes) =>
         Vector256.LessThan(bytes - Vector256.Create((byte)'0'), Vector256.Create((byte)10))
             .ExtractMostSignificantBits();
 }

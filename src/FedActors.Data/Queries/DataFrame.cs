@@ -34,32 +34,32 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
     public Table ToTable()
     {
         if (Columns is not [{ Cells.Length: > 0 } first, ..])
-            throw Refuse(
+            throw CreateFault(
                 AnalysisFaults.EmptyHospital, "The data frame has no patient.", "Check how you selected them.");
         if (Columns.CountBy(column => column.Name, StringComparer.OrdinalIgnoreCase).Where(name => name.Value > 1)
             .ToList() is [var duplicate, ..])
-            throw Refuse(InputFaults.DuplicateName, $"Two columns are named '{duplicate.Key}'.",
+            throw CreateFault(InputFaults.DuplicateName, $"Two columns are named '{duplicate.Key}'.",
                 "Rename one of them. Upper and lower case do not matter.");
         if (Columns.Any(column => column.Cells.Length != first.Cells.Length))
-            throw Refuse(InputFaults.WrongType, "The columns differ in their length.", "Give one cell for each row.");
-        return new Table([.. Columns.Select(Convert)], first.Cells.Length / sizeof(double));
+            throw CreateFault(InputFaults.WrongType, "The columns differ in their length.", "Give one cell for each row.");
+        return new Table([.. Columns.Select(ToColumn)], first.Cells.Length / sizeof(double));
     }
 
     /// <summary>A drafted dictionary, with the order of the frame's categories, and with its labels and units.
     /// </summary>
-    public DataDictionary Complete(DataDictionary draft)
+    public DataDictionary WithFrameMetadata(DataDictionary draft)
     {
         var columns = Columns.ToDictionary(column => column.Name);
         return new DataDictionary(draft.Entries.Select(entry => Complete(entry, columns[entry.Name])));
     }
 
     /// <summary>Explains how a column with value labels was typed, or returns null if it has no such labels.</summary>
-    /// <param name="entry">As <see cref="Complete(DataDictionary)"/> has drafted it.</param>
+    /// <param name="entry">As <see cref="WithFrameMetadata(DataDictionary)"/> has drafted it.</param>
     public string? ExplainLabels(DeclaredColumn entry)
     {
-        if (Columns.FirstOrDefault(one => one.Name == entry.Name) is not { Values: null, ValueLabels: [_, ..] labels })
+        if (Columns.FirstOrDefault(column => column.Name == entry.Name) is not { Values: null, ValueLabels: [_, ..] labels })
             return null;
-        var examples = TruncatedList.Of([.. labels.Select(one => $"{Column.NumberOf(one.Value)} = {one.Label}")]);
+        var examples = TruncatedList.Of([.. labels.Select(valueLabel => $"{Column.ParseNumber(valueLabel.Value)} = {valueLabel.Label}")]);
         return entry.Type switch
         {
             ColumnType.Category =>
@@ -92,14 +92,14 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
     }
 
     /// <summary>The fault for a column that a job reads. Any other column may have such a value.</summary>
-    internal static Fault ReportInfinite(string column) => new(AnalysisFaults.ValueNotAllowed,
+    internal static Fault CreateInfiniteValueFault(string column) => new(AnalysisFaults.ValueNotAllowed,
         $"'{column}' has an infinite value.", Where, "Correct the value, make it missing, or leave the column out.");
 
     private static DeclaredColumn Complete(DeclaredColumn entry, FrameColumn column)
     {
-        if (column.ListWords() is [_, ..] levels && entry.Type != ColumnType.File)
+        if (column.ListLevels() is [_, ..] levels && entry.Type != ColumnType.File)
             entry = DeclareCategory(column, levels) with { IsOrderGuessed = column.IsSorted };
-        else if (column.ListLabelledCodes() is [_, _, ..] codes && !column.MeansNoAndYes)
+        else if (column.ListLabelledCodes() is [_, _, ..] codes && !column.IsLabelledBoolean)
             entry = DeclareCategory(column, codes) with { IsOrderGuessed = true };
         return entry with { Label = column.Label, Unit = entry.Type == ColumnType.Number ? column.Unit : "" };
     }
@@ -116,21 +116,21 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
         return entry with { Labels = labels };
     }
 
-    private static Column Convert(FrameColumn column)
+    private static Column ToColumn(FrameColumn column)
     {
         var cells = column.ListCells();
         if (PatientRoles.IsRole(column.Name) && Array.Exists(cells, double.IsInfinity))
-            throw new FaultException(ReportInfinite(column.Name));
+            throw new FaultException(CreateInfiniteValueFault(column.Name));
         if (column.Values is { } values)
-            return ListWords(column.Name, cells.Select(index => double.IsNaN(index) ? null : values[(int)index]));
+            return CreateTextColumn(column.Name, cells.Select(index => double.IsNaN(index) ? null : values[(int)index]));
         var numberColumn = new Column(column.Name, cells);
         return PatientRoles.IsName(column.Name)
-            ? ListWords(column.Name, Enumerable.Range(0, cells.Length).Select(numberColumn.Text))
+            ? CreateTextColumn(column.Name, Enumerable.Range(0, cells.Length).Select(numberColumn.Text))
             : numberColumn;
     }
 
     // As in a file, an empty text is a missing value.
-    private static Column ListWords(string name, IEnumerable<string?> texts)
+    private static Column CreateTextColumn(string name, IEnumerable<string?> texts)
     {
         var levels = new OrderedDictionary<string, int>();
         int[] codes = [.. texts.Select(Encode)];
@@ -145,7 +145,7 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
         }
     }
 
-    private static FaultException Refuse(FaultNumber number, string what, string fix) =>
+    private static FaultException CreateFault(FaultNumber number, string what, string fix) =>
         new(new Fault(number, what, Where, fix));
 }
 
@@ -164,24 +164,24 @@ public sealed record FrameColumn(
     public ImmutableArray<ValueLabel>? ValueLabels { get; init; }
 
     /// <summary>Whether the only labels say that 0 is no and 1 is yes.</summary>
-    internal bool MeansNoAndYes => ValueLabels is { Length: 2 } labels
-        && labels.All(one => Table.AnswerOf(one.Label) == Column.NumberOf(one.Value));
+    internal bool IsLabelledBoolean => ValueLabels is { Length: 2 } labels
+        && labels.All(label => Table.ParseBoolean(label.Label) == Column.ParseNumber(label.Value));
 
     internal double[] ListCells() => MemoryMarshal.Cast<byte, double>(Cells).ToArray();
 
-    internal ImmutableArray<string> ListWords() => [.. (Values ?? []).Where(value => value.Length > 0).Distinct()];
+    internal ImmutableArray<string> ListLevels() => [.. (Values ?? []).Where(value => value.Length > 0).Distinct()];
 
     /// <summary>The labelled codes of a column of numbers, ascending. Empty if a cell has any other number.</summary>
     internal ImmutableArray<string> ListLabelledCodes()
     {
-        var codes = (ValueLabels ?? []).Select(one => Column.NumberOf(one.Value)).Where(double.IsFinite).ToHashSet();
+        var codes = (ValueLabels ?? []).Select(label => Column.ParseNumber(label.Value)).Where(double.IsFinite).ToHashSet();
         if (codes.Count == 0 || !Array.TrueForAll(ListCells(), cell => double.IsNaN(cell) || codes.Contains(cell)))
             return [];
         return [.. codes.Order().Select(code => code.ToString("R", CultureInfo.InvariantCulture))];
     }
 
     internal string? FindLabel(string value) => ValueLabels?.FirstOrDefault(
-        one => one.Value == value || Values is null && Column.NumberOf(one.Value) == Column.NumberOf(value))?.Label;
+        label => label.Value == value || Values is null && Column.ParseNumber(label.Value) == Column.ParseNumber(value))?.Label;
 }
 
 /// <summary>What one value of a <see cref="FrameColumn"/> means.</summary>

@@ -30,17 +30,17 @@ internal sealed partial class DateColumns(DbConnection connection, ColumnUses us
         {
             if (type == "VARCHAR" && uses.IsCastToTime(name))
                 CheckCast(name, $"SELECT {Sql.Name(name)} AS spelling FROM {reader}({arguments})", files);
-            foreach (Match date in DateField().Matches($"{Sql.Name(name)} {type}"))
+            foreach (Match date in DateFieldPattern().Matches($"{Sql.Name(name)} {type}"))
             {
                 var field = date.Groups["name"].Value.Replace("\"\"", "\"", StringComparison.Ordinal);
                 var kind = date.Groups["kind"].Value == "DATE" ? "date" : "timestamp";
                 if (givenOptions.Overlaps([$"{kind}format", $"{kind}_format"]) || !uses.IsUsed(field))
                     continue;
                 var rawTextQuery = reader == "read_csv"
-                    ? SpellCsv(name, arguments, givenOptions)
-                    : SpellJson(name, field, arguments);
-                if (FindOtherThanIso(rawTextQuery) is { } value)
-                    throw new FaultException(Refuse(field, files, $"{reader}('FILE', {kind}format =", value));
+                    ? BuildCsvTextQuery(name, arguments, givenOptions)
+                    : BuildJsonTextQuery(name, field, arguments);
+                if (FindNonIsoDate(rawTextQuery) is { } value)
+                    throw new FaultException(CreateFormatFault(field, files, $"{reader}('FILE', {kind}format =", value));
             }
         }
     }
@@ -49,11 +49,11 @@ internal sealed partial class DateColumns(DbConnection connection, ColumnUses us
     /// digits, so a message may show them.</summary>
     internal static IReadOnlyList<string> ListFormats(string value)
     {
-        var date = Date().Match(value);
+        var date = DatePrefixPattern().Match(value);
         if (!date.Success)
             return ["FORMAT"];
         var separator = date.Groups["mark"].Value;
-        var time = SpellTime(value[date.Length..]);
+        var time = ToTimeFormat(value[date.Length..]);
         string[] orders = ["%d %m %y", "%m %d %y", "%y %m %d"];
         if (date.Groups["first"].Length == 4)
             orders = ["%Y %m %d"];
@@ -66,40 +66,40 @@ internal sealed partial class DateColumns(DbConnection connection, ColumnUses us
     private void CheckCast(string column, string rawTextQuery, string files)
     {
         var dates = $@"FROM ({rawTextQuery}) WHERE regexp_matches(spelling, '\d[-/. ]\d+[-/. ]\d')";
-        if (FindOtherThanIso(dates) is { } value)
-            throw new FaultException(Refuse(column, files, $"try_strptime({Sql.Name(column)},", value));
+        if (FindNonIsoDate(dates) is { } value)
+            throw new FaultException(CreateFormatFault(column, files, $"try_strptime({Sql.Name(column)},", value));
     }
 
-    private static string SpellTime(string time)
+    private static string ToTimeFormat(string time)
     {
-        var hasAmPm = HalfOfDay().IsMatch(time);
+        var hasAmPm = AmPmPattern().IsMatch(time);
         var specifiers = new Queue<string>([hasAmPm ? "%I" : "%H", "%M", "%S", "%f"]);
-        return Digits().Replace(HalfOfDay().Replace(time, "%p"), _ => specifiers.TryDequeue(out var part) ? part : "");
+        return DigitsPattern().Replace(AmPmPattern().Replace(time, "%p"), _ => specifiers.TryDequeue(out var part) ? part : "");
     }
 
     // Builds a query for the column's raw text. Declared date types are replaced by VARCHAR, because they would
     // override all_varchar, and their format would still be guessed.
-    private static string SpellCsv(string column, string arguments, IReadOnlySet<string> givenOptions)
+    private static string BuildCsvTextQuery(string column, string arguments, IReadOnlySet<string> givenOptions)
     {
-        var asText = DeclaredTypes().Replace(arguments, types => DateType().Replace(types.Value, "'VARCHAR'"));
+        var asText = TypesOptionPattern().Replace(arguments, types => DateTypePattern().Replace(types.Value, "'VARCHAR'"));
         var option = givenOptions.Overlaps(["all_varchar", "columns"]) ? "" : ", all_varchar = true";
         return $"SELECT {Sql.Name(column)}::VARCHAR AS spelling FROM read_csv({asText}{option})";
     }
 
     // Builds a query for the field's raw text. The field can be nested at any depth, and can hold a list.
-    private static string SpellJson(string column, string field, string arguments)
+    private static string BuildJsonTextQuery(string column, string field, string arguments)
     {
         var pattern = Sql.Text($"\"{Regex.Escape(field)}\":\\[?\"([^\"]*)\"");
         return $"SELECT unnest(regexp_extract_all(json_object({Sql.Text(column)}, {Sql.Name(column)})::VARCHAR, "
             + $"{pattern}, 1)) AS spelling FROM read_json({arguments}, columns = {{{Sql.Text(column)}: 'JSON'}})";
     }
 
-    private string? FindOtherThanIso(string rawTextQuery) => SqlStatements.Run(connection, $$"""
+    private string? FindNonIsoDate(string rawTextQuery) => SqlStatements.Run(connection, $$"""
         SELECT trim(spelling) FROM ({{rawTextQuery}})
         WHERE regexp_matches(spelling, '^\s*\d') AND NOT regexp_matches(spelling, '^\s*\d{4}-\d\d?-\d') LIMIT 1
         """) as string;
 
-    private Fault Refuse(string column, string files, string call, string value)
+    private Fault CreateFormatFault(string column, string files, string call, string value)
     {
         var calls = ListFormats(value).Select(format => $"{call} {Sql.Text(format)})");
         return new Fault(DataFaults.QueryFailed,
@@ -110,23 +110,23 @@ internal sealed partial class DateColumns(DbConnection connection, ColumnUses us
 
     // A date field in a column's type description, also inside a struct: "born on" DATE, or seen TIMESTAMP.
     [GeneratedRegex("""("(?<name>([^"]|"")+)"|(?<name>\w+)) (?<kind>DATE|TIMESTAMP)""")]
-    private static partial Regex DateField();
+    private static partial Regex DateFieldPattern();
 
     // The three numbers at the start of a date: 31/12/2024, 2024.12.31.
     [GeneratedRegex(@"^(?<first>\d+)(?<mark>[-/. ])\d+[-/. ](?<last>\d+)")]
-    private static partial Regex Date();
+    private static partial Regex DatePrefixPattern();
 
     [GeneratedRegex(@"(?i)[AP]M")]
-    private static partial Regex HalfOfDay();
+    private static partial Regex AmPmPattern();
 
     [GeneratedRegex(@"\d+")]
-    private static partial Regex Digits();
+    private static partial Regex DigitsPattern();
 
     // An option that declares column types: types = {'born': 'DATE'}, or dtypes = ['DATE'].
     [GeneratedRegex(@"(?i)\b(d?types|column_types|columns)""?\s*:?=>?\s*(\{[^}]*\}|\[[^\]]*\])")]
-    private static partial Regex DeclaredTypes();
+    private static partial Regex TypesOptionPattern();
 
     // A date type within such an option: the 'DATE' of {'born': 'DATE'}.
     [GeneratedRegex(@"(?i)(?<=[:\[,]\s*)'?\b(DATE|DATETIME|TIMESTAMP[\w ]*)'?(?=\s*[,}\]])")]
-    private static partial Regex DateType();
+    private static partial Regex DateTypePattern();
 }

@@ -16,7 +16,7 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
 {
     private const int MissingCode = -1;
     private const int Undeclared = -2;
-    private const int MaxComparedWords = 100;
+    private const int MaxComparedValues = 100;
 
     /// <summary>The table with its declared columns in their declared types. Other columns stay as they are.</summary>
     /// <exception cref="FaultException">FA-2070, for each column that breaks the dictionary. FA-2079: numbers come
@@ -36,10 +36,10 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         var absentColumns = dictionary.Entries.Where(entry => !entry.IsPattern).Select(entry => entry.Name)
             .Except(table.Columns.Select(column => column.Name), StringComparer.OrdinalIgnoreCase);
         List<Fault> faults =
-            [.. absentColumns.Select(ReportAbsent), .. results.Select(one => one.Fault).OfType<Fault>()];
+            [.. absentColumns.Select(CreateAbsentColumnFault), .. results.Select(result => result.Fault).OfType<Fault>()];
         if (faults.Count > 0)
             throw new FaultException(faults);
-        return table with { Columns = [.. results.Select(one => one.Column)] };
+        return table with { Columns = [.. results.Select(result => result.Column)] };
     }
 
     /// <summary>Whether every row of a column follows this declaration.</summary>
@@ -57,18 +57,18 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
     private CheckedColumn CheckNumbers(Column column, DeclaredColumn declared)
     {
         var isMissing = MissingCodes.FindMissingValues(column, declared.Missing);
-        if (column.IsText && Report(column, IsNonNumeric, "is not a number", AdviseOnWords(column), SpellNumber)
+        if (column.IsText && FindViolation(column, IsNonNumeric, "is not a number", AdviseOnNonNumericValues(column), SuggestNumber)
             is { } nonNumericFault)
             return new CheckedColumn(column, nonNumericFault);
-        var numbers = column.IsText || !declared.Missing.IsEmpty ? Convert(column, isMissing, column.Number) : column;
+        var numbers = column.IsText || !declared.Missing.IsEmpty ? ToNumberColumn(column, isMissing, column.Number) : column;
         numbers = SnapToSteps(numbers, declared);
-        var (min, max) = numbers.Range(table.Rows);
+        var (min, max) = numbers.GetRange(table.Rows);
         if (source.Frame is not null && (double.IsInfinity(min) || double.IsInfinity(max)))
-            return new CheckedColumn(column, DataFrame.ReportInfinite(column.Name));
+            return new CheckedColumn(column, DataFrame.CreateInfiniteValueFault(column.Name));
         if (!IsOutside(min) && !IsOutside(max))
             return new CheckedColumn(numbers, null);
         var range = $"{declared.Minimum ?? double.NegativeInfinity} to {declared.Maximum ?? double.PositiveInfinity}";
-        return new CheckedColumn(column, Report(column, row => IsOutside(numbers.Number(row)),
+        return new CheckedColumn(column, FindViolation(column, row => IsOutside(numbers.Number(row)),
             $"is outside its range of {range}",
             "Check the unit, and correct the values in the query. If they are real, agree on a wider range."));
 
@@ -87,26 +87,26 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
             row++;
         if (row == table.Rows)
             return numbers;
-        var snapped = Convert(numbers, numbers.IsMissing, one => grid.Snap(numbers.Number(one)));
+        var snapped = ToNumberColumn(numbers, numbers.IsMissing, number => grid.Snap(numbers.Number(number)));
         if (declared.Missing.IsEmpty)
             return snapped;
         // A code such as 99.9 has the same rounding error.
-        return Convert(snapped, MissingCodes.FindMissingValues(snapped, declared.Missing), snapped.Number);
+        return ToNumberColumn(snapped, MissingCodes.FindMissingValues(snapped, declared.Missing), snapped.Number);
     }
 
-    private static string[] SpellNumber(string text) => SpellPlainly(text, Column.NumberOf);
+    private static string[] SuggestNumber(string text) => SuggestWithoutHomoglyphs(text, Column.ParseNumber);
 
-    private static string[] SpellPlainly(string text, Func<string, double> read)
+    private static string[] SuggestWithoutHomoglyphs(string text, Func<string, double> read)
     {
-        var plain = Homoglyphs.Simplify(text);
+        var plain = Homoglyphs.Normalize(text);
         return double.IsNaN(read(plain)) ? [] : [plain];
     }
 
-    private static string AdviseOnWords(Column column)
+    private static string AdviseOnNonNumericValues(Column column)
     {
         if (ColumnChecks.LooksLikeDates(column))
-            return ColumnChecks.DateAdvice(column);
-        if (column.Words.Any(Column.HasUnclearComma))
+            return ColumnChecks.GetDateAdvice(column);
+        if (column.Words.Any(Column.HasAmbiguousComma))
             return "Say what a comma means: read_csv('FILE', decimal_separator = ','), or thousands = ','.";
         var plain = $"ltrim({Sql.Name(column.Name)}, '<>= ')";
         return "Let the query return plain numbers, without units or remarks. To take the limit as the value of <5, "
@@ -116,15 +116,15 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
     private CheckedColumn CheckBooleans(Column column, DeclaredColumn declared)
     {
         var isMissing = MissingCodes.FindMissingValues(column, declared.Missing);
-        double[] booleans = [.. column.Words.Select(Table.AnswerOf)];
+        double[] booleans = [.. column.Words.Select(Table.ParseBoolean)];
         Func<int, double> read = column.IsText ? row => booleans[column.Code(row)] : column.Number;
         var condition = $"{Sql.Name(column.Name)} = VALUE";
-        var fault = Report(column, row => !isMissing(row) && read(row) is not (0 or 1),
+        var fault = FindViolation(column, row => !isMissing(row) && read(row) is not (0 or 1),
             "has other values than true and false, or 1 and 0,",
             $"Write a condition in the query: {Sql.Replacing(column.Name, condition)}.",
-            text => SpellPlainly(text, Table.AnswerOf));
+            text => SuggestWithoutHomoglyphs(text, Table.ParseBoolean));
         return new CheckedColumn(
-            column.IsText || !declared.Missing.IsEmpty ? Convert(column, isMissing, read) : column, fault);
+            column.IsText || !declared.Missing.IsEmpty ? ToNumberColumn(column, isMissing, read) : column, fault);
     }
 
     private CheckedColumn CheckCategory(Column column, DeclaredColumn declared)
@@ -138,7 +138,7 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         int[] codesOfStrings = [.. column.Words.Select(GetCodeOfString)];
         int[] codes = [.. Enumerable.Range(0, table.Rows).Select(GetCodeOfRow)];
         var asText = $" To keep their spelling: read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}}).";
-        var fault = Report(column, row => codes[row] == Undeclared,
+        var fault = FindViolation(column, row => codes[row] == Undeclared,
             $"has other values than {TruncatedList.Of(declared.Values)}",
             $"Translate them in the query, or agree on further values.{(column.IsText ? "" : asText)}",
             _ => declared.Values);
@@ -173,15 +173,15 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
     {
         "T" or "t" => 1,
         "F" or "f" => 0,
-        _ => Table.AnswerOf(text),
+        _ => Table.ParseBoolean(text),
     };
 
-    private Column Convert(Column column, Func<int, bool> isMissing, Func<int, double> read) =>
+    private Column ToNumberColumn(Column column, Func<int, bool> isMissing, Func<int, double> read) =>
         new(column.Name, [.. Enumerable.Range(0, table.Rows).Select(row => isMissing(row) ? double.NaN : read(row))]);
 
     // Returns a fault if any row is invalid. suggestAllowed returns the allowed values that an invalid string may
     // resemble.
-    private Fault? Report(Column column, Func<int, bool> isWrong, string problem, string remedy,
+    private Fault? FindViolation(Column column, Func<int, bool> isWrong, string problem, string remedy,
         Func<string, IReadOnlyCollection<string>>? suggestAllowed = null)
     {
         var rows = Enumerable.Range(0, table.Rows).Where(isWrong).ToList();
@@ -190,13 +190,13 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         var what = $"'{column.Name}' {problem} in {rows.Count:#,0} of {table.Rows:#,0} rows.";
         if (source.MayQuote)
             what += $" The first is row {rows[0] + 1:#,0}, with '{UntrustedText.Safe(column.Text(rows[0])!)}'.";
-        foreach (var text in rows.Select(row => column.Text(row)!).Distinct().Take(MaxComparedWords))
+        foreach (var text in rows.Select(row => column.Text(row)!).Distinct().Take(MaxComparedValues))
         {
             var allowed = suggestAllowed?.Invoke(text) ?? [];
             if (!column.IsText || Homoglyphs.Find(text, allowed, source.MayQuote) is not { } lookAlike)
                 continue;
             what += $" A value looks like an allowed one, but has {lookAlike.Describe()}.";
-            remedy = lookAlike.Repair(column.Name, allowed, source.MayQuote) is { } repair
+            remedy = lookAlike.CreateRepairSql(column.Name, allowed, source.MayQuote) is { } repair
                 ? $"If both mean the same, write: {Sql.Replacing(column.Name, repair)}."
                 : "'fedactors data check' shows the value, and how to repair it.";
             break;
@@ -204,18 +204,18 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         if (table.Find(PatientRoles.Hospital) is { } hospitals)
         {
             var counts = rows.CountBy(row => hospitals.Text(row) ?? "no hospital")
-                .Select(one => $"{one.Value:#,0} at {one.Key}");
+                .Select(pair => $"{pair.Value:#,0} at {pair.Key}");
             what += $" Records with such a value: {TruncatedList.Of([.. counts])}.";
         }
         return new Fault(AnalysisFaults.DictionaryBroken, what, source.Where,
             $"{remedy} If a value means unknown, make it NULL, or declare it in the dictionary: missing = [CODE].");
     }
 
-    private Fault ReportAbsent(string column)
+    private Fault CreateAbsentColumnFault(string column)
     {
         var what = $"The dictionary declares '{column}', but the query returns no such column.";
         var lookAlike = table.Columns.Select(other => Homoglyphs.Find(other.Name, [column], source.MayQuote))
-            .FirstOrDefault(one => one is not null);
+            .FirstOrDefault(homoglyphs => homoglyphs is not null);
         if (lookAlike is not null)
             what += $" A column's name looks the same, but has {lookAlike.Describe()}.";
         return new Fault(AnalysisFaults.DictionaryBroken, what, source.Where,

@@ -11,8 +11,8 @@ namespace FedActors.Data.Queries;
 /// encoder of each row. See <see cref="EncodedColumns"/>.</summary>
 public sealed partial class EncoderCheck(Table table)
 {
-    private readonly Column[] _marks =
-        [.. table.Columns.Where(one => EncodedColumns.IsMark(one.Name)).OrderByDescending(one => one.Name.Length)];
+    private readonly Column[] _provenanceColumns =
+        [.. table.Columns.Where(item => EncodedColumns.IsMarkerColumn(item.Name)).OrderByDescending(item => item.Name.Length)];
 
     /// <summary>Returns FA-2079 for each encoder whose features have a row that names another encoder, or
     /// none.</summary>
@@ -20,16 +20,16 @@ public sealed partial class EncoderCheck(Table table)
     /// <param name="source">Is named in faults, and says whether they may quote a value.</param>
     public IEnumerable<Fault> FindFaults(IEnumerable<EncodedColumns> encoders, PatientSource source) =>
         from encoded in encoders
-        from features in encoded.Columns.Select(table.Find).OfType<Column>().GroupBy(FindMark)
+        from features in encoded.Columns.Select(table.Find).OfType<Column>().GroupBy(FindProvenanceColumn)
         let fault = Check(encoded.Encoder, features.Key, [.. features], source)
         where fault is not null
         select fault;
 
     /// <summary>The encoder that most rows name for a column of <c>fedactors-images</c>; null for any other column.
     /// </summary>
-    public string? Propose(Column column)
+    public string? FindMostFrequentEncoder(Column column)
     {
-        if (!NameOfNumber().IsMatch(column.Name) || FindMark(column) is not { Words.IsEmpty: false } provenance)
+        if (!FeatureNamePattern().IsMatch(column.Name) || FindProvenanceColumn(column) is not { Words.IsEmpty: false } provenance)
             return null;
         if (provenance.Words is [var soleEncoder])
             return soleEncoder;
@@ -42,7 +42,7 @@ public sealed partial class EncoderCheck(Table table)
     public IEnumerable<string> Advise(DataDictionary dictionary)
     {
         var encoded = table.Columns.Where(column => dictionary.Find(column.Name) is { Encoder: not null });
-        return _marks.Except(encoded.Select(FindMark)).Select(provenance =>
+        return _provenanceColumns.Except(encoded.Select(FindProvenanceColumn)).Select(provenance =>
             $"The table has the column '{provenance!.Name}', but the dictionary declares no encoder. "
             + "So nothing notices "
             + "numbers of another encoder. Add encoder = \"...\" to their entries, with the text of that column.");
@@ -50,11 +50,11 @@ public sealed partial class EncoderCheck(Table table)
 
     // The name of an embedding feature: f1, f512, xray_f7.
     [GeneratedRegex(@"(^|_)f\d+$")]
-    private static partial Regex NameOfNumber();
+    private static partial Regex FeatureNamePattern();
 
     // The provenance columns are sorted by descending name length, so the longest matching prefix wins.
-    private Column? FindMark(Column column) => Array.Find(_marks, provenance =>
-        column.Name.StartsWith(provenance.Name[..^EncodedColumns.Mark.Length], StringComparison.OrdinalIgnoreCase));
+    private Column? FindProvenanceColumn(Column column) => Array.Find(_provenanceColumns, provenance =>
+        column.Name.StartsWith(provenance.Name[..^EncodedColumns.MarkerColumnName.Length], StringComparison.OrdinalIgnoreCase));
 
     // Skips rows without features: a patient without an image has no provenance either.
     private Fault? Check(string encoder, Column? provenance, List<Column> columns, PatientSource source)
@@ -64,15 +64,15 @@ public sealed partial class EncoderCheck(Table table)
             .ToList();
         if (rows.Count == 0)
             return null;
-        var names = new EncodedColumns(encoder, [.. columns.Select(column => column.Name)]).NameColumns();
+        var names = new EncodedColumns(encoder, [.. columns.Select(column => column.Name)]).FormatColumns();
         var requirement = $"The numbers in {names} must come from the encoder \"{UntrustedText.Safe(encoder)}\".";
         if (provenance is null)
             return new Fault(AnalysisFaults.EncoderDiffers,
-                $"{requirement} But the table has no column '{EncodedColumns.Mark}', which says where they came from.",
+                $"{requirement} But the table has no column '{EncodedColumns.MarkerColumnName}', which says where they came from.",
                 source.Where,
-                $"Keep the column '{EncodedColumns.Mark}' that 'fedactors-images encode' writes, or encode the images "
+                $"Keep the column '{EncodedColumns.MarkerColumnName}' that 'fedactors-images encode' writes, or encode the images "
                     + "again. If you are sure of the encoder and its options, name it in the query: "
-                    + $"SELECT *, {Sql.Text(UntrustedText.Safe(encoder))} AS {EncodedColumns.Mark}.");
+                    + $"SELECT *, {Sql.Text(UntrustedText.Safe(encoder))} AS {EncodedColumns.MarkerColumnName}.");
         var what =
             $"{requirement} But '{provenance.Name}' does not name it in {rows.Count:#,0} of {table.Rows:#,0} rows.";
         if (source.MayQuote)

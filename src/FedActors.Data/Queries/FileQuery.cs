@@ -46,9 +46,9 @@ internal sealed partial class FileQuery
         if (names.Count == 0)
             return null;
         var precedingSql = _sql[..token.Index];
-        var call = FunctionBefore().Match(precedingSql);
+        var call = ReaderCallPattern().Match(precedingSql);
         var isBareName = !call.Success;
-        if (isBareName && !TableBefore().IsMatch(precedingSql))
+        if (isBareName && !TablePositionPattern().IsMatch(precedingSql))
             return null;
 
         var unescaped = names.Select(name => name.Value.Replace("''", "'", StringComparison.Ordinal));
@@ -63,10 +63,10 @@ internal sealed partial class FileQuery
         if (reader == FileReaders.Csv && userOptions is not null)
         {
             var dialect = new CsvDialect(userOptions, SqlLiterals.ListOptionNames(userOptions));
-            arguments += new CsvOptions(_source, dialect, Notes).For(paths);
+            arguments += new CsvOptions(_source, dialect, Notes).BuildOptions(paths);
         }
 
-        var needsAlias = NoAlias().IsMatch(_sql, token.Index + token.Length);
+        var needsAlias = MissingAliasPattern().IsMatch(_sql, token.Index + token.Length);
         var alias = needsAlias ? $" AS {Sql.Name(ChooseAlias(names[0].Value))}" : "";
         return new FileReference(paths, isBareName, reader, arguments, userOptions, alias);
     }
@@ -75,7 +75,7 @@ internal sealed partial class FileQuery
     private string? ReadUserOptions(Match call, Match files)
     {
         var isWholeArgument = call.Value.TrimEnd().EndsWith('(');
-        var rest = FurtherArguments().Match(SqlLiterals.MaskLiterals(_sql), files.Index + files.Length);
+        var rest = RemainingArgumentsPattern().Match(SqlLiterals.MaskLiterals(_sql), files.Index + files.Length);
         return isWholeArgument && rest.Success ? _sql.Substring(rest.Index, rest.Length) : null;
     }
 
@@ -102,18 +102,18 @@ internal sealed partial class FileQuery
     // SQL that ends where a table must follow: after JOIN, PIVOT or FROM, or after a comma in the list of FROM.
     [GeneratedRegex(@"\b(JOIN|(UN)?PIVOT|(?<!\b(IS|NOT)\s+DISTINCT\s+)FROM"
         + """((\s*'[^']*'|\s+[\w."]+)(\s+(AS\s+)?\w+)?\s*,)*)\s*$""", RegexOptions.IgnoreCase)]
-    private static partial Regex TableBefore();
+    private static partial Regex TablePositionPattern();
 
     // What follows a table that has no alias: the end of the clause, or a keyword.
     [GeneratedRegex(@"(?i)\G\s*($|[,;)]|(JOIN|LEFT|RIGHT|FULL|INNER|CROSS|NATURAL|SEMI|ANTI|ASOF|ON|USING|SELECT|WHERE"
         + @"|POSITIONAL|GROUP|HAVING|QUALIFY|ORDER|LIMIT|OFFSET|FETCH|WINDOW|TABLESAMPLE|UNION|EXCEPT|INTERSECT)\b)")]
-    private static partial Regex NoAlias();
+    private static partial Regex MissingAliasPattern();
 
     // SQL that ends in the first argument of a reader: "read_csv(" or "read_csv(['a.csv', ".
     [GeneratedRegex(@"\b(read_\w+|parquet_\w+|sniff_csv)\s*\(\s*(\[(\s*'[^']*'\s*,)*\s*)?$", RegexOptions.IgnoreCase)]
-    private static partial Regex FunctionBefore();
+    private static partial Regex ReaderCallPattern();
 
     // The further arguments of a call, up to its closing bracket. The literals in the input are masked.
     [GeneratedRegex(@"\G\s*(,(?>(?<open>\()|(?<-open>\))|[^()])*?(?(open)(?!)))?(?=\))")]
-    private static partial Regex FurtherArguments();
+    private static partial Regex RemainingArgumentsPattern();
 }

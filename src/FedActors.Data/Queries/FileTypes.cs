@@ -28,7 +28,7 @@ internal static class FileTypes
         mayBeMixed |= types.Exists(column => column.Type.Contains("JSON", StringComparison.Ordinal));
         // Looking at all lines takes longer than reading them, and DuckDB does it several times for one query.
         var options = types.SequenceEqual(SqlStatements.TryTypesOf(connection, $"FROM {call})")) ? "" : everything;
-        codes.CheckTexts($"{call}{options})", types);
+        codes.CheckTextColumns($"{call}{options})", types);
         return options;
     }
 
@@ -54,15 +54,15 @@ internal static class FileTypes
         var files = paths.Select(path => (Name: Path.GetFileName(path),
                 Columns: SqlStatements.TryTypesOf(connection, $"FROM read_parquet({Sql.Text(path)})")))
             .Where(file => file.Columns.Count > 0).ToList();
-        foreach (var same in files.SelectMany(file => file.Columns.Select(one => (File: file, one.Name, one.Type)))
+        foreach (var same in files.SelectMany(file => file.Columns.Select(item => (File: file, item.Name, item.Type)))
             .GroupBy(column => column.Name, StringComparer.OrdinalIgnoreCase))
         {
             if (same.Count() < files.Count)
                 throw Different(
-                    $"{files.Except(same.Select(one => one.File)).First().Name} has no column '{same.Key}', "
+                    $"{files.Except(same.Select(item => item.File)).First().Name} has no column '{same.Key}', "
                         + "but another file has one.",
                     "If the column has another name there, correct the name. If its values are missing, write");
-            if (same.Where(one => one.Type == "VARCHAR").ToList() is [var text, ..] texts && texts.Count < files.Count)
+            if (same.Where(item => item.Type == "VARCHAR").ToList() is [var text, ..] texts && texts.Count < files.Count)
                 throw Different($"'{same.Key}' is text in {text.File.Name}, but not in every file.",
                     "Export the files with the same types. To read the column as text everywhere, write");
         }

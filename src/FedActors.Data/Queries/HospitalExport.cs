@@ -18,7 +18,7 @@ public static class HospitalExport
         var fields = cohort.Table.Columns.Select(column => new Field(column, column.IsText)).ToList();
         if (cohort.PatientIds is { } ids)
             fields.Add(new Field(ids, IsText: true));
-        foreach (var (mark, encoder) in EncodedColumns.ListMarks(declared))
+        foreach (var (mark, encoder) in EncodedColumns.ListMarkerColumns(declared))
             fields.Add(new Field(new Column(mark, new int[cohort.Table.Rows], [encoder]), IsText: true));
 
         using var database = new DuckDBConnection("DataSource=:memory:");

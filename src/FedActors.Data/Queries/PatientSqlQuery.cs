@@ -14,11 +14,11 @@ public static partial class PatientSqlQuery
     [GeneratedRegex(@"(?i)\b(text|(var|bp)?char|string|concat|format|printf|[lr]pad|substr|substring|left|right"
         + @"|split_part|regexp_\w+)\b|\|\||->>|\bTHEN\s*'")]
     // SQL that can produce text: x::varchar, concat(a, b), a || b, j ->> 'k', THEN 'yes'.
-    private static partial Regex MakesText();
+    private static partial Regex TextExpressionPattern();
 
     // SQL that can turn columns into text without naming them: all_varchar, COLUMNS(*), types = ['VARCHAR'].
     [GeneratedRegex(@"(?i)\ball_varchar\b|\bCOLUMNS\s*\(|\b(d?types|column_types)\s*:?=\s*\[")]
-    private static partial Regex MakesManyTexts();
+    private static partial Regex BulkTextPattern();
 
     /// <param name="isIdentifier">Whether a column holds identifiers of patients or sites.</param>
     /// <exception cref="FaultException">FA-20nn: the query or one of its files cannot be used.</exception>
@@ -68,12 +68,12 @@ public static partial class PatientSqlQuery
             command.CommandTimeout = (int)Math.Ceiling(source.TimeLimit.TotalSeconds);
             using var interrupter = new QueryInterrupter(command, timeoutToken);
             command.CommandText =
-                rewriteQuery(connection, QueryServer.Checked(command, query.Text, source, isIdentifier));
+                rewriteQuery(connection, QueryServer.ValidateAndRewrite(command, query.Text, source, isIdentifier));
             var table = QueryReader.Read(command, isIdentifier, source, timeoutToken);
             if (source.KeepsPatientsApart)
                 QueryRules.Check(table, source, query.GuessesTypes);
             else if (query.GuessesTypes)
-                table = table.WithTexts(one => !MayMakeText(source.Query, one.Name), one => one.AsGuessedText());
+                table = table.WithTexts(column => !MayMakeText(source.Query, column.Name), column => column.AsInferredText());
             return table.Columns.IsEmpty || table.Rows == 0
                 ? throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "The query returns no row.",
                     source.Where, "Check its conditions and its files. 'fedactors data describe FILE' shows a file."))
@@ -83,8 +83,8 @@ public static partial class PatientSqlQuery
 
     // A conservative test of whether the query itself, rather than type inference, may have made this column text.
     private static bool MayMakeText(string query, string column) =>
-        query.Contains(column, StringComparison.OrdinalIgnoreCase) && MakesText().IsMatch(query)
-        || MakesManyTexts().IsMatch(query);
+        query.Contains(column, StringComparison.OrdinalIgnoreCase) && TextExpressionPattern().IsMatch(query)
+        || BulkTextPattern().IsMatch(query);
 
     /// <summary>Reads an arbitrary table from files. Columns that are neither numbers nor strings, such as dates, are
     /// converted to text.</summary>
@@ -102,7 +102,7 @@ public static partial class PatientSqlQuery
         {
             foreach (var (name, type) in SqlStatements.TypesOf(connection, query))
             {
-                if (!IsPlain(type) || isCopied is not null && isCopied(name))
+                if (!IsDirectlyReadable(type) || isCopied is not null && isCopied(name))
                     convertedTypes[name] = type;
             }
             var casts =
@@ -115,9 +115,9 @@ public static partial class PatientSqlQuery
     public static bool IsCsv(string file) => FileReaders.IsCsv(file);
 
     /// <summary>The function with which a query reads this file: read_csv, read_json or read_parquet.</summary>
-    public static string ReaderOf(string file) => FileReaders.Choose(file);
+    public static string GetReaderFunction(string file) => FileReaders.Choose(file);
 
-    private static bool IsPlain(string type) => type is "VARCHAR" or "BOOLEAN" or "DOUBLE" or "FLOAT" or "UUID"
+    private static bool IsDirectlyReadable(string type) => type is "VARCHAR" or "BOOLEAN" or "DOUBLE" or "FLOAT" or "UUID"
         || type.EndsWith("INT", StringComparison.Ordinal) || type.EndsWith("INTEGER", StringComparison.Ordinal)
         || type.StartsWith("DECIMAL", StringComparison.Ordinal) || type.StartsWith("ENUM", StringComparison.Ordinal);
 }

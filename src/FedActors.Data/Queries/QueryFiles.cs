@@ -101,15 +101,15 @@ internal static class QueryFiles
             {
                 case FileReaders.Csv:
                     var files = reference.Paths.Select(path => new CsvFile(path, new(userOptions, optionNames)));
-                    var hexadecimalColumns = files.SelectMany(file => file.HexadecimalColumns());
-                    return codes.OptionFor(arguments, optionNames, [.. hexadecimalColumns]);
+                    var hexadecimalColumns = files.SelectMany(file => file.FindHexadecimalColumns());
+                    return codes.BuildTypesOption(arguments, optionNames, [.. hexadecimalColumns]);
                 case FileReaders.Json:
                     return FileTypes.OfJson(
                         connection, $"read_json({arguments}", optionNames, codes, ref mayHaveMixedTypes);
                 case FileReaders.Parquet:
                     var options = FileTypes.OfParquet(connection, reference.Paths, optionNames, source.Where);
                     var table = $"read_parquet({arguments}{options})";
-                    codes.CheckTexts(table, SqlStatements.TryTypesOf(connection, $"FROM {table}"));
+                    codes.CheckTextColumns(table, SqlStatements.TryTypesOf(connection, $"FROM {table}"));
                     return options;
                 default:
                     return "";
@@ -119,7 +119,7 @@ internal static class QueryFiles
 
     private static void CheckDates(DateColumns dates, IEnumerable<FileReference> references)
     {
-        foreach (var reference in references.Where(one => one.Reader is FileReaders.Csv or FileReaders.Json))
+        foreach (var reference in references.Where(fileReference => fileReference.Reader is FileReaders.Csv or FileReaders.Json))
         {
             if (reference.UserOptions is not { } options)
                 continue;

@@ -303,7 +303,7 @@ internal static class QueryReader
                 return column;
             if (column.HasOnlyPlainNumbers)
                 return new Column(Name, [.. Enumerable.Range(0, _rows).Select(column.Number)]);
-            return column.AsGuessedText();
+            return column.AsInferredText();
         }
 
         private ColumnReader Backfill(ColumnReader reader, Func<int, string?> textAt)
@@ -328,7 +328,7 @@ internal static class QueryReader
             DBNull or "" => double.NaN,
             float single => ToShortestDouble(single),
             BigInteger integer => (double)integer,
-            string text => Column.IsShortestNumber(text) ? Column.NumberOf(text)
+            string text => Column.IsShortestNumber(text) ? Column.ParseNumber(text)
                 : throw new FormatException("As numbers, the codes 250.0 and 250.00 would become one."),
             _ => Convert.ToDouble(value, CultureInfo.InvariantCulture),
         });

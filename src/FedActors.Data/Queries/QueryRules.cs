@@ -18,18 +18,18 @@ internal static partial class QueryRules
 {
     // A group of at most this many patients counts as "a few". Without a patient id column, this many rows may all
     // belong to one patient.
-    private const int Few = 10;
+    private const int MaxRowsOfOnePatient = 10;
 
     // Aggregates of standard SQL that DuckDB does not have. Those with agg in their names need no list.
     private static readonly string[] ServerAggregates = ["every", "percentile_cont", "percentile_disc"];
 
     // Strings that DuckDB's type inference reads as numbers: 12, -0.5, 1e-3, nan, inf. It reads 007 and +1 as text.
     [GeneratedRegex(@"(?i)^(?!0\d)-?((\d+\.?\d*|\.\d+)(e[+-]?\d+)?|nan|inf|infinity)$")]
-    private static partial Regex Number();
+    private static partial Regex NumberPattern();
 
     // Strings that DuckDB's type inference reads as booleans, in any case: T, false, Yes.
     [GeneratedRegex("(?i)^(t|f|true|false|yes|no)$")]
-    private static partial Regex Truth();
+    private static partial Regex BooleanPattern();
 
     /// <summary>Rejects a query in which one patient's data can affect the row of another patient.</summary>
     /// <param name="source">Contains the query exactly as it will be sent to the database.</param>
@@ -51,7 +51,7 @@ internal static partial class QueryRules
                 source.Where,
                 "Write one SELECT in standard SQL. Write AS before each new name, put unusual names in double quotes, "
                     + "and use functions instead of special operators."));
-        if (CrossRowDependencySearch.Find(tree, AggregatesOf(connection, aggregates ?? [])) is { } dependency)
+        if (CrossRowDependencySearch.Find(tree, ListAggregateNames(connection, aggregates ?? [])) is { } dependency)
             throw new FaultException(new Fault(DataFaults.PatientsDependOnOthers,
                 $"The query has {dependency}. With it, one patient can change the row of another, and the "
                     + "privacy ledger charges too little.", source.Where,
@@ -67,12 +67,12 @@ internal static partial class QueryRules
     /// values of a column are read.</exception>
     public static void Check(Table table, PatientSource source, bool guessesTypes)
     {
-        if (ColumnChecks.DateFault(table.Columns, source.Where) is { } dateFault)
+        if (ColumnChecks.FindDateFault(table.Columns, source.Where) is { } dateFault)
             throw new FaultException(dateFault);
         foreach (var column in table.Columns.Where(column => !PatientRoles.IsRole(column.Name)))
         {
             var risk = FindAmbiguousCommas(column);
-            if (risk is null && guessesTypes && !GivesType(source.Query, column))
+            if (risk is null && guessesTypes && !HasDeclaredType(source.Query, column))
                 risk = FindTypeInferenceRisk(column, table);
             if (risk is not null)
                 throw new FaultException(new Fault(DataFaults.PatientsDependOnOthers,
@@ -83,7 +83,7 @@ internal static partial class QueryRules
 
     // Whether the query declares the column's type in read_csv's option "types". That option uses the column's name
     // in the file, which differs from the returned name if the query has an alias.
-    private static bool GivesType(string query, Column column)
+    private static bool HasDeclaredType(string query, Column column)
     {
         // For the column age, this matches: years AS age, or "Years" AS "age". Group 1 is the word before AS.
         var aliasPattern = $"(?i)(\\w+)\"?\\s+AS\\s+\"?{Regex.Escape(column.Name)}\\b";
@@ -97,7 +97,7 @@ internal static partial class QueryRules
 
     // The meaning of a comma was inferred from all values if a value parses differently on its own.
     private static ParsingRisk? FindAmbiguousCommas(Column column) =>
-        column.NumbersOfWords.SequenceEqual(column.Words.Select(Column.NumberOf))
+        column.NumbersOfWords.SequenceEqual(column.Words.Select(Column.ParseNumber))
             ? null
             : new ParsingRisk("commas that can mean decimals or thousands",
                 "Give read_csv the option decimal_separator = ',' or thousands = ','.");
@@ -111,31 +111,31 @@ internal static partial class QueryRules
         {
             // Without patient ids, a row's hash decides whether the row is held out. An empty column is inferred as
             // text, and text hashes differently from numbers. So a nearly empty column can change the whole split.
-            if (patientIds is null && table.Rows > 2 * Few && AreFewPatients(rowsWithValue))
+            if (patientIds is null && table.Rows > 2 * MaxRowsOfOnePatient && AreFewPatients(rowsWithValue))
                 return new ParsingRisk("a value for only a few patients",
                     $"{SuggestType(column, "DOUBLE")} Or return the column patient.");
             return null;
         }
-        if (HasFewExceptions(Truth()))
+        if (HasFewExceptions(BooleanPattern()))
             return new ParsingRisk("a few other values among words for yes and no, or among T and F",
                 SuggestCast(column, "BOOLEAN"));
         // Read as a number, 1.0 is the category 1. Read as text, it is a different category.
         var typeMatters = patientIds is null
-            || column.Words.Any(value => Number().IsMatch(value) && !Column.IsShortestNumber(value));
-        if (typeMatters && HasFewExceptions(Number()))
+            || column.Words.Any(value => NumberPattern().IsMatch(value) && !Column.IsShortestNumber(value));
+        if (typeMatters && HasFewExceptions(NumberPattern()))
             return new ParsingRisk("a few other values among numbers", SuggestCast(column, "DOUBLE"));
         return null;
 
         bool AreFewPatients(IEnumerable<int> rows) =>
-            rows.DistinctBy(row => patientIds is { IsText: true } ? patientIds.Code(row) : row).Take(Few + 1).Count()
-                is > 0 and <= Few;
+            rows.DistinctBy(row => patientIds is { IsText: true } ? patientIds.Code(row) : row).Take(MaxRowsOfOnePatient + 1).Count()
+                is > 0 and <= MaxRowsOfOnePatient;
 
         // Whether the column would have the pattern's type, but for the values of a few patients.
         bool HasFewExceptions(Regex typePattern)
         {
             bool[] matchesType = [.. column.Words.Select(value => typePattern.IsMatch(value))];
             var exceptionRows = rowsWithValue.Where(row => !matchesType[column.Code(row)]);
-            return rowsWithValue.Count(row => matchesType[column.Code(row)]) > Few
+            return rowsWithValue.Count(row => matchesType[column.Code(row)]) > MaxRowsOfOnePatient
                 && (AreFewPatients(exceptionRows) || AreFewPatients(exceptionRows.Concat(column.PaddedRows)));
         }
     }
@@ -151,7 +151,7 @@ internal static partial class QueryRules
             + $" If the others are missing values, write try_cast({name} AS {type}) AS {name}.";
     }
 
-    private static HashSet<string> AggregatesOf(DuckDBConnection connection, IEnumerable<string> additionalNames)
+    private static HashSet<string> ListAggregateNames(DuckDBConnection connection, IEnumerable<string> additionalNames)
     {
         using var command = connection.CreateCommand();
         // Macros, such as geomean, call aggregates. Other macros, such as wavg, call these macros.

@@ -22,17 +22,17 @@ internal static partial class QueryServer
     // a semicolon that only whitespace, semicolons and comments follow, as in "SELECT 1; -- done".
     [GeneratedRegex("""\b[Ee]'(\\.|''|[^'\\])*'|'[^']*'|"[^"]*"|\$(?<tag>\w*)\$[\s\S]*?\$\k<tag>\$"""
         + @"|--.*|/\*[\s\S]*?\*/|(?<end>;)(?=(?>[\s;]|--.*|/\*[\s\S]*?\*/)*\z)")]
-    private static partial Regex LastSemicolon();
+    private static partial Regex TrailingSemicolonPattern();
 
     // A string literal, a quoted name or a comment: 'a', "b", `c`, [d], -- e, /* f */.
     [GeneratedRegex("""'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|--.*|/\*[\s\S]*?\*/""")]
-    private static partial Regex NoCode();
+    private static partial Regex LiteralOrCommentPattern();
 
     // Matches a text that does not start with SELECT or WITH, has a second statement, or has a keyword that writes. The
     // keywords matter because SQL Server needs no semicolon between statements.
     [GeneratedRegex(@"(?i)\A(?![\s(;]*(SELECT|WITH)\b)|\w[^;]*;[\s;]*[^\s;]"
         + @"|\b(INSERT|UPDATE|DELETE|INTO|DROP|ALTER|CREATE|GRANT|EXEC|EXECUTE|TRUNCATE\s+TABLE)\b")]
-    private static partial Regex MoreThanSelect();
+    private static partial Regex NotSingleSelectPattern();
 
     /// <summary>Whether the driver is neither that of DuckDB nor that of PostgreSQL.</summary>
     public static bool HasOtherDriver(PatientSource source) =>
@@ -41,7 +41,7 @@ internal static partial class QueryServer
     /// <exception cref="FaultException">FA-7130: the server cannot be reached.</exception>
     public static OpenQuery Open(PatientSource source)
     {
-        if (HasOtherDriver(source) && MoreThanSelect().IsMatch(NoCode().Replace(source.Query, " ")))
+        if (HasOtherDriver(source) && NotSingleSelectPattern().IsMatch(LiteralOrCommentPattern().Replace(source.Query, " ")))
             throw new FaultException(new Fault(DataFaults.QueryFailed, "The query could change the database.",
                 source.Where, "Write one SELECT without anything else. Put a name such as update in quotes."));
         // For PostgreSQL, this check runs after the server has parsed the query, because the server reports typos
@@ -95,7 +95,7 @@ internal static partial class QueryServer
     /// <param name="command">Has the time limit. Later runs the returned text.</param>
     /// <param name="isIdentifier">Whether a column holds identifiers, which must not be rounded.</param>
     /// <exception cref="FaultException">FA-20nn: the query returns no table, or it mixes patients.</exception>
-    public static string Checked(DbCommand command, string query, PatientSource source, Func<string, bool> isIdentifier)
+    public static string ValidateAndRewrite(DbCommand command, string query, PatientSource source, Func<string, bool> isIdentifier)
     {
         if (source.Database != PostgreSql)
             return query;
@@ -119,7 +119,7 @@ internal static partial class QueryServer
         if (!columns.Exists(column => column.IsDecimal))
             return query;
         var selectList = columns.Select((column, k) => $"{SelectExpression(column, k)} AS {Sql.Name(column.Name)}");
-        var subquery = LastSemicolon().Replace(query, match => match.Groups["end"].Success ? "" : match.Value);
+        var subquery = TrailingSemicolonPattern().Replace(query, match => match.Groups["end"].Success ? "" : match.Value);
         var aliases = columns.Select((_, k) => $"c{k}");
         return $"""
             SELECT {string.Join(", ", selectList)}

@@ -8,16 +8,16 @@ namespace FedActors.Data.Queries;
 /// subject.reference.</param>
 internal sealed record QueryTerm(string Shape, IReadOnlyList<string> Columns)
 {
-    private const char Gap = '\0';
+    private const char Placeholder = '\0';
 
     // Queries use these functions to reformat an id so that it matches another table.
-    private static readonly string[] Spellings =
+    private static readonly string[] ReformattingFunctions =
         ["||", "concat", "md5", "sha1", "sha256", "lower", "upper", "trim", "ltrim", "lpad"];
 
     /// <summary>The column, if the expression is only this column; else null.</summary>
-    public string? Column => Shape is [Gap] ? Columns[0] : null;
+    public string? Column => Shape is [Placeholder] ? Columns[0] : null;
 
-    public static QueryTerm Of(string column) => new($"{Gap}", [column]);
+    public static QueryTerm Of(string column) => new($"{Placeholder}", [column]);
 
     /// <summary>Converts a syntax tree to a term. Casts and reformatting functions are ignored, so md5(id::text) equals
     /// id.</summary>
@@ -32,12 +32,12 @@ internal sealed record QueryTerm(string Shape, IReadOnlyList<string> Columns)
             if (node.Text("type") == "COLUMN_REF")
             {
                 columns.Add(resolveName(node.Names("column_names")));
-                return $"{Gap}";
+                return $"{Placeholder}";
             }
             if (node.Text("class") == "CAST")
                 return BuildShape(node!["child"]);
-            if (Spellings.Contains(node.Text("function_name").ToLowerInvariant())
-                && node.Items("children").Where(one => one.Text("class") != "CONSTANT").ToList() is [var soleArgument])
+            if (ReformattingFunctions.Contains(node.Text("function_name").ToLowerInvariant())
+                && node.Items("children").Where(jsonNode => jsonNode.Text("class") != "CONSTANT").ToList() is [var soleArgument])
                 return BuildShape(soleArgument);
             if (node is JsonValue or null)
                 return node?.ToJsonString() ?? "";
@@ -48,12 +48,12 @@ internal sealed record QueryTerm(string Shape, IReadOnlyList<string> Columns)
     }
 
     /// <summary>The expression with a term in place of each column; null if a column has none.</summary>
-    public QueryTerm? With(Func<string, QueryTerm?> getReplacement)
+    public QueryTerm? Substitute(Func<string, QueryTerm?> getReplacement)
     {
         var terms = Columns.Select(getReplacement).OfType<QueryTerm>().ToList();
         if (terms.Count < Columns.Count)
             return null;
-        var shape = string.Concat(Shape.Split(Gap).Select((text, k) => k == 0 ? text : terms[k - 1].Shape + text));
+        var shape = string.Concat(Shape.Split(Placeholder).Select((text, k) => k == 0 ? text : terms[k - 1].Shape + text));
         return new QueryTerm(shape, [.. terms.SelectMany(term => term.Columns)]);
     }
 
@@ -61,5 +61,5 @@ internal sealed record QueryTerm(string Shape, IReadOnlyList<string> Columns)
 
     public override int GetHashCode() => ToString().GetHashCode(StringComparison.OrdinalIgnoreCase);
 
-    public override string ToString() => $"{Shape}{Gap}{string.Join(Gap, Columns)}";
+    public override string ToString() => $"{Shape}{Placeholder}{string.Join(Placeholder, Columns)}";
 }

@@ -14,10 +14,10 @@ internal static class SqlSyntaxTree
 
     /// <summary>A list of names, such as the columns after USING.</summary>
     public static List<string> Names(this JsonNode? node, string field) =>
-        [.. node.Items(field).Select(one => $"{one}")];
+        [.. node.Items(field).Select(jsonNode => $"{jsonNode}")];
 
     /// <summary>Names in SQL ignore case.</summary>
-    public static bool Same(string one, string other) => string.Equals(one, other, StringComparison.OrdinalIgnoreCase);
+    public static bool Same(string text, string other) => string.Equals(text, other, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>The list of a SELECT. The first SELECT of a union gives the names.</summary>
     public static JsonArray Selected(this JsonNode? query) =>

@@ -55,7 +55,7 @@ public static class DictionarySection
 
     private static DeclaredColumn ReadNumber(ISectionReader entry, DeclaredColumn column)
     {
-        const double Largest = DeclarationRules.Largest;
+        const double Largest = DeclarationRules.MaxMagnitude;
         return column with
         {
             Unit = entry.Text("unit", ""),

@@ -20,7 +20,7 @@ public static class PatientSection
     public static PatientSource Read(ISectionReader data, string? folder = null)
     {
         var sectionFolder = data.Folder;
-        var (query, where) = Query(data, sectionFolder);
+        var (query, where) = ReadQuery(data, sectionFolder);
         var database = data.Text("source", PatientSource.Files);
         var connection = data.Text("connection-file", "");
         if (database != PatientSource.Files && connection.Length == 0)
@@ -36,9 +36,9 @@ public static class PatientSection
             Database = database,
             Connection = connection.Length == 0
                 ? ""
-                : TextOf(data, "connection-file", Path.Combine(sectionFolder, connection)),
+                : ReadFile(data, "connection-file", Path.Combine(sectionFolder, connection)),
             Folders = folder is null ? [sectionFolder] : [folder, sectionFolder],
-            Sha256 = Sums(data.Section("sha256")),
+            Sha256 = ReadChecksums(data.Section("sha256")),
             Story = description,
             MemoryMegabytes = (int)data.Integer("memory", MinMegabytes, MaxMegabytes, DefaultMegabytes),
             TimeLimit = data.Duration("time-limit", TimeSpan.FromSeconds(1), TimeSpan.FromDays(1),
@@ -48,7 +48,7 @@ public static class PatientSection
         return source;
     }
 
-    private static (string Query, string Where) Query(ISectionReader data, string folder)
+    private static (string Query, string Where) ReadQuery(ISectionReader data, string folder)
     {
         if (data.Has("query") == data.Has("query-file"))
         {
@@ -60,12 +60,12 @@ public static class PatientSection
             return ("", "");
         }
         if (data.Has("query"))
-            return (data.Text("query"), $"{data.File}: {data.PathOf("query")}");
+            return (data.Text("query"), $"{data.File}: {data.GetPath("query")}");
         var file = data.Text("query-file");
-        return (TextOf(data, "query-file", Path.Combine(folder, file)), file);
+        return (ReadFile(data, "query-file", Path.Combine(folder, file)), file);
     }
 
-    private static string TextOf(ISectionReader data, string key, string path)
+    private static string ReadFile(ISectionReader data, string key, string path)
     {
         try
         {
@@ -79,7 +79,7 @@ public static class PatientSection
         }
     }
 
-    private static ImmutableSortedDictionary<string, Digest> Sums(ISectionReader section)
+    private static ImmutableSortedDictionary<string, Digest> ReadChecksums(ISectionReader section)
     {
         var checksums = ImmutableSortedDictionary.CreateBuilder<string, Digest>(StringComparer.Ordinal);
         foreach (var file in section.Keys)

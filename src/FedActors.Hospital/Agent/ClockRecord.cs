@@ -62,5 +62,5 @@ public sealed record ClockRecord
         return this with { Readings = [.. readings.Skip(lastProven)] };
     }
 
-    private static DateTimeOffset Earlier(DateTimeOffset one, DateTimeOffset other) => one < other ? one : other;
+    private static DateTimeOffset Earlier(DateTimeOffset offset, DateTimeOffset other) => offset < other ? offset : other;
 }

@@ -48,7 +48,7 @@ public sealed class HospitalAgent : JournalingActor
 
     // The data officer's approvals and privacy policy are files, so that they can change while the node is stopped.
     // The agent checks both before every message, and wraps the message in a notice of each change.
-    protected override object AddNews(object input)
+    protected override object EnrichInput(object input)
     {
         var studyLog = _site.Studies?.StudyLog.Read();
         if (studyLog is not null && !ReferenceEquals(studyLog, _studyLog))

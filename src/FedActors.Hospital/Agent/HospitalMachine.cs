@@ -71,7 +71,7 @@ public sealed class HospitalMachine : StateMachine
     public HospitalMachine(HospitalSite site)
     {
         Site = site;
-        _awaitsWitnesses = site.RollbackDetector is { HasHeard: false };
+        _awaitsWitnesses = site.RollbackDetector is { HasReceivedAllHeads: false };
         Trainers = new StepExecutors(site.Hospital, site.ProgramsAtOnce, Effects);
         _sessions = new SessionWorkers(Effects);
     }
@@ -222,7 +222,7 @@ public sealed class HospitalMachine : StateMachine
             Leave(_jobs.Values.MinBy(job => job.LastHeard)!);
         if (_jobs.Count == 0)
             Effects.Repeat(new Sweep(), SweepInterval);
-        var authorization = authorizer?.GrantPermit(_studyLog.FindJob(name)!) ?? Site.FixedAuthorization!;
+        var authorization = authorizer?.CreateAuthorization(_studyLog.FindJob(name)!) ?? Site.FixedAuthorization!;
         var participation = new RoundParticipation(this, authorization) { IsAfterJob = isAfterJob };
         _jobs[name] = participation;
         return participation;
@@ -254,7 +254,7 @@ public sealed class HospitalMachine : StateMachine
     // A person can be revoked, and a study can end, while nobody writes a file at this hospital.
     private void CheckApprovalsIfOutdated()
     {
-        var renewed = Site.Renewed();
+        var renewed = Site.WithCurrentRoster();
         if (ReferenceEquals(renewed, Site) && Now.UtcDateTime.Date == _approvalsCheckedOn)
             return;
         Site = renewed;
@@ -280,8 +280,8 @@ public sealed class HospitalMachine : StateMachine
 
     private bool HasOutdatedPermit(JobAuthorizer? authorizer, RoundParticipation job)
     {
-        var current = authorizer?.GrantPermit(_studyLog.FindJob(job.Name)!);
-        return current is not null && !current.IsSameAs(job.Authorization);
+        var current = authorizer?.CreateAuthorization(_studyLog.FindJob(job.Name)!);
+        return current is not null && !current.HasSameSnapshotAndReaders(job.Authorization);
     }
 
     // Null without studies. The roster must be the one that the sessions get.
@@ -290,7 +290,7 @@ public sealed class HospitalMachine : StateMachine
         if (Site.Studies is null)
             return null;
         return new JobAuthorizer(
-            Site.Studies.Reader, _studyLog, Site.Describe(Now) with { Roster = Site.Security.Roster });
+            Site.Studies.Reader, _studyLog, Site.GetFacts(Now) with { Roster = Site.Security.Roster });
     }
 
     // JobClosed can get lost. But the hub names all unfinished jobs before it begins one.

@@ -101,7 +101,7 @@ internal sealed class RequestThrottle(HospitalStudies studies)
         if (studyLog.TooCostly.Values.Count(refusal => refusal.Author == author) >= MaxRefusals)
             throw Postpone("Too many requests of this person were too costly. Another researcher must send this one.");
         var now = studies.Clock.GetUtcNow();
-        if (studyLog.Studies.Sum(study => study.MeasureUndecided(author, now)) >= MaxUndecided)
+        if (studyLog.Studies.Sum(study => study.SumUndecidedParsingCost(author, now)) >= MaxUndecided)
             throw Postpone("Too many costly requests of this person wait for the data officer. This one follows when "
                 + "they are decided or retracted.");
     }

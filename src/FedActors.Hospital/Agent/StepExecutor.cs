@@ -171,7 +171,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
                 if (studyLog.FindJob(task.Offer.Id.Job) is not { Begun: null } job)
                     return null;
                 // If the officer has just renewed the snapshot, this ends the job.
-                return authorizer.Begin(job, task.Round.Run.Hash) with { Snapshot = task.Authorization.Snapshot };
+                return authorizer.CreateBegunEvent(job, task.Round.Run.Hash) with { Snapshot = task.Authorization.Snapshot };
             });
             return answer!.Verdict == Verdict.Approved ? null : answer;
         }
@@ -363,7 +363,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     {
         Log(Severity.Warning, "{Number}: {Hospital} withholds its sums for {RoundId}, because its patients contradict "
             + "the coefficients of the fit", HospitalFaults.FitSteered.Code(), site.Hospital, id);
-        site.Readings?.ReportSteering(id);
+        site.Readings?.ReportManipulatedFit(id);
     }
 
     private void LogPatientFailure(RoundId id, Exception failure)

@@ -35,7 +35,7 @@ internal static class StepRules
     {
         var policy = site.Privacy?.Policy;
         var limits = policy is null ? site.Updates : policy.Updates;
-        if (PolicyRules.Refuse(round, policy, limits) is { } refusal)
+        if (PolicyRules.FindRefusal(round, policy, limits) is { } refusal)
             return refusal;
         var job = round.Run.Job;
         var patientId = site.Privacy?.PatientId;

@@ -23,7 +23,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
 {
     /// <summary>The most characters that one person can store in studies that were never approved, with their jobs. A
     /// stolen key must not fill the disk.</summary>
-    public const int MaxUnapproved = 16 << 20;
+    public const int MaxUnapprovedCharacters = 16 << 20;
 
     // Each request counts as at least this many characters, because it takes a file.
     private const int MinSize = 16 << 10;
@@ -40,9 +40,9 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     {
         AnswersRequested request => new Answered(site.Hospital, request.Number, [.. Judge(request.Requests)]),
         StudyRelayed { Study: var study } =>
-            Sign(Keep(
+            Sign(StoreRequest(
                 study.Hash, $"study {study.Plan.Name} by {study.Author}", studyLog => AdmitStudy(studyLog, study))),
-        JobRelayed { Job: var job } => Keep(job.Hash, $"{job.Job} by {job.Author}", log => AdmitJob(log, job)),
+        JobRelayed { Job: var job } => StoreRequest(job.Hash, $"{job.Job} by {job.Author}", log => AdmitJob(log, job)),
         DatasetsRequested => new DatasetsListed(
             site.Hospital, [.. _studies.ListDatasets().Select(dataset => dataset.SignedBy(site.Security.Key))]),
         _ => null,
@@ -65,21 +65,21 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             if (answer.Verdict == Verdict.Approved && studyLog.FindJob(request) is { Begun: null } job)
             {
                 if (new JobAuthorizer(_studies.Reader, projectedLog, facts).Judge(request).Verdict == Verdict.Approved)
-                    projectedLog = projectedLog.Apply(authorizer.Begin(job, plan: default));
+                    projectedLog = projectedLog.Apply(authorizer.CreateBegunEvent(job, plan: default));
                 else
                     answer = new RequestVerdict(request, Verdict.Pending,
                         "The rest of the study's budget or allowance is kept for an earlier job.",
                         JobFaults.ApprovalPending);
             }
             if (studyLog.FindStudy(request) is { } study && study.Newest.Hash == request && studyLog.Damage is null)
-                answer = AddObstacle(answer, study) with
+                answer = WithApprovalObstacle(answer, study) with
                 {
                     Use = study.WasApproved ? DescribeUse(study, facts.Now) : null,
                     IsUnused = !study.WasApproved,
                 };
-            TellOfficer(studyLog, answer);
+            LogPendingRequest(studyLog, answer);
             if (answer.Verdict is Verdict.Approved or Verdict.Pending)
-                answer = AddFiles(answer, studyLog);
+                answer = WithFileObstacle(answer, studyLog);
             yield return studyLog.FindStudy(request) is null ? answer : answer.SignedBy(site.Security.Key);
         }
     }
@@ -89,7 +89,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         : answered with { Answers = [.. answered.Answers.Select(answer => answer.SignedBy(site.Security.Key))] };
 
     // The researchers should not wait for an officer who cannot approve.
-    private RequestVerdict AddObstacle(RequestVerdict answer, StudyEntry study)
+    private RequestVerdict WithApprovalObstacle(RequestVerdict answer, StudyEntry study)
     {
         if (answer.Verdict != Verdict.Pending || study.Approval is not null && study.Amendment is null)
             return answer;
@@ -100,7 +100,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     }
 
     // A study stays approved if the node cannot run one of its jobs.
-    private RequestVerdict AddFiles(RequestVerdict answer, StudyLog studyLog)
+    private RequestVerdict WithFileObstacle(RequestVerdict answer, StudyLog studyLog)
     {
         if (studyLog.FindJob(answer.Request) is { } entry && _studies.FindObstacle(entry.Signed.Job) is { } obstacle)
         {
@@ -126,26 +126,26 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         return new StudyUse(snapshot, study.CountJobsLeft(), policy?.ReviewsResults == true,
             [.. study.Jobs.Where(study.IsOutdated).Select(job => job.Name)],
             [.. study.Jobs.Where(job => job.AwaitsReview).Select(job => job.Name)],
-            study.WriteTimeline(now));
+            study.CreateTimeline(now));
     }
 
-    private void TellOfficer(StudyLog studyLog, RequestVerdict answer)
+    private void LogPendingRequest(StudyLog studyLog, RequestVerdict answer)
     {
         if (answer.Verdict == Verdict.Pending && studyLog.FindStudy(answer.Request) is { WasApproved: true } waiting
-            && IsNews(answer))
+            && TryMarkLogged(answer))
             log(new Effect.Log(
                 Severity.Warning, LogEvents.Approval + " Study {Study} waits: {Reason}", [waiting.Plan.Name, answer]));
-        if (answer.Verdict != Verdict.Pending || studyLog.FindJob(answer.Request) is not { } job || !IsNews(answer))
+        if (answer.Verdict != Verdict.Pending || studyLog.FindJob(answer.Request) is not { } job || !TryMarkLogged(answer))
             return;
         var study = studyLog.GetStudy(job).Plan.Name;
         log(new Effect.Log(Severity.Warning, "Job {Job} of {Person} waits: {Reason} Run 'fedactors study show {Study} "
             + "--config NODE.conf'", [job.Name, job.Signed.Author, answer, study]));
     }
 
-    private bool IsNews(RequestVerdict answer) =>
+    private bool TryMarkLogged(RequestVerdict answer) =>
         _logged.Count < MaxLogged && _logged.Add((answer.Request, answer.Number));
 
-    private Answered? Keep(Digest request, string subject, Func<StudyLog, StudyEvent?> admit)
+    private Answered? StoreRequest(Digest request, string subject, Func<StudyLog, StudyEvent?> admit)
     {
         try
         {
@@ -156,27 +156,27 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             StudyEvent? written = null;
             _studies.StudyLog.Write(studyLog => written = admit(studyLog));
             if (written is StudyEvent.StudyReceived received)
-                Announce(received);
+                LogReceivedStudy(received);
             return null;
         }
         catch (FaultException e)
         {
-            var answer = Explain(request, e.Faults[0]);
-            if (IsNews(answer))
+            var answer = CreateVerdict(request, e.Faults[0]);
+            if (TryMarkLogged(answer))
                 log(new Effect.Log(Severity.Warning, "A request from the hub ({Request}) is not kept: {Fault}",
                     [UntrustedText.Safe(subject), UntrustedText.Safe($"{e.Faults[0]}")]));
             return new Answered(site.Hospital, Number: 0, [answer]);
         }
     }
 
-    private void Announce(StudyEvent.StudyReceived received)
+    private void LogReceivedStudy(StudyEvent.StudyReceived received)
     {
         var (at, signed, _) = received;
         var name = signed.Plan.Name;
         var study = _studies.StudyLog.Read().FindStudy(name)!;
         var limits = site.GatherFacts().Limits;
         if (!signed.Plan.IsRetracted
-            && limits?.CheckAccess(signed.Plan, study.ListCounted(signed, _studies.Reader)) is { } accessFault)
+            && limits?.CheckAccess(signed.Plan, study.ListJobsForAccessLevel(signed, _studies.Reader)) is { } accessFault)
             log(new Effect.Log(Severity.Warning, "Version {Version} of study {Study} cannot be approved: {Fault}",
                 [signed.Plan.Version, name, accessFault.What]));
         else if (study.FindVerdict(at) == Verdict.Pending || study.Amendment is not null)
@@ -190,7 +190,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             _studies.OnEnded();
     }
 
-    private static RequestVerdict Explain(Digest request, Fault fault)
+    private static RequestVerdict CreateVerdict(Digest request, Fault fault)
     {
         // The fault itself names a path at the hospital.
         if (fault.Number == HospitalFaults.StudyLogUnusable)
@@ -209,15 +209,15 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         if (studyLog.FindStudy(study.Hash) is not null)
             return null;
         if (!study.HasValidSignature(facts.Roster))
-            throw FindSignatureFault();
+            throw CreateSignatureException();
         if (StudyRules.CheckCase(
-            study.Plan.Name, studyLog.Studies.Select(one => one.Plan.Name), "study.name") is { } caseConflict)
+            study.Plan.Name, studyLog.Studies.Select(entry => entry.Plan.Name), "study.name") is { } caseConflict)
             throw new FaultException(caseConflict);
         var existing = studyLog.FindStudy(study.Plan.Name);
         if (existing is null && !study.Plan.Hospitals.Contains(site.Hospital))
-            throw Refuse(JobFaults.NotInStudy, "The study does not name this hospital.", "Tell the hub's operator.");
+            throw CreateException(JobFaults.NotInStudy, "The study does not name this hospital.", "Tell the hub's operator.");
         if (existing is not null
-            && StudyVersions.Check([.. existing.Versions.Select(one => one.Study)], study, facts.Now) is { } mismatch)
+            && StudyVersions.Check([.. existing.Versions.Select(received => received.Study)], study, facts.Now) is { } mismatch)
             throw new FaultException(mismatch);
         if (existing is null || !study.Plan.IsRetracted)
             RequireCapacity(studyLog, study.Author);
@@ -236,26 +236,26 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         if (studyLog.FindStudy(job.Study) is not { } study || existing?.Signed.HasValidSignature(facts.Roster) == true)
             return null;
         if (!job.HasValidSignature(facts.Roster))
-            throw FindSignatureFault();
+            throw CreateSignatureException();
         var version = study.FindVersion(job.Study)!;
         if (!version.Plan.People.Contains(job.Author) || !study.Newest.Plan.People.Contains(job.Author))
-            throw Refuse(JobFaults.NotInStudy, $"The study does not name {job.Author}.", "Ask one of its people.");
+            throw CreateException(JobFaults.NotInStudy, $"The study does not name {job.Author}.", "Ask one of its people.");
         if (job.Snapshots.Length > version.Plan.Hospitals.Length)
-            throw FindSignatureFault();
+            throw CreateSignatureException();
         var cost = _throttle.Admit(studyLog, version, job);
         var name = _studies.Reader.ReadJob(version, job.Job, "job").Job.Name;
         // A job must not take a reserved name by naming an older version.
         if (existing is null && study.Newest.Plan.CheckName(job.Job) is { } reserved)
             throw new FaultException(reserved);
         if (existing is null && studyLog.FindJob(name) is not null)
-            throw Refuse(StudyFaults.JobRunsOnce, "This hospital knows another job with this name.",
+            throw CreateException(StudyFaults.JobRunsOnce, "This hospital knows another job with this name.",
                 "Give the job another name.");
-        if (StudyRules.CheckCase(name, study.Jobs.Select(one => one.Name), "job.name") is { } caseConflict)
+        if (StudyRules.CheckCase(name, study.Jobs.Select(entry => entry.Name), "job.name") is { } caseConflict)
             throw new FaultException(caseConflict);
         if (!study.WasApproved)
             RequireCapacity(studyLog, study.Signed.Author);
         if (existing is null && study.Jobs.Count >= StudyRules.MaxJobs)
-            throw Refuse(
+            throw CreateException(
                 JobFaults.JobBeyondStudy, $"The study has {StudyRules.MaxJobs} jobs already.", "Propose a new study.");
         return new StudyEvent.JobReceived(facts.Now, name, job) { Cost = cost };
     }
@@ -263,17 +263,17 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     private static void RequireCapacity(StudyLog studyLog, string author)
     {
         var unapproved = studyLog.Studies.Where(study => !study.WasApproved);
-        var versions = unapproved.SelectMany(study => study.Versions).Where(one => one.Study.Author == author);
+        var versions = unapproved.SelectMany(study => study.Versions).Where(received => received.Study.Author == author);
         var jobs = unapproved.Where(study => study.Signed.Author == author).SelectMany(study => study.Jobs);
-        var texts = versions.Select(one => one.Study.Plan.Length).Concat(jobs.Select(job => job.Signed.Job.Length));
-        if (texts.Sum(length => (long)Math.Max(length, MinSize)) >= MaxUnapproved)
-            throw Refuse(JobFaults.ApprovalPending, "Too many requests of this person have never been approved.", "");
+        var texts = versions.Select(received => received.Study.Plan.Length).Concat(jobs.Select(job => job.Signed.Job.Length));
+        if (texts.Sum(length => (long)Math.Max(length, MinSize)) >= MaxUnapprovedCharacters)
+            throw CreateException(JobFaults.ApprovalPending, "Too many requests of this person have never been approved.", "");
     }
 
-    private static FaultException FindSignatureFault() => Refuse(JobFaults.SignerUnknown,
+    private static FaultException CreateSignatureException() => CreateException(JobFaults.SignerUnknown,
         "No researcher in this hospital's members file has signed the request.",
         "If this goes on, the hub may have altered it. Tell the federation's office.");
 
-    private static FaultException Refuse(FaultNumber number, string what, string fix) =>
+    private static FaultException CreateException(FaultNumber number, string what, string fix) =>
         new(new Fault(number, what, "", fix));
 }

@@ -11,7 +11,7 @@ public sealed record DecisionLogEntry(string Kind, string Officer, string Subjec
     /// <param name="before">The study log without this entry.</param>
     public static DecisionLogEntry? Find(StudyEvent entry, StudyLog before) => entry switch
     {
-        StudyEvent.StudyApproved e => new(NameApproval(e, before), e.Officer, $"{e.Study} version {e.Version}"),
+        StudyEvent.StudyApproved e => new(GetApprovalKind(e, before), e.Officer, $"{e.Study} version {e.Version}"),
         StudyEvent.StudyRefused e when before.FindStudy(e.Study) is { WasApproved: true } =>
             new("study-withdrawn", e.Officer, e.Study),
         StudyEvent.StudyRefused e => new("study-refused", e.Officer, e.Study),
@@ -30,7 +30,7 @@ public sealed record DecisionLogEntry(string Kind, string Officer, string Subjec
         _ => null,
     };
 
-    private static string NameApproval(StudyEvent.StudyApproved approval, StudyLog before)
+    private static string GetApprovalKind(StudyEvent.StudyApproved approval, StudyLog before)
     {
         var last = before.FindStudy(approval.Study)?.Approval;
         var isRenewal = last?.Version == approval.Version && last.Snapshot != approval.Snapshot;

@@ -19,11 +19,11 @@ internal sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, Jo
     public bool IsPlanned => IsPlannedIn(study.Signed) && IsPlannedIn(study.Newest);
 
     /// <summary>Whether the officer has seen the job: in the study's plan, or on its own.</summary>
-    public bool IsSeen => entry.Decision is { IsApproved: true } || entry.Begun is { IsPlanned: true } || IsPlanned;
+    public bool IsReviewedByOfficer => entry.Decision is { IsApproved: true } || entry.Begun is { IsPlanned: true } || IsPlanned;
 
     /// <summary>Whether the job may take a model only from jobs that the officer has seen. In a study that explores,
     /// she has accepted questions that she has not seen.</summary>
-    public bool NeedsSeenModel => !_job.HasNoise && study.Plan.Explore.Jobs == 0;
+    public bool NeedsReviewedSourceModel => !_job.HasNoise && study.Plan.Explore.Jobs == 0;
 
     /// <summary>Whether the job takes one of the study's exploring or unplanned jobs when it begins.</summary>
     public bool UsesAllowance => entry.Decision is null && !IsPlanned;
@@ -33,17 +33,17 @@ internal sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, Jo
     {
         get
         {
-            var others = entry.Signed.Snapshots.Where(one => one.Hospital != study.Hospital)
-                .DistinctBy(one => one.Hospital);
-            var verifiedSnapshots = others.Where(one => roster is not null && one.HasValidSignature(roster, Version));
-            return verifiedSnapshots.Select(one => one.Name.Number).Append(study.Snapshot.Number)
+            var others = entry.Signed.Snapshots.Where(snapshot => snapshot.Hospital != study.Hospital)
+                .DistinctBy(snapshot => snapshot.Hospital);
+            var verifiedSnapshots = others.Where(snapshot => roster is not null && snapshot.HasValidSignature(roster, Version));
+            return verifiedSnapshots.Select(snapshot => snapshot.Name.Number).Append(study.Snapshot.Number)
                 .Sum(number => number - 1L);
         }
     }
 
     /// <summary>Whether the officer's decision about the waiting amendment also decides this job.</summary>
     public bool AwaitsAmendment => study.Amendment is { } next && FindExcess(next) is null
-        && (entry.Decision is not null || FindRefusal(next) is null) && (!_job.HasNoise || CanPay(next));
+        && (entry.Decision is not null || FindRefusal(next) is null) && (!_job.HasNoise || FitsBudgetOf(next));
 
     private SignedStudy Version => study.FindVersion(entry.Signed.Study)!;
 
@@ -51,22 +51,22 @@ internal sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, Jo
     public Fault? FindExcess() => FindExcess(study.Newest, isApproved: false) ?? FindExcess(study.Signed);
 
     /// <summary>Why the job needs a decision, in sentences; null if it needs none.</summary>
-    public string? FindRefusal() =>
+    public string? ExplainRequiredDecision() =>
         entry is { Begun: null, Decision: null } ? FindRefusal(study.Newest) ?? FindRefusal(study.Signed) : null;
 
     /// <summary>
     /// The first job among the sources of this job's model that the officer has not seen; null if there is none. A job
     /// with noise may run unseen, and its author can shape its model. An exact job would then answer her question.
     /// </summary>
-    public string? FindUnseenSource()
+    public string? FindUnreviewedSource()
     {
-        if (!NeedsSeenModel || entry.Begun is not null)
+        if (!NeedsReviewedSourceModel || entry.Begun is not null)
             return null;
         var visited = new HashSet<string>();
         for (var job = entry; job.Signed.Job.Terms.StartFrom is { } name && visited.Add(name);)
         {
-            if (study.FindEarlier(job) is not { } earlier
-                || !new JobApprovalStatus(reader, study, earlier, roster).IsSeen)
+            if (study.FindWarmStartSource(job) is not { } earlier
+                || !new JobApprovalStatus(reader, study, earlier, roster).IsReviewedByOfficer)
                 return name;
             job = earlier;
         }
@@ -76,7 +76,7 @@ internal sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, Jo
     /// <summary>Whether the study can pay for the job. The planned jobs keep their share, whether they have run or not.
     /// </summary>
     public bool FitsBudget() =>
-        entry.Begun is not null || !_job.HasNoise || (CanPay(study.Signed) && CanPay(study.Newest));
+        entry.Begun is not null || !_job.HasNoise || (FitsBudgetOf(study.Signed) && FitsBudgetOf(study.Newest));
 
     // A job that has begun keeps its hospitals when an amendment adds one.
     private Fault? FindExcess(SignedStudy version, bool isApproved = true)
@@ -168,10 +168,10 @@ internal sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, Jo
         study.FindVersion(other.Signed.Study)!.Plan.Hospitals.SequenceEqual(Version.Plan.Hospitals);
 
     // A job that has run counts even if an amendment has removed it.
-    private bool CanPay(SignedStudy version)
+    private bool FitsBudgetOf(SignedStudy version)
     {
         var planned = reader.ReadPlanned(version);
-        var others = study.ListNoisyJobs(reader).Append(_job).Where(job => !planned.Contains(job)).ToList();
-        return others.Count == 0 || StudyReader.CanPay(version.Plan, planned.Known, others);
+        var others = study.ListPrivateJobs(reader).Append(_job).Where(job => !planned.Contains(job)).ToList();
+        return others.Count == 0 || StudyReader.FitsBudget(version.Plan, planned.Known, others);
     }
 }

@@ -38,7 +38,7 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         var job = studyLog.FindJob(name);
         var answer = Judge(job?.Hash ?? default);
         if (answer.Verdict == Verdict.Approved && job!.Begun is { } begun && begun.Plan != plan)
-            return Refuse(job, StudyFaults.JobRunsOnce, "The job has begun with another plan. Give it another name.");
+            return CreateRefusedVerdict(job, StudyFaults.JobRunsOnce, "The job has begun with another plan. Give it another name.");
         return answer;
     }
 
@@ -52,7 +52,7 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
     }
 
     /// <summary>The authorization of a job that <see cref="Judge(Digest)"/> has approved.</summary>
-    public JobAuthorization GrantPermit(JobEntry job)
+    public JobAuthorization CreateAuthorization(JobEntry job)
     {
         var study = studyLog.GetStudy(job);
         return new JobAuthorization(study.FindVersion(job.Signed.Study)!, job.Signed, study.Approval!.Snapshot)
@@ -64,10 +64,10 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
 
     /// <summary>The event that begins an approved job.</summary>
     /// <param name="plan">As <see cref="CompiledJob.Hash"/>, with the job's start.</param>
-    public StudyEvent.JobBegun Begin(JobEntry job, Digest plan)
+    public StudyEvent.JobBegun CreateBegunEvent(JobEntry job, Digest plan)
     {
         var status = FindStatus(job);
-        return new StudyEvent.JobBegun(site.Now, job.Name, plan, GrantPermit(job).Snapshot)
+        return new StudyEvent.JobBegun(site.Now, job.Name, plan, CreateAuthorization(job).Snapshot)
         {
             IsPlanned = status.IsPlanned,
             IsAllowance = status.UsesAllowance,
@@ -77,7 +77,7 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
 
     private JobApprovalStatus FindStatus(JobEntry job) => new(reader, studyLog.GetStudy(job), job, site.Roster);
 
-    private StudyJob Read(JobEntry job) => studyLog.GetStudy(job).Read(job, reader);
+    private StudyJob ReadJob(JobEntry job) => studyLog.GetStudy(job).Read(job, reader);
 
     private static ImmutableArray<Digest> ListReaders(StudyEntry study)
     {
@@ -119,10 +119,10 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
     // With a faulty policy file, jobs wait and are not refused: the officer may be editing the access level.
     private Fault? CheckAccess(StudyEntry study, SignedStudy version, params IEnumerable<StudyJob> extraJobs) =>
         site.PolicyFault is null
-            ? site.Limits?.CheckAccess(version.Plan, study.ListCounted(version, reader).Concat(extraJobs))
+            ? site.Limits?.CheckAccess(version.Plan, study.ListJobsForAccessLevel(version, reader).Concat(extraJobs))
             : null;
 
-    private static string NameOwners(ImmutableArray<MemberKey> keys) => string.Join(", ", keys.Select(key => key.Name));
+    private static string FormatKeyOwners(ImmutableArray<MemberKey> keys) => string.Join(", ", keys.Select(key => key.Name));
 
     private RequestVerdict JudgeStudy(StudyEntry study)
     {
@@ -136,7 +136,7 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         {
             Verdict.Approved when study.ListNewKeys(site.Roster) is [_, ..] keys =>
                 new RequestVerdict(hash, Verdict.Pending,
-                $"The study waits for the data officer, because of a new key of {NameOwners(keys)}.",
+                $"The study waits for the data officer, because of a new key of {FormatKeyOwners(keys)}.",
                 JobFaults.ApprovalPending),
             Verdict.Approved => new RequestVerdict(hash, verdict),
             Verdict.Pending when study.Decisions.LastOrDefault() is StudyEvent.Restored =>
@@ -161,9 +161,9 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         if (JudgeStudy(study) is { Verdict: not Verdict.Approved } unapproved)
             return unapproved with { Request = job.Hash };
         if (job.Decision is { IsApproved: false } refusal)
-            return Refuse(job, StudyFaults.ApprovalRefused, $"The data officer has refused this job. {refusal.Reason}");
+            return CreateRefusedVerdict(job, StudyFaults.ApprovalRefused, $"The data officer has refused this job. {refusal.Reason}");
         if (study.IsOutdated(job))
-            return Refuse(job, StudyFaults.JobRunsOnce, "The job has begun with patients that the hospital has since "
+            return CreateRefusedVerdict(job, StudyFaults.JobRunsOnce, "The job has begun with patients that the hospital has since "
                 + "replaced. Run a planned job without noise again, and give any other job a new name.");
         if (JudgeRestore(job, study) is { } concern)
             return concern;
@@ -177,95 +177,95 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         // A newer version may refuse a job that an older one has accepted.
         catch (FaultException e)
         {
-            return Refuse(job, e.Faults[0].Number, e.Faults[0].What);
+            return CreateRefusedVerdict(job, e.Faults[0].Number, e.Faults[0].What);
         }
     }
 
     private RequestVerdict? JudgePolicyFile(JobEntry job) => site.PolicyFault is null
         ? null
-        : Wait(job, HospitalFaults.PolicyUnusable, "This hospital's policy file has a fault, so it releases nothing.");
+        : CreatePendingVerdict(job, HospitalFaults.PolicyUnusable, "This hospital's policy file has a fault, so it releases nothing.");
 
     private RequestVerdict? JudgeRevision(JobEntry job) =>
-        Read(job).Run.CheckRevision() is { } revisionFault
-            ? Refuse(job, revisionFault.Number, $"{revisionFault.What} {revisionFault.Fix}")
+        ReadJob(job).Run.CheckRevision() is { } revisionFault
+            ? CreateRefusedVerdict(job, revisionFault.Number, $"{revisionFault.What} {revisionFault.Fix}")
             : null;
 
     // The hub schedules by the outline, and shows it to operators.
-    private RequestVerdict? JudgeOutline(JobEntry job) => job.Signed.Outline == Read(job).Run.Outline
+    private RequestVerdict? JudgeOutline(JobEntry job) => job.Signed.Outline == ReadJob(job).Run.Outline
         ? null
-        : Refuse(job, JobFaults.OfferNotSigned, "The job's outline does not follow from its settings. Submit it with "
+        : CreateRefusedVerdict(job, JobFaults.OfferNotSigned, "The job's outline does not follow from its settings. Submit it with "
             + "the version of FedActors that this hospital has.");
 
     // Otherwise a job could run the network of another study, by naming its hash.
     private RequestVerdict? JudgeNetwork(JobEntry job) =>
-        Read(job).Limits.RunsNetwork && job.Signed.Job.Terms.FindFile(AttachedFile.Network) is null
-            ? Refuse(job, JobFaults.CannotRunNetwork, "The job does not bring the file of its network.")
+        ReadJob(job).Limits.RunsNetwork && job.Signed.Job.Terms.FindFile(AttachedFile.Network) is null
+            ? CreateRefusedVerdict(job, JobFaults.CannotRunNetwork, "The job does not bring the file of its network.")
             : null;
 
     private RequestVerdict? JudgeRestore(JobEntry job, StudyEntry study)
     {
         if (job.IsInBackup)
-            return Refuse(job, StudyFaults.JobRunsOnce, "The job is done. Give a new job another name.");
-        if (studyLog.FindUnreconciled(site.LedgerReconciledAt) is { } unreconciled)
-            return Wait(job, unreconciled.Number, unreconciled.What);
+            return CreateRefusedVerdict(job, StudyFaults.JobRunsOnce, "The job is done. Give a new job another name.");
+        if (studyLog.FindReconciliationFault(site.LedgerReconciledAt) is { } unreconciled)
+            return CreatePendingVerdict(job, unreconciled.Number, unreconciled.What);
         if (study.NeedsNewApproval(job))
-            return Wait(job, JobFaults.ApprovalPending,
+            return CreatePendingVerdict(job, JobFaults.ApprovalPending,
                 $"This hospital {studyLog.Restore!.Describe()}, so each job of this study waits for the data officer.");
         return null;
     }
 
     private RequestVerdict? JudgeNoise(JobEntry job, StudyEntry study)
     {
-        if (!Read(job).HasNoise)
+        if (!ReadJob(job).HasNoise)
             return JudgeAccess(job, study);
         if (site.Scope is not null && site.Scope != studyLog.Scope?.Scope)
-            return Wait(job, HospitalFaults.ScopeChanged,
+            return CreatePendingVerdict(job, HospitalFaults.ScopeChanged,
                 "This hospital has a new privacy ledger, and its data officer has not recorded why.");
         // Every job gets the same message, so the cause of the incident does not leave the hospital.
         if (!studyLog.Incidents.Stopping.IsEmpty)
-            return Wait(job, HospitalFaults.IncidentOpen,
+            return CreatePendingVerdict(job, HospitalFaults.IncidentOpen,
                 "This hospital has stopped its jobs with noise until its data officer has seen an incident.");
-        if (study.NeedsCount(site.NominalPatients))
-            return Wait(job, HospitalFaults.NominalPatientsFarOff,
+        if (study.NeedsPatientRecount(site.NominalPatients))
+            return CreatePendingVerdict(job, HospitalFaults.NominalPatientsFarOff,
                 "This hospital has changed its nominal-patients. Its data officer must approve the study again.");
         return null;
     }
 
     private RequestVerdict? JudgeAccess(JobEntry job, StudyEntry study) =>
-        CheckAccess(study, study.Signed, Read(job)) is { } accessFault
-            ? Refuse(job, accessFault.Number, $"{accessFault.What} {accessFault.Fix}")
+        CheckAccess(study, study.Signed, ReadJob(job)) is { } accessFault
+            ? CreateRefusedVerdict(job, accessFault.Number, $"{accessFault.What} {accessFault.Fix}")
             : null;
 
     private RequestVerdict? JudgeStatus(JobEntry job, StudyEntry study)
     {
         var status = FindStatus(job);
         var excess = status.FindExcess();
-        var objection = excess is null ? status.FindRefusal() : null;
+        var objection = excess is null ? status.ExplainRequiredDecision() : null;
         var fitsBudget = excess is not null || status.FitsBudget();
         if (excess is null && objection is null && fitsBudget)
             return null;
         if (status.AwaitsAmendment)
-            return Wait(job, JobFaults.ApprovalPending,
+            return CreatePendingVerdict(job, JobFaults.ApprovalPending,
                 $"The job waits until the data officer has approved version {study.Newest.Plan.Version} of the study.");
         if (excess is not null)
-            return Refuse(job, excess.Number, $"{excess.What} {study.RefusedAmendment?.Reason}");
+            return CreateRefusedVerdict(job, excess.Number, $"{excess.What} {study.RefusedAmendment?.Reason}");
         if (!fitsBudget)
-            return Refuse(job, JobFaults.StudyBudgetSpent,
+            return CreateRefusedVerdict(job, JobFaults.StudyBudgetSpent,
                 $"With its planned and earlier jobs, the study would exceed its budget of {study.Newest.Plan.Budget}.");
         var refusal = study.RefusedAmendment is { } refused
             ? $" The data officer has refused version {refused.Version}. {refused.Reason}"
             : "";
-        return Wait(job, JobFaults.ApprovalPending, objection + refusal);
+        return CreatePendingVerdict(job, JobFaults.ApprovalPending, objection + refusal);
     }
 
-    private RequestVerdict? JudgeSource(JobEntry job) => FindStatus(job).FindUnseenSource() is { } source
-        ? Wait(job, JobFaults.ApprovalPending,
+    private RequestVerdict? JudgeSource(JobEntry job) => FindStatus(job).FindUnreviewedSource() is { } source
+        ? CreatePendingVerdict(job, JobFaults.ApprovalPending,
             $"The job has no noise, and its model comes from job {source}. The data officer must approve {source} too.")
         : null;
 
-    private static RequestVerdict Wait(JobEntry job, FaultNumber number, string reason) =>
+    private static RequestVerdict CreatePendingVerdict(JobEntry job, FaultNumber number, string reason) =>
         new(job.Hash, Verdict.Pending, reason, number);
 
-    private static RequestVerdict Refuse(JobEntry job, FaultNumber number, string reason) =>
+    private static RequestVerdict CreateRefusedVerdict(JobEntry job, FaultNumber number, string reason) =>
         new(job.Hash, Verdict.Refused, reason.TrimEnd(), number);
 }

@@ -23,7 +23,7 @@ public sealed record RequiredFiles(CompiledJob Job, string Author, bool IsApprov
         var demands = new List<RequiredFiles>();
         var used = new Dictionary<string, long>();
         foreach (var study in studyLog.Studies.Where(
-            one => one.FindVerdict(now) is Verdict.Approved or Verdict.Pending))
+            entry => entry.FindVerdict(now) is Verdict.Approved or Verdict.Pending))
         {
             var stored = new HashSet<AttachedFile>();
             var approvedFirst = List(study, isUnfinished).OrderBy(demand => !demand.IsApproved);

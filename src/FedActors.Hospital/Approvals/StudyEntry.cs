@@ -117,30 +117,30 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
 
     /// <summary>The jobs that count towards the access level of a version: its planned jobs, and the jobs without
     /// differential privacy that have begun, or that the officer has approved by name.</summary>
-    public IEnumerable<StudyJob> ListCounted(SignedStudy version, StudyReader reader)
+    public IEnumerable<StudyJob> ListJobsForAccessLevel(SignedStudy version, StudyReader reader)
     {
         var accepted = Jobs.Where(job => job.Begun is not null || job.Decision is { IsApproved: true });
         var exact = accepted.Where(job => !job.Signed.Outline.HasNoise).Select(job => TryRead(job, reader));
-        return ListReadable(version, reader).Concat(exact.OfType<StudyJob>());
+        return TryReadPlannedJobs(version, reader).Concat(exact.OfType<StudyJob>());
     }
 
     /// <summary>What it costs to read a person's versions and jobs that still lack an approval, as a share of the
     /// <see cref="ParsingLimit"/>.</summary>
-    public double MeasureUndecided(string author, DateTimeOffset now)
+    public double SumUndecidedParsingCost(string author, DateTimeOffset now)
     {
         if (FindVerdict(now) is not (Verdict.Pending or Verdict.Approved))
             return 0;
         var first = Approval is null ? Plan.Version : Plan.Version + 1;
-        var versions = Versions.Where(one => one.Study.Author == author && one.Study.Plan.Version >= first);
+        var versions = Versions.Where(received => received.Study.Author == author && received.Study.Plan.Version >= first);
         var jobs = Jobs.Where(job => job.Signed.Author == author && job is { Decision: null, Begun: null });
         return versions.Sum(version => version.Cost) + jobs.Sum(job => job.Cost);
     }
 
     /// <summary>The job whose model this one takes; null if it takes none, or if that job has not arrived.</summary>
-    public JobEntry? FindEarlier(JobEntry job) => Jobs.Find(other => other.Name == job.Signed.Job.Terms.EarlierJob);
+    public JobEntry? FindWarmStartSource(JobEntry job) => Jobs.Find(other => other.Name == job.Signed.Job.Terms.EarlierJob);
 
     /// <summary>The jobs with differential privacy that have begun.</summary>
-    public IEnumerable<StudyJob> ListNoisyJobs(StudyReader reader) =>
+    public IEnumerable<StudyJob> ListPrivateJobs(StudyReader reader) =>
         Jobs.Where(job => job.Begun is not null && job.Signed.Outline.HasNoise).Select(job => Read(job, reader));
 
     /// <summary>The exploring jobs that have begun, in all versions.</summary>
@@ -160,17 +160,17 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
         && Approvals.LastOrDefault(approval => approval.Snapshot == begun.Snapshot)?.Number != Snapshot.Number;
 
     /// <summary>What the hospital tells the researchers about the study's past.</summary>
-    public StudyTimeline WriteTimeline(DateTimeOffset now)
+    public StudyTimeline CreateTimeline(DateTimeOffset now)
     {
         var versions = Versions.Select(version => new ReceivedVersion(version.Study.Hash, ToDay(version.At)));
-        var approvals = Approvals.Select(one => new GivenApproval(one.Version, one.Number, ToDay(one.At)));
+        var approvals = Approvals.Select(approved => new GivenApproval(approved.Version, approved.Number, ToDay(approved.At)));
         var jobs = Jobs.Where(job => job.Begun is not null).Select(DescribeBegin);
         return new StudyTimeline(ToDay(now), [.. versions], [.. approvals], [.. jobs]);
     }
 
     /// <summary>Whether the next approval must compare the patients with this public number, before jobs with
     /// differential privacy continue. The answer follows from public numbers alone.</summary>
-    public bool NeedsCount(long nominalPatients) => nominalPatients < Approval?.NominalPatients;
+    public bool NeedsPatientRecount(long nominalPatients) => nominalPatients < Approval?.NominalPatients;
 
     /// <summary>Whether the job waits for the officer only because the study is restored.</summary>
     public bool NeedsNewApproval(JobEntry job) => IsRestored && job is { Decision: null, IsInBackup: false };
@@ -191,7 +191,7 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
         var wasRefused = !WasApproved && Decisions.LastOrDefault() is StudyEvent.StudyRefused;
         if (wasRefused || (next.IsLeftOut && Approval is not null))
             next = next with { Decisions = Decisions.Add(received) };
-        return next.Advance();
+        return next.UpdateVersionInForce();
     }
 
     internal StudyEntry Approve(StudyEvent.StudyApproved approval) => (this with
@@ -201,10 +201,10 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
         Decisions = Decisions.Add(approval),
         Snapshots = Snapshots.Add(approval.Snapshot),
         Keys = approval.Keys,
-    }).Advance();
+    }).UpdateVersionInForce();
 
     internal StudyEntry Refuse(StudyEvent.StudyRefused refusal) =>
-        (this with { Decisions = Decisions.Add(refusal) }).Advance();
+        (this with { Decisions = Decisions.Add(refusal) }).UpdateVersionInForce();
 
     /// <summary>The study without its approvals. Refusals stay.</summary>
     internal StudyEntry Restore(StudyEvent.Restored restore)
@@ -215,7 +215,7 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
             IsInBackup = restore.FinishedJobs.Contains(job.Name),
         });
         var decisions = Approval is null ? Decisions : Decisions.Add(restore);
-        return (this with { IsRestored = true, Jobs = jobs, Decisions = decisions }).Advance();
+        return (this with { IsRestored = true, Jobs = jobs, Decisions = decisions }).UpdateVersionInForce();
     }
 
     private static DateOnly ToDay(DateTimeOffset time) => DateOnly.FromDateTime(time.UtcDateTime);
@@ -223,7 +223,7 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     private BegunJob DescribeBegin(JobEntry job)
     {
         var begun = job.Begun!;
-        var approval = Approvals.LastOrDefault(one => one.Snapshot == begun.Snapshot);
+        var approval = Approvals.LastOrDefault(approved => approved.Snapshot == begun.Snapshot);
         return new BegunJob(job.Name, ToDay(begun.At), job.VersionAtBegin, approval?.Number ?? 0)
         {
             IsPlanned = begun.IsPlanned,
@@ -232,7 +232,7 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     }
 
     // A newer version of FedActors may refuse a whole study. Its jobs then fail, and all other studies go on.
-    private static ImmutableArray<StudyJob> ListReadable(SignedStudy version, StudyReader reader)
+    private static ImmutableArray<StudyJob> TryReadPlannedJobs(SignedStudy version, StudyReader reader)
     {
         try
         {
@@ -259,7 +259,7 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
 
     // Puts the newest version in force, unless it needs a decision. After a restore or a withdrawal, an approval must
     // not bring in a version that the officer has refused.
-    private StudyEntry Advance()
+    private StudyEntry UpdateVersionInForce()
     {
         var isUndecided = Approval is null && RefusedAmendment is null;
         return isUndecided || NeedsNoDecision(Newest.Plan) ? this with { Signed = Newest } : this;

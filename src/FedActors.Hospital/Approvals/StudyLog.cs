@@ -62,7 +62,7 @@ public sealed record StudyLog
 
     /// <summary>FA-8404 if nobody has reconciled the ledger since a restore; else null.</summary>
     /// <param name="reconciledAt">As <see cref="PrivacyLedger.ReconciledAt"/>; -1 without a ledger.</param>
-    public Fault? FindUnreconciled(long reconciledAt)
+    public Fault? FindReconciliationFault(long reconciledAt)
     {
         if (Restore?.LedgerRecord is not { } record || reconciledAt > record)
             return null;
@@ -75,16 +75,16 @@ public sealed record StudyLog
     /// <summary>
     /// FA-8140 while a study waits for the officer because the node's disk was rolled back; else null.
     /// </summary>
-    public Fault? FindOldCopy(DateTimeOffset now)
+    public Fault? FindRollbackFault(DateTimeOffset now)
     {
         if (Restore is not { Loss: { } loss })
             return null;
         var pendingStudies = Studies.Where(study => study.FindVerdict(now) == Verdict.Pending);
-        return pendingStudies.Any(study => IsPendingDueToRollback(study, loss)) ? DescribeOldCopy(loss) : null;
+        return pendingStudies.Any(study => IsPendingDueToRollback(study, loss)) ? CreateRollbackFault(loss) : null;
     }
 
     /// <summary>FA-8140 for this loss.</summary>
-    public Fault DescribeOldCopy(RollbackLoss loss)
+    public Fault CreateRollbackFault(RollbackLoss loss)
     {
         var left = Studies.Where(study => loss.HadLeft(study) && study.Decisions.LastOrDefault()
             is not StudyEvent.StudyRefused).Select(study => study.Plan.Name).ToList();
@@ -98,7 +98,7 @@ public sealed record StudyLog
     }
 
     /// <summary>Whether a restore has already told the officer that this head is lost.</summary>
-    public bool Excuses(RecordHead head) =>
+    public bool IsKnownLoss(RecordHead head) =>
         Restores.Exists(restore => head.Generation < restore.Generation && restore.Loss?.Covers(head) != false);
 
     /// <summary>
@@ -110,7 +110,7 @@ public sealed record StudyLog
         Math.Max(now.ToUnixTimeMilliseconds(), Math.Max(lost, Restore?.Generation ?? 0) + 1);
 
     /// <summary>As <see cref="RecordHead.Left"/>.</summary>
-    public ImmutableArray<Digest> ListLeft() =>
+    public ImmutableArray<Digest> ListRefusedStudies() =>
     [
         .. Studies.Where(study => study.Decisions.LastOrDefault() is StudyEvent.StudyRefused)
             .OrderBy(study => study.Decisions[^1].At).TakeLast(RecordHead.MaxLeft)
@@ -120,7 +120,7 @@ public sealed record StudyLog
     /// <exception cref="InvalidOperationException">The study log cannot follow this event.</exception>
     public StudyLog Apply(StudyEvent @event)
     {
-        var next = Follow(@event);
+        var next = ApplyStudyEvent(@event);
         return DecisionLogEntry.Find(@event, this) is { Officer.Length: > 0 }
             ? next with { Decisions = Decisions + 1 }
             : next;
@@ -134,51 +134,51 @@ public sealed record StudyLog
         return hasNoDecisionSinceRollback || hasLostRefusal || study.Decisions.LastOrDefault() is StudyEvent.Restored;
     }
 
-    private StudyLog Follow(StudyEvent @event) => @event switch
+    private StudyLog ApplyStudyEvent(StudyEvent @event) => @event switch
     {
         StudyEvent.StudyReceived e when IsNewer(e.Study.Plan) => Add(e),
         StudyEvent.JobReceived e when FindJob(e.Name) is { } job && job.Hash == e.Job.Hash =>
-            Replace(job, job with { Signed = e.Job }),
+            ReplaceJob(job, job with { Signed = e.Job }),
         StudyEvent.JobReceived e when FindJob(e.Name) is null && FindStudy(e.Job.Study) is { } study =>
             Add(study, new JobEntry(e.Name, e.Job, e.At) { Cost = e.Cost }),
-        StudyEvent.StudyApproved e when FindStudy(e.Study) is { } study => Put(study.Approve(e)),
-        StudyEvent.StudyRefused e when FindStudy(e.Study) is { } study => Put(study.Refuse(e)),
+        StudyEvent.StudyApproved e when FindStudy(e.Study) is { } study => WithStudy(study.Approve(e)),
+        StudyEvent.StudyRefused e when FindStudy(e.Study) is { } study => WithStudy(study.Refuse(e)),
         StudyEvent.AmendmentRefused e when FindStudy(e.Study) is { } study =>
-            Put(study with { RefusedAmendments = study.RefusedAmendments.Add(e) }),
+            WithStudy(study with { RefusedAmendments = study.RefusedAmendments.Add(e) }),
         StudyEvent.ResultHeld e when FindJob(e.Job) is { } job =>
-            Replace(job, job with { Held = e, UnreadResults = job.UnreadResults + 1 }),
+            ReplaceJob(job, job with { Held = e, UnreadResults = job.UnreadResults + 1 }),
         StudyEvent.ResultAccepted e when FindJob(e.Job) is { } job =>
-            Replace(job, job with { Accepted = e, UnreadResults = 0 }),
+            ReplaceJob(job, job with { Accepted = e, UnreadResults = 0 }),
         StudyEvent.SnapshotDeleted e when FindStudy(e.Study) is { } study =>
-            Put(study with { Snapshots = study.Snapshots.Remove(e.Snapshot) }),
-        StudyEvent.JobDecided e when FindJob(e.Job) is { } job => Replace(job, job with { Decision = e }),
+            WithStudy(study with { Snapshots = study.Snapshots.Remove(e.Snapshot) }),
+        StudyEvent.JobDecided e when FindJob(e.Job) is { } job => ReplaceJob(job, job with { Decision = e }),
         StudyEvent.JobBegun e when FindJob(e.Job) is { Begun: null } job =>
-            Replace(job, job with { Begun = e, VersionAtBegin = GetStudy(job).Newest.Plan.Version }),
-        _ => FollowNode(@event),
+            ReplaceJob(job, job with { Begun = e, VersionAtBegin = GetStudy(job).Newest.Plan.Version }),
+        _ => ApplyNodeEvent(@event),
     };
 
     // The events that belong to no single study.
-    private StudyLog FollowNode(StudyEvent @event) => @event switch
+    private StudyLog ApplyNodeEvent(StudyEvent @event) => @event switch
     {
         StudyEvent.ReadingFailed e => this with { Incidents = Incidents.Add(e) },
         StudyEvent.IncidentAcknowledged e when Incidents.Find(e.Incident) is { } incident =>
             this with { Incidents = Incidents.Acknowledge(incident, e) },
         // A new privacy scope covers other patients, so its ledger needs no reconciliation after the restore.
         StudyEvent.ScopeRecorded e when Restore is not null && e.Officer.Length > 0 =>
-            this with { Scope = e, Restore = Restore with { LedgerRecord = KeepDebt(e) } },
+            this with { Scope = e, Restore = Restore with { LedgerRecord = GetRecordToReconcile(e) } },
         StudyEvent.ScopeRecorded e => this with { Scope = e },
         StudyEvent.RequestTooCostly e => this with { TooCostly = TooCostly.SetItem(e.Request, e) },
         StudyEvent.RulesNoted e => this with { Rules = Rules.Add(e) },
         StudyEvent.LedgerReconciled e => this with { Reconciliations = Reconciliations.Add(e.Record) },
         StudyEvent.Restored e => Studies.Aggregate(
-            this with { Restore = e, Restores = Restores.Add(e) }, (studyLog, study) => studyLog.Put(study.Restore(e))),
+            this with { Restore = e, Restores = Restores.Add(e) }, (studyLog, study) => studyLog.WithStudy(study.Restore(e))),
         _ => throw new InvalidOperationException($"The study log cannot follow a {@event.GetType().Name}."),
     };
 
-    private long? KeepDebt(StudyEvent.ScopeRecorded recorded) =>
+    private long? GetRecordToReconcile(StudyEvent.ScopeRecorded recorded) =>
         recorded.Scope == Scope?.Scope ? Restore!.LedgerRecord : null;
 
-    private StudyLog Put(StudyEntry study) => this with { ByName = ByName.SetItem(study.Plan.Name, study) };
+    private StudyLog WithStudy(StudyEntry study) => this with { ByName = ByName.SetItem(study.Plan.Name, study) };
 
     private bool IsNewer(StudyPlan plan) => plan.Version > (FindStudy(plan.Name)?.Newest.Plan.Version ?? 0);
 
@@ -186,15 +186,15 @@ public sealed record StudyLog
     {
         var name = received.Study.Plan.Name;
         var study = FindStudy(name) ?? new StudyEntry(received.Study, received.At, received.Hospital);
-        return Put(study.Receive(received)) with { Names = Names.Add(received.Study.Hash, name) };
+        return WithStudy(study.Receive(received)) with { Names = Names.Add(received.Study.Hash, name) };
     }
 
     private StudyLog Add(StudyEntry study, JobEntry job) =>
-        Put(study with { Jobs = study.Jobs.Add(job) }) with { Names = Names.Add(job.Hash, job.Name) };
+        WithStudy(study with { Jobs = study.Jobs.Add(job) }) with { Names = Names.Add(job.Hash, job.Name) };
 
-    private StudyLog Replace(JobEntry job, JobEntry changed)
+    private StudyLog ReplaceJob(JobEntry job, JobEntry changed)
     {
         var study = GetStudy(job);
-        return Put(study with { Jobs = study.Jobs.Replace(job, changed) });
+        return WithStudy(study with { Jobs = study.Jobs.Replace(job, changed) });
     }
 }

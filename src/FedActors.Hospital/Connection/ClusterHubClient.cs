@@ -48,7 +48,7 @@ public sealed class ClusterHubClient(HubClient https, ActorSystem system, Action
         if (!Interlocked.Exchange(ref _hasJoined, true))
             join();
 
-        var gateway = HubCluster.GatewayOf(node, system);
+        var gateway = HubCluster.ResolveGateway(node, system);
         var answer = gateway.Ask<IWireMessage>(question, call.Token);
         // A dead node ends no question, but Akka's failure detector notices it long before the timeout.
         while (await Task.WhenAny(answer, Task.Delay(CheckInterval)) != answer)

@@ -75,7 +75,7 @@ internal sealed class ConnectionMachine(
     private sealed record LoggedFault(Fault Fault, DateTimeOffset At);
 
     /// <summary>The size limit of a message from the hub.</summary>
-    public const int MessageBytes = 4 << 20;
+    public const int MaxMessageBytes = 4 << 20;
 
     private const int OutboxLimit = 4096;
 
@@ -87,37 +87,37 @@ internal sealed class ConnectionMachine(
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan MinWait = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MinRetryDelay = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(2);
 
     // Retry a failed proxy login slowly, because a directory service locks an account after a few failures.
     private static readonly TimeSpan FirstLoginPause = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan MaxLoginPause = TimeSpan.FromMinutes(10);
 
-    private static readonly TimeSpan LogEvery = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(10);
 
     // A hub that announces a members file but sends none must not cause a request for each message.
-    private static readonly TimeSpan FetchEvery = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan FetchInterval = TimeSpan.FromSeconds(10);
 
     // During a round, the hub answers many times a second.
-    private static readonly TimeSpan MarkEvery = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ContactReportInterval = TimeSpan.FromSeconds(1);
 
     private readonly Outbox _outbox = new(keepsLast: false, OutboxLimit);
     private readonly SessionLossCounter _losses = new();
     private readonly List<SessionProtocol.Posted> _posts = [];                  // not answered yet
     private long _inboxNumber;
     private SessionProtocol.SessionHello? _hello;
-    private SessionProtocol.MailRequested? _wanted;
+    private SessionProtocol.MailRequested? _openPoll;
     private Leader? _leader;
     private HubTime? _hubTime;
-    private TimeSpan _wait = MaxWait;
-    private TimeSpan _pause = Pause;
-    private LoggedFault? _logged;
+    private TimeSpan _pollWait = MaxWait;
+    private TimeSpan _retryDelay = MinRetryDelay;
+    private LoggedFault? _loggedFault;
     private DateTimeOffset _nextFetch;
-    private DateTimeOffset _marked;
+    private DateTimeOffset _lastContactReportedAt;
 
     /// <summary>Why the hospital cannot reach its hub; null if it can, or has not tried yet.</summary>
-    public Fault? Problem => _logged?.Fault;
+    public Fault? Problem => _loggedFault?.Fault;
 
     private Peer.Child Inbox => new($"inbox-{_inboxNumber}");
 
@@ -144,7 +144,7 @@ internal sealed class ConnectionMachine(
                 Post();
                 break;
             case MembersChanged:
-                LeaveFormerHub();
+                ReconnectIfHubKeyChanged();
                 break;
         }
     }
@@ -153,21 +153,21 @@ internal sealed class ConnectionMachine(
 
     private SessionProtocol.SessionHello NewSession()
     {
-        var nonce = SessionProtocol.NewNonce(random);
+        var nonce = SessionProtocol.GenerateNonce(random);
         _posts.Clear();
-        _wanted = null;
+        _openPoll = null;
         _outbox.Restart(null);
         return _hello = new SessionProtocol.SessionHello(hospital, nonce) { Version = SoftwareVersion.Text };
     }
 
     // The office may have replaced the hub's key because it was stolen. Drop all messages that the old key signed.
-    private bool LeaveFormerHub()
+    private bool ReconnectIfHubKeyChanged()
     {
         if (_leader is null || _leader.Key.Equals(roster().Coordinator))
             return false;
         Effects.Warn("The members file has a new key of the hub. {Hospital} ends its session", hospital);
         _leader = null;
-        Forget();
+        ResetInbox();
         Connect();
         return true;
     }
@@ -182,7 +182,7 @@ internal sealed class ConnectionMachine(
 
     // Answers to questions of an earlier session no longer count.
     private bool IsOpen(SessionProtocol.ISessionQuestion question) => ReferenceEquals(question, _hello)
-        || ReferenceEquals(question, _wanted) || _posts.Exists(post => ReferenceEquals(post, question));
+        || ReferenceEquals(question, _openPoll) || _posts.Exists(post => ReferenceEquals(post, question));
 
     // The hub's next offer may name a hospital that has just joined. So the new file must arrive before the offer.
     private void FetchMembersFirst(HubAnswered answered)
@@ -204,7 +204,7 @@ internal sealed class ConnectionMachine(
     private void OnFetched(Fetched fetched)
     {
         if (HintsAtNewerMembers(fetched.Waiting.Reply))
-            _nextFetch = Now + FetchEvery;
+            _nextFetch = Now + FetchInterval;
         if (fetched is { Failure: { } failure, Waiting.Reply: SessionProtocol.WithMembers })
             Effects.Warn("The hub's members file cannot be used: {Reason}", failure);
         OnAnswered(fetched.Waiting);
@@ -212,13 +212,13 @@ internal sealed class ConnectionMachine(
 
     private void OnAnswered(HubAnswered answered)
     {
-        if (LeaveFormerHub() || !IsOpen(answered.Question))
+        if (ReconnectIfHubKeyChanged() || !IsOpen(answered.Question))
             return;
         switch (answered.Question, answered.Reply)
         {
-            case (SessionProtocol.MailRequested, NoAnswer { WasCut: true }) when _wait > MinWait:
-                _wait = _wait / 2 > MinWait ? _wait / 2 : MinWait;
-                AskForMail();
+            case (SessionProtocol.MailRequested, NoAnswer { WasCut: true }) when _pollWait > MinWait:
+                _pollWait = _pollWait / 2 > MinWait ? _pollWait / 2 : MinWait;
+                PollForMessages();
                 break;
             // Several retries could crowd each other out of a slow line. The answer to another post sends the rest.
             case (SessionProtocol.Posted post, NoAnswer failure) when _posts.Count > 1:
@@ -233,18 +233,18 @@ internal sealed class ConnectionMachine(
                 break;
             case (SessionProtocol.SessionHello, SessionProtocol.Challenge challenge):
                 // Anybody gets a challenge. Only the next answer shows that the hub accepts this hospital.
-                if (RefusalOf(challenge, answered.Uptime) is { } refusal)
+                if (ValidateChallenge(challenge, answered.Uptime) is { } refusal)
                     Retry(answered.Question, refusal);
                 else
                     Attach(challenge);
                 break;
             case (SessionProtocol.Posted post, SessionProtocol.Acknowledged acknowledgement):
-                OnHeard(post, acknowledgement);
+                OnAcknowledged(post, acknowledgement);
                 break;
             case (SessionProtocol.MailRequested, SessionProtocol.Mail mail):
                 OnMail(mail, answered.Uptime);
                 break;
-            case (_, SessionProtocol.Broken) when _wanted is null:
+            case (_, SessionProtocol.Broken) when _openPoll is null:
                 Retry(NewSession(), new Fault(
                     RuntimeFaults.HubUnreachable, "The hub does not accept this hospital's new session.", "",
                     "If this continues, the hub probably has a different key for this hospital. Ask the federation's "
@@ -255,22 +255,22 @@ internal sealed class ConnectionMachine(
                 break;
             default:
                 Effects.Warn("The hub's answer does not fit the question: {Answer}", answered.Reply.GetType().Name);
-                AskLater(answered.Question);
+                ScheduleRetry(answered.Question);
                 break;
         }
     }
 
-    private void OnHeard(SessionProtocol.Posted post, SessionProtocol.Acknowledged acknowledgement)
+    private void OnAcknowledged(SessionProtocol.Posted post, SessionProtocol.Acknowledged acknowledgement)
     {
         Close(post);
         _outbox.Heard(acknowledgement.Number);
         Post();
-        if (_wanted is null)
+        if (_openPoll is null)
         {
             Effects.Info("{Hospital} is attached to its hub", hospital);
-            AskForMail();
+            PollForMessages();
         }
-        NoteSuccess();
+        RecordSuccess();
     }
 
     private void Close(SessionProtocol.Posted post) => _posts.RemoveAll(open => ReferenceEquals(open, post));
@@ -285,35 +285,35 @@ internal sealed class ConnectionMachine(
         }
         if (checkExpiry() is { } expired)
         {
-            Forget();
+            ResetInbox();
             Retry(NewSession(), expired);
             return;
         }
-        _wait = _wait + MinWait < MaxWait ? _wait + MinWait : MaxWait;
-        if (mail.Messages.All(Take))
-            AskForMail();
+        _pollWait = _pollWait + MinWait < MaxWait ? _pollWait + MinWait : MaxWait;
+        if (mail.Messages.All(TryProcessEnvelope))
+            PollForMessages();
         else
             Connect();
-        NoteSuccess();
+        RecordSuccess();
     }
 
-    private void NoteSuccess()
+    private void RecordSuccess()
     {
-        if (Now - _marked >= MarkEvery)
+        if (Now - _lastContactReportedAt >= ContactReportInterval)
         {
-            _marked = Now;
+            _lastContactReportedAt = Now;
             Effects.Add(new MarkHeard(Now));
         }
-        if (_logged is not null)
+        if (_loggedFault is not null)
             Effects.Info("{Hospital} is connected to its hub again", hospital);
-        _pause = Pause;
-        _logged = null;
+        _retryDelay = MinRetryDelay;
+        _loggedFault = null;
     }
 
     private void Retry(SessionProtocol.ISessionQuestion question, Fault problem)
     {
         Log(problem);
-        AskLater(question);
+        ScheduleRetry(question);
     }
 
     private void Reconnect()
@@ -322,38 +322,38 @@ internal sealed class ConnectionMachine(
             Effects.Warn("{Fault}", duplicateNodeFault);
         if (_losses.AreFrequent)
         {
-            _pause = MaxPause;
-            AskLater(NewSession());
+            _retryDelay = MaxRetryDelay;
+            ScheduleRetry(NewSession());
         }
         else
             Connect();
     }
 
     // Many hospitals lose their hub at the same moment. They must not all return at the same moment.
-    private void AskLater(SessionProtocol.ISessionQuestion question)
+    private void ScheduleRetry(SessionProtocol.ISessionQuestion question)
     {
         Span<byte> jitter = stackalloc byte[1];
         random.Fill(jitter);
-        var (min, max) = _logged?.Fault.Number == RuntimeFaults.ProxyLoginNeeded
+        var (min, max) = _loggedFault?.Fault.Number == RuntimeFaults.ProxyLoginNeeded
             ? (FirstLoginPause, MaxLoginPause)
-            : (Pause, MaxPause);
-        var pause = TimeSpan.FromTicks(Math.Clamp(_pause.Ticks, min.Ticks, max.Ticks));
+            : (MinRetryDelay, MaxRetryDelay);
+        var pause = TimeSpan.FromTicks(Math.Clamp(_retryDelay.Ticks, min.Ticks, max.Ticks));
         Effects.StartTimer(new AskAgain(question), pause * (0.5 + jitter[0] / 256.0));
-        _pause = 2 * pause;
+        _retryDelay = 2 * pause;
     }
 
     // Logs a fault only if it differs from the last logged fault. FA-7101 has many causes, so it is logged again if its
     // advice has changed and the log interval has passed.
     private void Log(Fault fault)
     {
-        if (_logged is var (last, at) && last.Number == fault.Number
-            && (fault.Number != RuntimeFaults.HubUnreachable || last.Fix == fault.Fix || Now - at < LogEvery))
+        if (_loggedFault is var (last, at) && last.Number == fault.Number
+            && (fault.Number != RuntimeFaults.HubUnreachable || last.Fix == fault.Fix || Now - at < LogInterval))
             return;
         Effects.Warn("{Hospital} cannot reach its hub, and keeps trying. {Fault}", hospital, fault);
-        _logged = new LoggedFault(fault, Now);
+        _loggedFault = new LoggedFault(fault, Now);
     }
 
-    private Fault? RefusalOf(SessionProtocol.Challenge challenge, TimeSpan uptime)
+    private Fault? ValidateChallenge(SessionProtocol.Challenge challenge, TimeSpan uptime)
     {
         if (challenge.Hospital != hospital || challenge.Nonce != _hello!.Nonce
             || !roster().Coordinator.Verifies(challenge.Statement(), challenge.Signature))
@@ -378,7 +378,7 @@ internal sealed class ConnectionMachine(
         var hub = _hubTime.At + (uptime - _hubTime.Uptime);
         Effects.Add(new ReportHubTime(hub));
         // Two sites may differ by this much on whether a certificate is valid.
-        return (hub - Now).Duration() > Certificates.Slack
+        return (hub - Now).Duration() > Certificates.ClockSkewTolerance
             ? new Fault(
                 HospitalFaults.ClockOff, $"This machine's clock says {Now:u}, and the hub's clock says {hub:u}.", "",
                 "Set the wrong clock. The hospital then takes part again.")
@@ -389,16 +389,16 @@ internal sealed class ConnectionMachine(
     {
         // Another start of the hub: the actors that asked are gone. The new ones ask again.
         if (_leader?.Nonce != challenge.HubNonce)
-            Forget();
+            ResetInbox();
         _leader = new Leader(roster().Coordinator, challenge.HubNonce, challenge.Term);
-        var session = SessionProtocol.SessionOf(hospital, challenge.Nonce, challenge.HubNonce);
-        var end = new SessionEndpoint(session, hospital, isHospital: true, key, _leader.Key, MessageBytes);
+        var session = SessionProtocol.ComputeSessionId(hospital, challenge.Nonce, challenge.HubNonce);
+        var end = new SessionEndpoint(session, hospital, isHospital: true, key, _leader.Key, MaxMessageBytes);
         _hello = null;
         _outbox.Restart(end, new SessionProtocol.Attach(challenge.Nonce));
         Post();
     }
 
-    private void Forget()
+    private void ResetInbox()
     {
         _outbox.Clear();
         Effects.Stop(Inbox);
@@ -409,7 +409,7 @@ internal sealed class ConnectionMachine(
     // Each post repeats all unacknowledged envelopes, so posts may arrive in any order.
     private void Post()
     {
-        var isConnected = _wanted is not null && _logged is null;
+        var isConnected = _openPoll is not null && _loggedFault is null;
         if (_posts.Count >= (isConnected ? MaxOpenPosts : 1))
             return;
         if (_outbox.Batch() is not [.., var newest] envelopes)
@@ -420,17 +420,17 @@ internal sealed class ConnectionMachine(
         Ask(_posts[^1]);
     }
 
-    private void AskForMail()
+    private void PollForMessages()
     {
-        var poll = new SessionProtocol.MailRequested(hospital, _outbox.End!.Session, _outbox.End.Heard, _wait)
+        var poll = new SessionProtocol.MailRequested(hospital, _outbox.End!.Session, _outbox.End.Heard, _pollWait)
         {
             Version = SoftwareVersion.Text,
         };
-        Ask(_wanted = poll with { Signature = key.Sign(poll.Statement()) });
+        Ask(_openPoll = poll with { Signature = key.Sign(poll.Statement()) });
     }
 
     /// <summary>False if only a new session can help.</summary>
-    private bool Take(SessionProtocol.Envelope envelope)
+    private bool TryProcessEnvelope(SessionProtocol.Envelope envelope)
     {
         switch (_outbox.End!.Open(envelope))
         {

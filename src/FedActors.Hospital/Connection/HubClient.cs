@@ -22,24 +22,24 @@ namespace FedActors.Hospital.Connection;
 /// </summary>
 public sealed class HubClient : IHubClient
 {
-    private const int PieceBytes = 1 << 18;
+    private const int ChunkBytes = 1 << 18;
 
     // An honest answer holds one batch of about 100 kB.
     private const int MaxAnswerLength = 1 << 20;
 
     // The longest wait between two chunks of a file.
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan MinRetryDelay = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(5);
 
     private readonly ImmutableArray<HostPort> _hubs;
-    private readonly Func<HttpClient> _open;
+    private readonly Func<HttpClient> _createClient;
     private readonly Lock _gate = new();
     private readonly PeerAuthorization _admission;
     private readonly HubProxy _proxy;
     private readonly TimeProvider _clock;
     private (HttpClient Client, SigningPublicKey HubKey) _http;
-    private volatile Fault? _stranger;
+    private volatile Fault? _certificateFault;
 
     /// <param name="hubs">The hub's nodes.</param>
     /// <param name="isMember">Whether the hospital is a member of the hub's cluster.</param>
@@ -54,27 +54,27 @@ public sealed class HubClient : IHubClient
         _proxy = new HubProxy(proxy);
         var localCertificate = new LocalCertificate(identity);
         _admission = new PeerAuthorization(identity, member => member.Role == Role.Hub, clock);
-        _open = () => new HttpClient(new SocketsHttpHandler
+        _createClient = () => new HttpClient(new SocketsHttpHandler
         {
             AllowAutoRedirect = false,
             UseCookies = false,
             ActivityHeadersPropagator = null,
             AutomaticDecompression = DecompressionMethods.None,
-            ConnectTimeout = Timeout,
-            Expect100ContinueTimeout = Timeout,
+            ConnectTimeout = IdleTimeout,
+            Expect100ContinueTimeout = IdleTimeout,
             // A renewed certificate counts for new connections.
             PooledConnectionLifetime = HubTls.ConnectionLifetime,
             Proxy = _proxy,
             SslOptions = new SslClientAuthenticationOptions
             {
                 AllowTlsResume = false,
-                CertificateChainPolicy = Certificates.PolicyOf(identity.Members.Root),
+                CertificateChainPolicy = Certificates.CreateChainPolicy(identity.Members.Root),
                 LocalCertificateSelectionCallback = (_, _, _, _, _) => localCertificate.Newest.TargetCertificate,
-                RemoteCertificateValidationCallback = (_, certificate, _, _) => IsHub(certificate as X509Certificate2),
+                RemoteCertificateValidationCallback = (_, certificate, _, _) => ValidateHubCertificate(certificate as X509Certificate2),
             },
         })
         { Timeout = System.Threading.Timeout.InfiniteTimeSpan };
-        _http = (_open(), identity.Roster.Coordinator);
+        _http = (_createClient(), identity.Roster.Coordinator);
     }
 
     public LeaderLocator Leader { get; }
@@ -90,7 +90,7 @@ public sealed class HubClient : IHubClient
                 if (!key.Equals(_http.HubKey))
                 {
                     _http.Client.Dispose();
-                    _http = (_open(), key);
+                    _http = (_createClient(), key);
                 }
                 return _http.Client;
             }
@@ -108,13 +108,13 @@ public sealed class HubClient : IHubClient
         AskAsync(call => PostAsync(call, question), timeout, cancellationToken);
 
     public Task FetchAsync(Download file, CancellationToken cancellationToken) =>
-        RepeatAsync(() => file.Received, async call =>
+        RetryTransferAsync(() => file.Received, async call =>
     {
-        using var request = RequestTo(call.Address, HttpMethod.Get, $"files/{file.Name}");
+        using var request = CreateRequest(call.Address, HttpMethod.Get, $"files/{file.Name}");
         request.Headers.Range = new RangeHeaderValue(file.Received, null);
         using var response = await SendAsync(call.Address, request, call.Token);
         await using var body = await response.Content.ReadAsStreamAsync(call.Token);
-        await file.ReadAsync(body, () => call.CancelAfter(Timeout), call.Token);
+        await file.ReadAsync(body, () => call.CancelAfter(IdleTimeout), call.Token);
         return true;
     }, cancellationToken);
 
@@ -122,12 +122,12 @@ public sealed class HubClient : IHubClient
         Digest name, long total, Func<long, ByteString> getChunkAt, CancellationToken cancellationToken)
     {
         var next = 0L;
-        return RepeatAsync(() => next, async call =>
+        return RetryTransferAsync(() => next, async call =>
         {
-            using var request = RequestTo(call.Address, HttpMethod.Put, $"files/{name}?from={next}");
+            using var request = CreateRequest(call.Address, HttpMethod.Put, $"files/{name}?from={next}");
             request.Content = new ChunkedContent(next, total, getChunkAt, call);
             // After an interruption, only the hub knows where to continue. Ask before sending anything.
-            request.Headers.ExpectContinue = total - next > PieceBytes;
+            request.Headers.ExpectContinue = total - next > ChunkBytes;
             using var response = await SendAsync(call.Address, request, call.Token);
             if (response.StatusCode != HttpStatusCode.Conflict)
                 return true;
@@ -142,16 +142,16 @@ public sealed class HubClient : IHubClient
         string study, AttachedFile file, int part, CancellationToken cancellationToken) =>
         CallAsync(async call =>
         {
-            using var request = RequestTo(call.Address, HttpMethod.Get, $"files/{study}/{file.Sha256}/{part}");
+            using var request = CreateRequest(call.Address, HttpMethod.Get, $"files/{study}/{file.Sha256}/{part}");
             using var response = await SendAsync(call.Address, request, call.Token);
             var length = (int)Math.Min(AttachedFile.PartBytes, file.Bytes - (long)part * AttachedFile.PartBytes);
             if (response.Content.Headers.ContentLength != length)
                 return null;
             var download = new Download(file.Sha256, length);
             await using var body = await response.Content.ReadAsStreamAsync(call.Token);
-            await download.ReadAsync(body, () => call.CancelAfter(Timeout), call.Token);
+            await download.ReadAsync(body, () => call.CancelAfter(IdleTimeout), call.Token);
             return download.Bytes;
-        }, Timeout, cancellationToken);
+        }, IdleTimeout, cancellationToken);
 
     /// <summary>Asks one node for its status.</summary>
     /// <exception cref="HubException">The node cannot be reached, or refuses this hospital.</exception>
@@ -160,11 +160,11 @@ public sealed class HubClient : IHubClient
         using var timeout = new CancellationTokenSource(LeaderLocator.ProbeTimeout);
         try
         {
-            using var request = RequestTo(node, HttpMethod.Get, "status");
+            using var request = CreateRequest(node, HttpMethod.Get, "status");
             using var response = await SendAsync(node, request, timeout.Token);
             return await NodeStatus.ReadAsync(response, timeout.Token);
         }
-        catch (Exception e) when (ProblemOf(node, e) is { } problem)
+        catch (Exception e) when (TranslateException(node, e) is { } problem)
         {
             throw problem;
         }
@@ -180,10 +180,10 @@ public sealed class HubClient : IHubClient
             return await CallAsync(async call =>
             {
                 var answer = await exchange(call);
-                return answer is SessionProtocol.NotLeading ? throw NoLeader() : answer;
+                return answer is SessionProtocol.NotLeading ? throw CreateNoLeaderException() : answer;
             }, timeout, cancellationToken);
         }
-        catch (HubException e) when (e.Fault.Number == RuntimeFaults.ProxyLoginNeeded && _proxy.FallsBack(isRepeated))
+        catch (HubException e) when (e.Fault.Number == RuntimeFaults.ProxyLoginNeeded && _proxy.TryFallBackToBasic(isRepeated))
         {
             return await AskAsync(exchange, timeout, cancellationToken, isRepeated: true);
         }
@@ -195,14 +195,14 @@ public sealed class HubClient : IHubClient
     {
         using var call = await Leader.BeginAsync(cancellationToken);
         if (!call.HasLeader)
-            throw NoLeader();
+            throw CreateNoLeaderException();
         call.CancelAfter(timeout);
         try
         {
             return await request(call);
         }
         catch (Exception e)
-            when (!cancellationToken.IsCancellationRequested && ProblemOf(call.Address, e) is { } problem)
+            when (!cancellationToken.IsCancellationRequested && TranslateException(call.Address, e) is { } problem)
         {
             if (call.IsReplaced)
                 throw new HubException(new Fault(JobFaults.HubNotReady, "Another node has replaced this leader.",
@@ -214,23 +214,23 @@ public sealed class HubClient : IHubClient
 
     // Tries again until the transfer returns true, or until the hub refuses it. Every new try follows a pause, so
     // that no answer of the hub makes the hospital spin.
-    private async Task RepeatAsync(
+    private async Task RetryTransferAsync(
         Func<long> getProgress, Func<LeaderCall, Task<bool>> transfer, CancellationToken cancellationToken)
     {
-        var delay = Pause;
+        var delay = MinRetryDelay;
         var maxProgress = -1L;
         while (true)
         {
             try
             {
-                if (await CallAsync(transfer, Timeout, cancellationToken))
+                if (await CallAsync(transfer, IdleTimeout, cancellationToken))
                     return;
             }
             catch (HubException e) when (!e.IsFinal)
             {
                 // Retry silently. The session's regular messages report connection failures.
             }
-            delay = getProgress() > maxProgress ? Pause : Min(2 * delay, MaxPause);
+            delay = getProgress() > maxProgress ? MinRetryDelay : Min(2 * delay, MaxRetryDelay);
             maxProgress = Math.Max(maxProgress, getProgress());
             await Task.Delay(delay, _clock, cancellationToken);
         }
@@ -241,12 +241,12 @@ public sealed class HubClient : IHubClient
         if (response.Headers.TryGetValues(HubHeaders.NextByte, out var values)
             && long.TryParse(values.Single(), out var offset) && offset >= 0 && offset <= fileLength)
             return offset;
-        throw Unreadable(hub, "The hub does not say which byte it expects.");
+        throw CreateBadResponseException(hub, "The hub does not say which byte it expects.");
     }
 
     private async Task<IWireMessage> PostAsync(LeaderCall call, SessionProtocol.ISessionQuestion question)
     {
-        using var request = RequestTo(call.Address, HttpMethod.Post, "messages");
+        using var request = CreateRequest(call.Address, HttpMethod.Post, "messages");
         request.Headers.Add(HubHeaders.Kind, WireSerializer.ManifestOf(question));
         request.Content = new ByteArrayContent(WireSerializer.Write(question));
         using var response = await SendAsync(call.Address, request, call.Token);
@@ -255,7 +255,7 @@ public sealed class HubClient : IHubClient
         return WireSerializer.Read(kind, await response.Content.ReadAsByteArrayAsync(call.Token));
     }
 
-    private static HttpRequestMessage RequestTo(HostPort hub, HttpMethod method, string path) =>
+    private static HttpRequestMessage CreateRequest(HostPort hub, HttpMethod method, string path) =>
         new(method, $"https://{hub}/v1/{path}") { Version = HttpVersion.Version11 };
 
     private async Task<HttpResponseMessage> SendAsync(
@@ -270,7 +270,7 @@ public sealed class HubClient : IHubClient
             HttpStatusCode.Forbidden => new HubException(new Fault(HospitalFaults.HospitalNotAdmitted,
                 "The hub does not accept this hospital's certificate any more.", $"{hub}",
                 "Ask the federation's office whether it has revoked this hospital."), isFinal: true),
-            HttpStatusCode.MisdirectedRequest => NoLeader(),
+            HttpStatusCode.MisdirectedRequest => CreateNoLeaderException(),
             HttpStatusCode.NotFound or HttpStatusCode.RequestedRangeNotSatisfiable =>
                 new HubException(new Fault(HospitalFaults.FileNotOffered,
                 "The hub does not offer or expect this file.", $"{hub}",
@@ -278,29 +278,29 @@ public sealed class HubClient : IHubClient
             HttpStatusCode.InternalServerError => new HubException(new Fault(RuntimeFaults.EndpointFailed,
                 "An unexpected error occurred at the hub (HTTP status 500).", $"{hub}",
                 "The hospital tries again. If this does not end, ask the hub's operator to read the hub's log.")),
-            var status => Unreadable(hub, $"The answer has the status {(int)status}."),
+            var status => CreateBadResponseException(hub, $"The answer has the status {(int)status}."),
         };
     }
 
-    private HubException NoLeader() => new(new Fault(JobFaults.HubNotReady,
+    private HubException CreateNoLeaderException() => new(new Fault(JobFaults.HubNotReady,
         "No node that answers leads the hub.", string.Join(", ", _hubs),
         "A new leader needs a moment. If this does not end, check that this machine reaches each of the hub's "
             + "nodes, and ask the hub's operator."));
 
-    private bool IsHub(X509Certificate2? certificate)
+    private bool ValidateHubCertificate(X509Certificate2? certificate)
     {
         var isHub = _admission.RefusalOf(certificate) is null;
-        _stranger = isHub ? null : StrangerWith(certificate);
+        _certificateFault = isHub ? null : CreateCertificateFault(certificate);
         return isHub;
     }
 
-    private Fault StrangerWith(X509Certificate2? certificate)
+    private Fault CreateCertificateFault(X509Certificate2? certificate)
     {
         var root = _admission.Identity.Members.Root;
         var now = _admission.Clock.GetUtcNow();
         // Another federation can have the same name.
         if (certificate?.Issuer == root.Subject
-            && Certificates.FaultOfMember(certificate, root, Certificates.ServerUsage, now, "")
+            && Certificates.ValidateIgnoringExpiry(certificate, root, Certificates.ServerUsage, now, "")
             is var fault && fault?.Number != RuntimeFaults.CertificateUntrusted)
             return new Fault(HospitalFaults.HubNotGenuine,
                 $"The hub's certificate does not fit the members file. {fault?.What ?? "The file has another key."}",
@@ -314,16 +314,16 @@ public sealed class HubClient : IHubClient
     }
 
     // Only host and port, because the system's address can hold a password. Null if there is no proxy.
-    private string? ProxyTo(HostPort hub) => AddressOfProxyTo(hub)?.Authority;
+    private string? GetProxyAuthority(HostPort hub) => GetProxyAddress(hub)?.Authority;
 
-    private Uri? AddressOfProxyTo(HostPort hub) => _proxy.GetProxy(new Uri($"https://{hub}"));
+    private Uri? GetProxyAddress(HostPort hub) => _proxy.GetProxy(new Uri($"https://{hub}"));
 
-    private static HubException Unreadable(HostPort hub, string what) => new(new Fault(RuntimeFaults.HubUnreachable,
+    private static HubException CreateBadResponseException(HostPort hub, string what) => new(new Fault(RuntimeFaults.HubUnreachable,
         $"The hub's answer cannot be used: {what}", $"{hub}",
         "Check that hub and hospital run the same version of FedActors."));
 
     /// <summary>Explains a failed request. Null if the exception has another cause.</summary>
-    private HubException? ProblemOf(HostPort hub, Exception failure)
+    private HubException? TranslateException(HostPort hub, Exception failure)
     {
         var firewall = $"the firewall allows outgoing connections to {hub}";
         const string IfMoved = "If the hub has moved, import the newest members file, and restart this node.";
@@ -332,9 +332,9 @@ public sealed class HubClient : IHubClient
             HubException known => known,
             HttpRequestException { InnerException: HubException inner } => inner,
             // The handler checks each TLS connection against the hub's certificate, also one to a proxy.
-            HttpRequestException or OperationCanceledException when AddressOfProxyTo(hub) is { Scheme: "https" } =>
+            HttpRequestException or OperationCanceledException when GetProxyAddress(hub) is { Scheme: "https" } =>
                 CreateException(
-                    RuntimeFaults.HubUnreachable, $"The address of the proxy {ProxyTo(hub)} begins with https://.",
+                    RuntimeFaults.HubUnreachable, $"The address of the proxy {GetProxyAuthority(hub)} begins with https://.",
                     "Write http:// in the variable HTTPS_PROXY. The connection to the hub stays encrypted.",
                     isFinal: true),
             // The exception's message has the proxy's address with its password.
@@ -342,21 +342,21 @@ public sealed class HubClient : IHubClient
                 (int?)tunnel.StatusCode switch
                 {
                     407 or 401 => CreateException(RuntimeFaults.ProxyLoginNeeded,
-                        $"The proxy {ProxyTo(hub)} demands a login, or refuses the one it got.",
+                        $"The proxy {GetProxyAuthority(hub)} demands a login, or refuses the one it got.",
                         "Set node.hospital.proxy.user and password-file.", isFinal: true),
                     var status => CreateException(RuntimeFaults.HubUnreachable,
-                        $"The proxy {ProxyTo(hub)} does not connect to the hub."
+                        $"The proxy {GetProxyAuthority(hub)} does not connect to the hub."
                             + (status is not null ? $" Its answer has the status {status}." : ""),
                         "Check that the hub runs. Ask the proxy's administrator to allow connections to this address.",
                         isFinal: status == 403),
                 },
             HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
-                when _stranger is { } certificateFault =>
+                when _certificateFault is { } certificateFault =>
                     new HubException(certificateFault with { Where = $"{hub}" }, cause: failure),
             HttpRequestException
             {
                 HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError,
-            } http when ProxyTo(hub) is { } proxy =>
+            } http when GetProxyAuthority(hub) is { } proxy =>
                 CreateException(
                     RuntimeFaults.HubUnreachable, $"The proxy {proxy} does not answer: {DescribeCause(http)}.",
                     $"Check {_proxy.Setting}, and that the proxy runs."),
@@ -381,7 +381,7 @@ public sealed class HubClient : IHubClient
 
         HubException CreateException(FaultNumber number, string what, string fix, bool isFinal = false)
         {
-            if (ProxyTo(hub) is { } proxyAuthority && !what.Contains(proxyAuthority, StringComparison.Ordinal))
+            if (GetProxyAuthority(hub) is { } proxyAuthority && !what.Contains(proxyAuthority, StringComparison.Ordinal))
                 fix = $"The connection passes the proxy {proxyAuthority}, which can be the cause. {fix}";
             return new(new Fault(number, what, $"{hub}", fix), isFinal, failure);
         }
@@ -391,7 +391,7 @@ public sealed class HubClient : IHubClient
             UntrustedText.Safe(e.GetBaseException().Message.Split('\n')[0].TrimEnd('.'));
     }
 
-    private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
+    private static TimeSpan Min(TimeSpan span, TimeSpan other) => span < other ? span : other;
 
     /// <summary>The rest of a file, read chunk by chunk while it is sent.</summary>
     private sealed class ChunkedContent(long from, long total, Func<long, ByteString> getChunkAt, LeaderCall call)
@@ -401,12 +401,12 @@ public sealed class HubClient : IHubClient
         {
             for (var next = from; next < total;)
             {
-                call.CancelAfter(Timeout);
+                call.CancelAfter(IdleTimeout);
                 var chunk = getChunkAt(next);
                 await stream.WriteAsync(chunk.AsMemory(), call.Token);
                 next += chunk.Length;
             }
-            call.CancelAfter(Timeout);
+            call.CancelAfter(IdleTimeout);
         }
 
         protected override bool TryComputeLength(out long length)

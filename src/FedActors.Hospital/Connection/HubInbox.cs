@@ -128,7 +128,7 @@ internal sealed class HubInbox : ReceiveActor
     {
         if (message is not RoundProtocol.Upload upload)
             return message.With(message.GetPayload().Name());
-        return upload.Vector.Words is Payload.Lent lent ? lent.Loan.Read(upload.NamePieces) : upload.NamePieces();
+        return upload.Vector.Words is Payload.Lent lent ? lent.Loan.Read(upload.WithChunkChecksums) : upload.WithChunkChecksums();
     }
 
     // The hub's last request counts, because the hub knows which bytes it has.
@@ -146,7 +146,7 @@ internal sealed class HubInbox : ReceiveActor
     {
         var payload = transfer.Message.GetPayload();
         var bytes = payload.Bytes.AsMemory();
-        var copy = new byte[PieceChecksums.PieceBytes];
+        var copy = new byte[ChunkChecksums.ChunkBytes];
         var progress = LogProgress($"Uploading a file of {transfer.Message.Id}");
         try
         {

@@ -48,7 +48,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         routes.MapPost("/incidents/{number:int}/acknowledge", (ConsoleRequest visit, int number) =>
         {
             UseFirstFile(visit).Acknowledge(number, visit.ReadReason());
-            return visit.GoTo("");
+            return visit.RedirectTo("");
         });
         var study = routes.MapGroup("/studies/{study}");
         study.MapGet("", ShowStudy);
@@ -63,25 +63,25 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         study.MapPost("/refuse", (ConsoleRequest visit, string study) =>
         {
             UseFirstFile(visit).Decisions.Refuse(study, visit.ReadReason());
-            return visit.GoTo($"studies/{study}");
+            return visit.RedirectTo($"studies/{study}");
         });
         study.MapPost("/refuse-amendment", (ConsoleRequest visit, string study) =>
         {
             UseFirstFile(visit).Decisions.RefuseAmendment(study, visit.ReadReason());
-            return visit.GoTo($"studies/{study}");
+            return visit.RedirectTo($"studies/{study}");
         });
         study.MapPost("/findings/check", CheckFinding);
         study.MapPost("/findings/reopen", ReopenFinding);
         study.MapPost("/jobs/{job}/release", (ConsoleRequest visit, string study, string job) =>
         {
             UsePage(visit).Decisions.Release(study, job);
-            return visit.GoTo($"studies/{study}");
+            return visit.RedirectTo($"studies/{study}");
         });
         study.MapPost("/jobs/{job}/approve", ApproveJob);
         study.MapPost("/jobs/{job}/refuse", (ConsoleRequest visit, string study, string job) =>
         {
             UseFirstFile(visit).Decisions.DecideJob(study, job, isApproved: false, visit.ReadReason());
-            return visit.GoTo($"studies/{study}");
+            return visit.RedirectTo($"studies/{study}");
         });
     }
 
@@ -92,7 +92,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     private DataOfficer UseCurrentFile(ConsoleRequest request) => CreateOfficer(ReadNode(), request);
 
     // An approval counts only for what its page has shown.
-    private DataOfficer UsePage(ConsoleRequest request) => CreateOfficer(ReadNode(), request, request.Read("seen"));
+    private DataOfficer UsePage(ConsoleRequest request) => CreateOfficer(ReadNode(), request, request.ReadField("seen"));
 
     private DataOfficer CreateOfficer(HospitalNode node, ConsoleRequest request, string? seen = null) =>
         new(node, request.Person, clock) { IsInBrowser = true, Seen = seen, Log = LogDeletion };
@@ -108,37 +108,37 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     private IResult Approve(ConsoleRequest request, string study)
     {
         UsePage(request).Decisions.Approve(study, AcceptsDifference(request));
-        return request.GoTo($"studies/{study}");
+        return request.RedirectTo($"studies/{study}");
     }
 
     private IResult Renew(ConsoleRequest request, string study)
     {
         UsePage(request).Decisions.Renew(study, AcceptsDifference(request));
-        return request.GoTo($"studies/{study}");
+        return request.RedirectTo($"studies/{study}");
     }
 
     private IResult Close(ConsoleRequest request, string study)
     {
-        UseFirstFile(request).Retention.Close(study, SnapshotRetention.ReadDate(request.Read("today")));
-        return request.GoTo($"studies/{study}");
+        UseFirstFile(request).Retention.Close(study, SnapshotRetention.ReadDate(request.ReadField("today")));
+        return request.RedirectTo($"studies/{study}");
     }
 
     private IResult ApproveJob(ConsoleRequest request, string study, string job)
     {
         UsePage(request).Decisions.DecideJob(study, job, isApproved: true, reason: "");
-        return request.GoTo($"studies/{study}");
+        return request.RedirectTo($"studies/{study}");
     }
 
     private IResult CheckFinding(ConsoleRequest request, string study)
     {
-        UsePage(request).Findings.Check(study, request.Read("column"), request.ReadReason());
-        return request.GoTo($"studies/{study}");
+        UsePage(request).Findings.Check(study, request.ReadField("column"), request.ReadReason());
+        return request.RedirectTo($"studies/{study}");
     }
 
     private IResult ReopenFinding(ConsoleRequest request, string study)
     {
-        UseFirstFile(request).Findings.Reopen(study, request.Read("column"));
-        return request.GoTo($"studies/{study}");
+        UseFirstFile(request).Findings.Reopen(study, request.ReadField("column"));
+        return request.RedirectTo($"studies/{study}");
     }
 
     // A fault in the node file must not hide the page with the withdrawal.
@@ -146,19 +146,19 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     {
         try
         {
-            return UseCurrentFile(request).Glance(study);
+            return UseCurrentFile(request).ReviewWithoutSnapshot(study);
         }
         catch (FaultException)
         {
-            return UseFirstFile(request).Glance(study);
+            return UseFirstFile(request).ReviewWithoutSnapshot(study);
         }
     }
 
-    private static bool AcceptsDifference(ConsoleRequest request) => request.Read("accept-difference") == "on";
+    private static bool AcceptsDifference(ConsoleRequest request) => request.ReadField("accept-difference") == "on";
 
     private ReleaseFile Releases => field ??= new(Started.Data, clock);
 
-    private SnapshotStore Snapshots => new(HospitalPatients.LocateSnapshots(Started));
+    private SnapshotStore Snapshots => new(HospitalPatients.GetSnapshotFolder(Started));
 
     private IResult ShowInbox(ConsoleRequest request)
     {

@@ -31,7 +31,7 @@ internal sealed class ApprovalChecks(DataOfficer officer)
     // A page can stay open for an hour. Its button must not undo a colleague's withdrawal, or accept an unread warning.
     public void RequireSeen(StudyReview review, JobEntry? job = null)
     {
-        if (officer.Seen is not null && officer.Seen != review.Stamp(job))
+        if (officer.Seen is not null && officer.Seen != review.ComputeStamp(job))
             throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
                 "There is a new decision or warning since you opened the page. Nothing was changed.", "",
                 "Go back, load the page again, and read it."));
@@ -53,7 +53,7 @@ internal sealed class ApprovalChecks(DataOfficer officer)
     public void RequireAccess(StudyEntry study, SignedStudy version, params StudyJob[] more)
     {
         var limits = officer.Node.ReadLimits();
-        var jobs = study.ListCounted(version, officer.Reader).Concat(more);
+        var jobs = study.ListJobsForAccessLevel(version, officer.Reader).Concat(more);
         if (limits.CheckAccess(version.Plan, jobs) is { } beyond)
             throw new FaultException(beyond with
             {

@@ -22,9 +22,9 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
 
     private const string RisksHeading = "Remaining risks";
 
-    public static ApprovalPage Write(StudyReview review)
+    public static ApprovalPage Create(StudyReview review)
     {
-        var description = CreateWords(review, review.Asked);
+        var description = CreateDescription(review, review.Asked);
         PageSection[] sections =
         [
             description.Access.Describe(review.Amendment is null ? null : DescribeAccess(review, review.Study.Signed)),
@@ -33,7 +33,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             .. review.Amendment is null ? DescribeStudy(review, description) : [],
             .. review.ReadSources().Describe(),
             new(RisksHeading, ListRemainingRisks(review, description)),
-            new("Decisions so far", ListDecisions(review.Study).Select(one => DescribeDecision(one, review.Study))),
+            new("Decisions so far", ListDecisions(review.Study).Select(studyEvent => DescribeDecision(studyEvent, review.Study))),
             new(CommandsHeading, DescribeCommands(review)),
         ];
         return new ApprovalPage(
@@ -58,7 +58,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     public static ImmutableArray<PageSection> Describe(StudyReview review, StudyJob job)
     {
         var version = review.Study.Signed;
-        var description = CreateWords(review, version);
+        var description = CreateDescription(review, version);
         // A job that has arrived keeps its name. A planned job of that name then runs as its next run.
         var namesakes = review.Planned
             .Where(planned => planned.Job.ShortName == job.Job.ShortName && planned.Run.Hash != job.Run.Hash).ToList();
@@ -69,14 +69,14 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         [
             DescribeAccess(review, version, [job, .. namesakes]).Describe(before: description.Access),
             new(WarningsHeading, warnings.OfType<string>().Concat(review.ListFileObstacles(job.Run.Compiled))),
-            .. namesakes.SelectMany(planned => DescribeJob(planning, CreateWords(review, review.Asked), planned)),
+            .. namesakes.SelectMany(planned => DescribeJob(planning, CreateDescription(review, review.Asked), planned)),
             .. DescribeJob(namesakes.Count == 0 ? "What the job asks" : "What the earlier job asks", description, job),
             new(RisksHeading, job.HasNoise ? [AccessLevelText.SideChannels] : []),
         ];
         return [.. sections.Where(section => !section.IsEmpty())];
 
-        IEnumerable<PageSection> DescribeJob(string heading, StudyDescription versionDescription, StudyJob one) =>
-            review.ReadSources(one.Run.Compiled).Describe().Prepend(DescribeQuestion(heading, versionDescription, one));
+        IEnumerable<PageSection> DescribeJob(string heading, StudyDescription versionDescription, StudyJob studyJob) =>
+            review.ReadSources(studyJob.Run.Compiled).Describe().Prepend(DescribeQuestion(heading, versionDescription, studyJob));
     }
 
     /// <summary>The used and the remaining allowances of an approved study.</summary>
@@ -96,10 +96,10 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             yield return new("Unplanned jobs", $"{unplanned} used. The study allows {review.Plan.UnplannedJobs}.");
         if (review.Asked.Plan.Budget is not { } budget)
             yield break;
-        var spent = StudyReader.MeasureEpsilon([.. study.ListNoisyJobs(review.Reader)], budget.Delta);
+        var spent = StudyReader.ComputeTotalEpsilon([.. study.ListPrivateJobs(review.Reader)], budget.Delta);
         if (study.WasApproved)
             yield return new(
-                "The study's budget", $"Its jobs so far cost epsilon {ResultText.Bound(spent)}, of {budget}.");
+                "The study's budget", $"Its jobs so far cost epsilon {ResultText.PrivacyBound(spent)}, of {budget}.");
         if (review.Policy is { } policy && review.ReadSpent() is { } total)
             yield return new(
                 "Your policy", $"It allows {policy.Lifetime} for all studies together. Spent so far: {total}.");
@@ -110,11 +110,11 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         string.Join(
             "\n\n", Sections.Select(section => $"{section}").Prepend($"Study {Study}, version {Version}: {Verdict}"));
 
-    private static StudyDescription CreateWords(StudyReview review, SignedStudy version) =>
+    private static StudyDescription CreateDescription(StudyReview review, SignedStudy version) =>
         new(version.Plan, review.Reader.ReadPlanned(version).Known, FindDictionary(review), review.Node.Analyses,
             DescribeAccess(review, version))
         {
-            NamePerson = review.NamePerson,
+            GetDisplayName = review.FormatPerson,
         };
 
     private static AccessLevelText DescribeAccess(StudyReview review, SignedStudy version, params StudyJob[] extraJobs)
@@ -126,15 +126,15 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var colluders = sharesNoise ? policy?.AssumedColluders ?? 0 : plan.Hospitals.Length - 1;
         var minCount = (review.Limits ?? PolicyFile.DefaultUpdates).MinimumCount;
         return new AccessLevelText(
-            plan, [.. review.Study.ListCounted(version, review.Reader), .. extraJobs], minCount, colluders);
+            plan, [.. review.Study.ListJobsForAccessLevel(version, review.Reader), .. extraJobs], minCount, colluders);
     }
 
     private static PageSection DescribeQuestion(string heading, StudyDescription description, StudyJob job)
     {
         var noise = job.HasNoise ? $"{job.Cost}." : $"None. The study's minimum-count is {job.Job.MinimumCount}.";
-        return new PageSection(heading, description.ListParts(job),
+        return new PageSection(heading, description.ListSentences(job),
         [
-            new("Columns", description.NameColumns(job.Limits.Columns)),
+            new("Columns", description.DescribeColumns(job.Limits.Columns)),
             new("What leaves",
                 $"At most {job.Limits.MaxRounds:#,0} rounds of sums. {StudyDescription.DescribeSums([job])}"),
             new("Its result", job.Limits.MaxCells > 0
@@ -152,7 +152,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         yield return description.DescribePlannedJobs();
         var otherJobs = review.Study.Jobs.Where(job => review.IsWaiting(job) || job.Decision is not null);
         yield return new PageSection("Other jobs", description.DescribeOtherJobs(),
-            [.. ListAllowances(review), .. otherJobs.Select(job => DescribeAsked(review, description, job))]);
+            [.. ListAllowances(review), .. otherJobs.Select(job => DescribeOtherJob(review, description, job))]);
         yield return description.Access.DescribeReaders();
     }
 
@@ -168,13 +168,13 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     private static PageSection DescribeChanges(StudyReview review, StudyDescription description)
     {
         var requested = review.Asked;
-        if (review.FindCompared() is not { } earlier)
+        if (review.FindBaselineVersion() is not { } earlier)
             return new PageSection("", []);
-        var versions = review.Study.Versions.Select(one => one.Study)
-            .Where(one => one.Plan.Version > earlier.Plan.Version && one.Plan.Version <= requested.Plan.Version);
+        var versions = review.Study.Versions.Select(received => received.Study)
+            .Where(study => study.Plan.Version > earlier.Plan.Version && study.Plan.Version <= requested.Plan.Version);
         var reasons = versions.Select(
-            one => $"{review.NamePerson(one.Author)} gives this reason: {Quotation.QuoteProse(one.Plan.Reason)}");
-        var changes = new StudyChanges(CreateWords(review, earlier), description).List().ToList();
+            study => $"{review.FormatPerson(study.Author)} gives this reason: {Quotation.QuoteProse(study.Plan.Reason)}");
+        var changes = new StudyChanges(CreateDescription(review, earlier), description).List().ToList();
         if (review is { Amendment: not null, Candidate: { } candidate })
             changes.Add(new Fact("Patients", candidate.IsRenewal
                 ? $"The new columns need a new copy, of today's {candidate.Snapshot.Patients:#,0} patients. They "
@@ -208,7 +208,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     {
         try
         {
-            var dataset = review.Node.Settings.Datasets.FirstOrDefault(one => one.Name == review.Plan.Dataset);
+            var dataset = review.Node.Settings.Datasets.FirstOrDefault(options => options.Name == review.Plan.Dataset);
             return dataset?.ReadDictionary() ?? new DataDictionary();
         }
         catch (FaultException)
@@ -217,7 +217,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         }
     }
 
-    private static Fact DescribeAsked(StudyReview review, StudyDescription description, JobEntry job)
+    private static Fact DescribeOtherJob(StudyReview review, StudyDescription description, JobEntry job)
     {
         var stage = job.Decision switch
         {

@@ -31,7 +31,7 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
     // A console makes a new officer for each request. Each job is still read only once.
     private static readonly ConditionalWeakTable<AnalysisCatalog, StudyReader> Readers = [];
 
-    /// <summary>The <see cref="StudyReview.Stamp"/> of the page that the officer has read; null if there was no page.
+    /// <summary>The <see cref="StudyReview.ComputeStamp"/> of the page that the officer has read; null if there was no page.
     /// An approval is refused if the stamp has changed since.</summary>
     public string? Seen { get; init; }
 
@@ -63,7 +63,7 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
 
     internal StudyLogFile StudyLog { get; } = new(node.Data);
 
-    internal SnapshotStore Snapshots { get; } = new(HospitalPatients.LocateSnapshots(node));
+    internal SnapshotStore Snapshots { get; } = new(HospitalPatients.GetSnapshotFolder(node));
 
     internal StudyReader Reader => Readers.GetValue(Node.Analyses, analyses => new StudyReader(analyses.Create));
 
@@ -80,7 +80,7 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
 
     /// <summary>One study, without a look at the dataset.</summary>
     /// <exception cref="FaultException">FA-8101: no such study has arrived.</exception>
-    public StudyReview Glance(string name)
+    public StudyReview ReviewWithoutSnapshot(string name)
     {
         var studyLog = StudyLog.ReadOrThrow();
         return Describe(studyLog, [Find(studyLog, name)])[0];
@@ -91,7 +91,7 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
     /// <exception cref="FaultException">FA-8101: no such study has arrived.</exception>
     public StudyReview Review(string name)
     {
-        var review = Glance(name);
+        var review = ReviewWithoutSnapshot(name);
         try
         {
             if (review.Amendment is { } amendment)
@@ -118,7 +118,7 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
             var ledger = contents.Ledger ?? throw new FaultException(contents.Damage!.ToFault(path));
             population = PrivacyScope.Identify(ledger);
         }
-        Record(_ => new StudyEvent.ScopeRecorded(Now, population, Name, reason));
+        AppendEvent(_ => new StudyEvent.ScopeRecorded(Now, population, Name, reason));
         HospitalPatients.ForgetKey(Node);
         return population;
     }
@@ -135,21 +135,21 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
         if (ListIncidents().Find(number) is null)
             throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
                 $"This hospital has no incident {number}.", Node.File, "'incidents list' shows the numbers."));
-        Record(studyLog => studyLog.Incidents.Find(number)!.Acknowledgement is null
+        AppendEvent(studyLog => studyLog.Incidents.Find(number)!.Acknowledgement is null
             ? new StudyEvent.IncidentAcknowledged(Now, number, Name, reason)
             : null);
         return ListIncidents();
     }
 
-    /// <inheritdoc cref="StudyLog.FindOldCopy"/>
-    public Fault? FindOldCopy() => StudyLog.ReadOrThrow().FindOldCopy(Now);
+    /// <inheritdoc cref="StudyLog.FindRollbackFault"/>
+    public Fault? FindOldCopy() => StudyLog.ReadOrThrow().FindRollbackFault(Now);
 
     /// <summary>
     /// Waits a few seconds for the hub to acknowledge the study log's newest entry. Only after that can a rollback of
     /// this node's disk be detected, which would otherwise undo the decision unnoticed.
     /// </summary>
     /// <returns>A warning for the officer; null if the hub has acknowledged the entry.</returns>
-    public string? AwaitWitness()
+    public string? WaitForHubAcknowledgement()
     {
         const string Risk = "The decision counts at once, but no witness knows of it yet. Until one does, an old copy "
             + "of this disk would undo it unnoticed.";
@@ -166,7 +166,7 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
     }
 
     /// <summary>Appends the event that <paramref name="decide"/> returns, if any, to the study log.</summary>
-    internal void Record(Func<StudyLog, StudyEvent?> decide)
+    internal void AppendEvent(Func<StudyLog, StudyEvent?> decide)
     {
         // The console has no account of the operating system. Neither has the node, which decides without a name.
         var account = IsInBrowser || Name.Length == 0 ? null : SystemAccount.Describe();

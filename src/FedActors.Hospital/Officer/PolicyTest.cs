@@ -23,7 +23,7 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun run)
     public int? Hospitals { get; init; }
 
     /// <summary>The job's model as its sums will decide it; null if that is not known.</summary>
-    public IJobModel? Decided { get; init; }
+    public IJobModel? ResolvedModel { get; init; }
 
     /// <summary>The path of the hospital's privacy ledger. Null: the budget counts as unspent.</summary>
     public string? Ledger { get; init; }
@@ -55,7 +55,7 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun run)
         ];
         // The job's first sum counts the patients. Only then can these rules be checked.
         string[] deferredRules = job.Job.Patients == 0 ? ["minimum-patients", RuleOfCountedPatients] : [];
-        return verdicts.Where(one => !deferredRules.Contains(one.Rule)).Select(one => one.Refusal)
+        return verdicts.Where(verdict => !deferredRules.Contains(verdict.Rule)).Select(verdict => verdict.Refusal)
             .OfType<PrivacyRefusal>();
     }
 
@@ -63,7 +63,7 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun run)
     /// <exception cref="FaultException">No noise reaches the job's epsilon.</exception>
     public List<RuleVerdict> Judge(DateTimeOffset now)
     {
-        var verdicts = PolicyRules.Check(policy, run, Invited).Select(ApplyKnowledge).ToList();
+        var verdicts = PolicyRules.Check(policy, run, Invited).Select(RefineVerdict).ToList();
         verdicts.Insert(0, JudgeAccess());
         if (CheckCounts() is { Refusal: not null } counts)
             verdicts.Add(counts);
@@ -83,10 +83,10 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun run)
         return new RuleVerdict("maximum-access", EnumText.Of(Access.Level), $"at most {EnumText.Of(maximum)}", refusal);
     }
 
-    private RuleVerdict ApplyKnowledge(RuleVerdict verdict)
+    private RuleVerdict RefineVerdict(RuleVerdict verdict)
     {
-        if (Decided is not null && policy.Updates is { } limits)
-            return limits.Training.Check(Decided).FirstOrDefault(known => known.Rule == verdict.Rule, verdict);
+        if (ResolvedModel is not null && policy.Updates is { } limits)
+            return limits.Training.Check(ResolvedModel).FirstOrDefault(known => known.Rule == verdict.Rule, verdict);
         if (run.Job.Patients == 0 && verdict.Rule == RuleOfCountedPatients)
             return verdict with { Asked = "no number of patients (job.patients)", Refusal = null };
         return verdict;
@@ -118,7 +118,7 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun run)
         var spent = contents.Ledger?.SpentUnder(policy.Lifetime).ToString() ?? "unknown";
         var refusal = contents.Damage ?? TryCharge(contents.Ledger!, now);
         return new RuleVerdict(
-            "epsilon-lifetime", $"{run.Price()}; already spent: {spent}", $"at most {policy.Lifetime}", refusal);
+            "epsilon-lifetime", $"{run.ComputePrivacyCost()}; already spent: {spent}", $"at most {policy.Lifetime}", refusal);
     }
 
     // The ledger's answer to the first round. Nothing is written.

@@ -15,7 +15,7 @@ namespace FedActors.Hospital.Officer;
 /// <param name="job">With or without its study's name; null for all jobs.</param>
 public sealed class ReleaseListing(string? study, string? job)
 {
-    private const int MaxNamed = 12;
+    private const int MaxNamesShown = 12;
     private const string CsvHeader = "number,time,kind,person,study,job,round,attempt,snapshot,columns,step,noise,"
         + "bytes,partners,epsilon,delta,note,link";
 
@@ -24,8 +24,8 @@ public sealed class ReleaseListing(string? study, string? job)
     private readonly List<ChainedEntry<ReleaseEntry>> _deletions = [];
     private readonly List<ChainedEntry<ReleaseEntry>> _gaps = [];
     private FileHead _head;
-    private DateTimeOffset? _begun;
-    private long? _knownNumber;
+    private DateTimeOffset? _firstEntryTime;
+    private long? _knownLinkEntryNumber;
 
     /// <summary>A hash of the chain, saved earlier, that the record must contain.</summary>
     public Digest? KnownLink { get; init; }
@@ -42,7 +42,7 @@ public sealed class ReleaseListing(string? study, string? job)
     public IEnumerable<string> Deletions => _deletions.Select(DescribeDeletion);
 
     /// <summary>A warning for each restore. A gap concerns every study and job.</summary>
-    public IEnumerable<string> Gaps => _gaps.Select(line => $"GAP before {WriteTime(line.Time)}. {line.Entry.Note}");
+    public IEnumerable<string> Gaps => _gaps.Select(line => $"GAP before {FormatTime(line.Time)}. {line.Entry.Note}");
 
     public FileHead Head => _head;
 
@@ -53,7 +53,7 @@ public sealed class ReleaseListing(string? study, string? job)
     public void Read(ReleaseFile file)
     {
         _head = file.Verify(Add);
-        if (KnownLink is not null && _knownNumber is null)
+        if (KnownLink is not null && _knownLinkEntryNumber is null)
             throw new FaultException(new Fault(HospitalFaults.ReleaseRecordDamaged,
                 "The release record does not contain this link.", file.LinesPath,
                 _gaps.Count > 0
@@ -66,7 +66,7 @@ public sealed class ReleaseListing(string? study, string? job)
         Verified = true,
         Total = _head.Entries,
         Link = $"{_head.Link}",
-        Noted = _knownNumber,
+        Noted = _knownLinkEntryNumber,
         Gaps,
         Entries = _entries.Select(line => new
         {
@@ -104,7 +104,7 @@ public sealed class ReleaseListing(string? study, string? job)
                 string.Join(", ", entry.Columns), entry.Step, entry.Noise, entry.Bytes,
                 string.Join(", ", entry.Partners), entry.Epsilon, entry.Delta, entry.Note, line.Link,
             ];
-            file.Write(CsvTables.Write([cells.Select(WriteCell)]));
+            file.Write(CsvTables.Write([cells.Select(FormatCell)]));
         }
     }
 
@@ -123,7 +123,7 @@ public sealed class ReleaseListing(string? study, string? job)
         }
         foreach (var line in Deletions.Concat(Gaps))
             output.WriteLine(UntrustedText.Safe(line));
-        if (_begun is not { } begun)
+        if (_firstEntryTime is not { } begun)
         {
             output.WriteLine("The release record has no entry.");
             return;
@@ -131,8 +131,8 @@ public sealed class ReleaseListing(string? study, string? job)
         if (_jobs.Count == 0 && _deletions.Count == 0 && (study ?? job) is not null)
             output.WriteLine("No entry has this study and job.");
         output.WriteLine(
-            $"The record is {State}. It has {_head.Entries:#,0} entries, the first of {WriteTime(begun)}.");
-        if (_knownNumber is { } number)
+            $"The record is {State}. It has {_head.Entries:#,0} entries, the first of {FormatTime(begun)}.");
+        if (_knownLinkEntryNumber is { } number)
             output.WriteLine($"The given link matches: the record is unchanged up to entry {number:#,0}.");
         output.WriteLine($"Link {_head.Link}");
         output.WriteLine("Save the link where this machine's administrators cannot change it. Compare it later with "
@@ -141,9 +141,9 @@ public sealed class ReleaseListing(string? study, string? job)
 
     private void Add(ChainedEntry<ReleaseEntry> line)
     {
-        _begun ??= line.Time;
+        _firstEntryTime ??= line.Time;
         if (line.Link == KnownLink)
-            _knownNumber = line.Number;
+            _knownLinkEntryNumber = line.Number;
         var entry = line.Entry;
         var fullName = $"{entry.Study}.{entry.Job}";
         var isWanted = (study is null || study == entry.Study) && (job is null || job == entry.Job || job == fullName);
@@ -166,7 +166,7 @@ public sealed class ReleaseListing(string? study, string? job)
         total.Add(line);
     }
 
-    private static string WriteCell(object? value)
+    private static string FormatCell(object? value)
     {
         var text = Convert.ToString(value, CultureInfo.InvariantCulture) ?? "";
         return UntrustedText.Safe(text);
@@ -176,16 +176,16 @@ public sealed class ReleaseListing(string? study, string? job)
     {
         var entry = line.Entry;
         var who = entry.Person.Length == 0 ? "the node" : entry.Person;
-        return $"Study {entry.Study}: {who} deleted snapshot {Shorten(entry.Snapshot)} at {WriteTime(line.Time)}. "
+        return $"Study {entry.Study}: {who} deleted snapshot {Shorten(entry.Snapshot)} at {FormatTime(line.Time)}. "
             + $"Reason: {entry.Note}";
     }
 
     private static string Shorten(string hash) => hash[..Math.Min(hash.Length, 12)];
 
-    private static string WriteTime(DateTimeOffset time) =>
+    private static string FormatTime(DateTimeOffset time) =>
         time.UtcDateTime.ToString("yyyy-MM-dd HH:mm 'UTC'", CultureInfo.InvariantCulture);
 
-    private static string NameSome(SortedSet<string> names) => TruncatedList.Of(names, MaxNamed);
+    private static string FormatNames(SortedSet<string> names) => TruncatedList.Of(names, MaxNamesShown);
 
     /// <summary>All entries of one job.</summary>
     public sealed class JobTotal(ChainedEntry<ReleaseEntry> first)
@@ -234,20 +234,20 @@ public sealed class ReleaseListing(string? study, string? job)
         {
             var noise = first.Entry.Epsilon is { } epsilon ? $"epsilon {NumberText.Of(epsilon)}" : "none";
             var end = _signatures.Count > 0 ? "signed" : "not signed";
-            return [$"{Study}.{Job}", NameSome(_people), WriteTime(_last), $"{Vectors:#,0}", noise,
+            return [$"{Study}.{Job}", FormatNames(_people), FormatTime(_last), $"{Vectors:#,0}", noise,
                 _rejections.Count > 0 ? "a sum was REJECTED" : end];
         }
 
         public IEnumerable<KeyValuePair<string, string>> ListFacts()
         {
             var steps = string.Join(", ", _steps.Select(step => $"{step.Value:#,0} in step {step.Key}"));
-            yield return new("asked by", NameSome(_people));
-            yield return new("when", $"{WriteTime(first.Time)} to {WriteTime(_last)}");
+            yield return new("asked by", FormatNames(_people));
+            yield return new("when", $"{FormatTime(first.Time)} to {FormatTime(_last)}");
             yield return new("released", $"{Vectors:#,0} vectors ({steps}), {_bytes:#,0} bytes");
             yield return new("protection", string.Join("; ", _sums));
-            yield return new("columns", NameSome(_columns));
-            yield return new("snapshot", NameSome(_snapshots));
-            yield return new("partners", NameSome(_partners));
+            yield return new("columns", FormatNames(_columns));
+            yield return new("snapshot", FormatNames(_snapshots));
+            yield return new("partners", FormatNames(_partners));
             foreach (var signature in _signatures)
                 yield return new("signed", signature);
             foreach (var rejection in _rejections)

@@ -57,12 +57,12 @@ internal sealed class ScriptSources(
         var builder = new InlineDiffBuilder(Differ.Instance);
         var lines = builder.BuildDiffModel(string.Join('\n', before), string.Join('\n', after), ignoreWhitespace: false)
             .Lines;
-        for (var at = 0; at < lines.Count; at++)
+        for (var index = 0; index < lines.Count; index++)
         {
-            var near = lines[Math.Max(0, at - ContextLines)..Math.Min(lines.Count, at + ContextLines + 1)];
-            var mark = lines[at].Type switch { ChangeType.Inserted => '+', ChangeType.Deleted => '-', _ => ' ' };
+            var near = lines[Math.Max(0, index - ContextLines)..Math.Min(lines.Count, index + ContextLines + 1)];
+            var mark = lines[index].Type switch { ChangeType.Inserted => '+', ChangeType.Deleted => '-', _ => ' ' };
             if (near.Exists(line => line.Type != ChangeType.Unchanged))
-                yield return new SourceLine(lines[at].Position, mark, lines[at].Text);
+                yield return new SourceLine(lines[index].Position, mark, lines[index].Text);
         }
     }
 
@@ -94,7 +94,7 @@ internal sealed class ScriptSources(
         if (earlier is null || ReadLines(earlier) is not { } before)
             return new PageSection($"Source of {Name(file)}", [use])
             {
-                Source = [.. lines.Select((text, at) => new SourceLine(at + 1, ' ', text))],
+                Source = [.. lines.Select((text, index) => new SourceLine(index + 1, ' ', text))],
             };
         var legend = $"+ marks a new line, and - a line that only the approved file with SHA-256 {earlier.Sha256} has. "
             + "The job's own page has the whole source.";

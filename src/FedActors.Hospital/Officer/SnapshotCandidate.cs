@@ -26,12 +26,12 @@ public sealed record SnapshotCandidate(
     ImmutableArray<string> OtherHospitals)
 {
     /// <summary>A difference of fewer patients than this is small.</summary>
-    public const int Few = 20;
+    public const int SmallGroupSize = 20;
 
     /// <summary>Whether the study has had a snapshot, and a job could give another result on this one.</summary>
     public bool IsRenewal { get; private init; }
 
-    public IEnumerable<string> Warnings => Refusals.Concat(OtherHospitals).Concat(NoticeUnknownIds());
+    public IEnumerable<string> Warnings => Refusals.Concat(OtherHospitals).Concat(WarnOfUnknownIds());
 
     /// <summary>Runs the dataset's query. Writes nothing.</summary>
     /// <exception cref="FaultException">The dataset gives no snapshot for this study.</exception>
@@ -54,8 +54,8 @@ public sealed record SnapshotCandidate(
             .Where(IsWaitingOrHasSnapshot);
         var differences = studyLog.Studies.SelectMany(other => CompareSnapshots(
             snapshot, other, store, hashToday: () => SnapshotStore.ComputeHash(Snapshot.Take(other.Plan, rows, key))));
-        return new SnapshotCandidate(snapshot, optOuts, CountIds(allRows) - CountIds(rows),
-            [.. differences, .. NoticeLoss(snapshot, study)],
+        return new SnapshotCandidate(snapshot, optOuts, CountPatients(allRows) - CountPatients(rows),
+            [.. differences, .. WarnOfPatientLoss(snapshot, study)],
             [.. others.Select(other => CompareHospitals(plan, other.Plan)).OfType<string>()])
         {
             IsRenewal = study.Approvals.LastOrDefault() is { } last
@@ -73,11 +73,11 @@ public sealed record SnapshotCandidate(
     }
 
     private static bool IsWaitingOrHasSnapshot(StudyEntry study) =>
-        (study.Decisions.IsEmpty && !study.Plan.IsRetracted) || ListUsed(study).Any();
+        (study.Decisions.IsEmpty && !study.Plan.IsRetracted) || ListUsedSnapshots(study).Any();
 
     private static bool HasSameData(Snapshot today, Digest earlier, StudyEntry study, SnapshotStore store)
     {
-        if (!store.Holds(earlier))
+        if (!store.Contains(earlier))
             return SnapshotStore.ComputeHash(today) == earlier;
         try
         {
@@ -92,7 +92,7 @@ public sealed record SnapshotCandidate(
         }
     }
 
-    private IEnumerable<string> NoticeUnknownIds()
+    private IEnumerable<string> WarnOfUnknownIds()
     {
         if (OptOuts.Ids.Count > OptedOut)
             yield return $"{OptOuts.Ids.Count - OptedOut:#,0} of the {OptOuts.Ids.Count:#,0} ids in the list of "
@@ -119,14 +119,14 @@ public sealed record SnapshotCandidate(
                 + "other patients, give those clearly different ids in the query."));
     }
 
-    private static IEnumerable<string> NoticeLoss(Snapshot snapshot, StudyEntry study)
+    private static IEnumerable<string> WarnOfPatientLoss(Snapshot snapshot, StudyEntry study)
     {
         if (study.Approval is { Patients: var before } && snapshot.Patients < before / 2)
             yield return $"Today the dataset has only {snapshot.Patients:#,0} patients. "
                 + $"The study's snapshot has {before:#,0}.";
     }
 
-    private static int CountIds(DatasetRows rows) => rows.Table.Find(PatientSource.PatientColumn)?.Words.Length ?? 0;
+    private static int CountPatients(DatasetRows rows) => rows.Table.Find(PatientSource.PatientColumn)?.Words.Length ?? 0;
 
     private static DatasetOptions FindDataset(HospitalNode node, string name)
     {
@@ -137,7 +137,7 @@ public sealed record SnapshotCandidate(
     }
 
     // The snapshots that a job has read, or can still read.
-    private static IEnumerable<Digest> ListUsed(StudyEntry study)
+    private static IEnumerable<Digest> ListUsedSnapshots(StudyEntry study)
     {
         var read = study.Jobs.Select(job => job.Begun?.Snapshot).OfType<Digest>();
         return read.Union(study.Snapshots);
@@ -147,11 +147,11 @@ public sealed record SnapshotCandidate(
     private static IEnumerable<string> CompareSnapshots(
         Snapshot snapshot, StudyEntry other, SnapshotStore store, Func<Digest> hashToday)
     {
-        foreach (var hash in ListUsed(other))
+        foreach (var hash in ListUsedSnapshots(other))
         {
             var takenAt = other.Approvals.First(approval => approval.Snapshot == hash).At;
             var earlier = $"the snapshot of study {other.Plan.Name} from {takenAt:yyyy-MM-dd}";
-            if (store.FindMarks(hash) is not { } fingerprints)
+            if (store.FindFingerprints(hash) is not { } fingerprints)
             {
                 // Backups hold no patient fingerprints. But the same rows have the same hash.
                 if (hashToday() != hash)
@@ -169,11 +169,11 @@ public sealed record SnapshotCandidate(
     // A filter can remove all who joined. So a large group must not hide a small one.
     private static IEnumerable<string> ListSmallDifferences(PatientFingerprints today, PatientFingerprints earlier)
     {
-        if (today.CountMissingIn(earlier) is > 0 and < Few and var joined)
+        if (today.CountMissingIn(earlier) is > 0 and < SmallGroupSize and var joined)
             yield return $"{joined} joined";
-        if (earlier.CountMissingIn(today) is > 0 and < Few and var left)
+        if (earlier.CountMissingIn(today) is > 0 and < SmallGroupSize and var left)
             yield return $"{left} left";
-        if (today.CountChanged(earlier) is > 0 and < Few and var changed)
+        if (today.CountChanged(earlier) is > 0 and < SmallGroupSize and var changed)
             yield return $"{changed} changed";
     }
 

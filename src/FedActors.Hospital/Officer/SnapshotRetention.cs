@@ -76,7 +76,7 @@ public sealed class SnapshotRetention(DataOfficer officer)
     private void DeleteUnused(StudyEntry study, DateTimeOffset confirmed, string closedBy = "")
     {
         foreach (var snapshot in study.ListUnusedSnapshots(confirmed))
-            officer.Record(studyLog => Delete(officer.Find(studyLog, study.Plan.Name), snapshot, confirmed, closedBy));
+            officer.AppendEvent(studyLog => Delete(officer.Find(studyLog, study.Plan.Name), snapshot, confirmed, closedBy));
         DeleteJobFiles(study, confirmed);
     }
 

@@ -27,7 +27,7 @@ public sealed class StudyDecisions(DataOfficer officer)
     /// FA-6090: the policy declares far too few patients. FA-20nn: the dataset gives no snapshot.</exception>
     public StudyReview Approve(string name, bool acceptsDifference = false)
     {
-        var review = officer.Glance(name);
+        var review = officer.ReviewWithoutSnapshot(name);
         var plan = review.Asked.Plan;
         if (review.Verdict != Verdict.Ended)
         {
@@ -62,8 +62,8 @@ public sealed class StudyDecisions(DataOfficer officer)
     public StudyReview Renew(string name, bool acceptsDifference = false)
     {
         var study = officer.RequireApproved(name);
-        _checks.RequireSeen(officer.Glance(name));
-        return TakeSnapshot(officer.Glance(name), study.Plan, study.Keys, acceptsDifference, isRenewal: true);
+        _checks.RequireSeen(officer.ReviewWithoutSnapshot(name));
+        return TakeSnapshot(officer.ReviewWithoutSnapshot(name), study.Plan, study.Keys, acceptsDifference, isRenewal: true);
     }
 
     /// <summary>Refuses the amendment that waits. The version in force stays approved.</summary>
@@ -71,7 +71,7 @@ public sealed class StudyDecisions(DataOfficer officer)
     /// <returns>Whether an amendment has waited, or was refused already.</returns>
     public bool RefuseAmendment(string name, string reason)
     {
-        officer.Record(
+        officer.AppendEvent(
             studyLog => officer.Find(studyLog, name) is { Approval: not null, Amendment.Plan.Version: var version }
             ? new StudyEvent.AmendmentRefused(officer.Now, name, version, officer.Name, reason)
             : null);
@@ -83,14 +83,14 @@ public sealed class StudyDecisions(DataOfficer officer)
     /// </exception>
     public void Release(string name, string job)
     {
-        var review = officer.Glance(name);
+        var review = officer.ReviewWithoutSnapshot(name);
         var entry = review.Held.FirstOrDefault(held => held.Name == $"{name}.{job}");
         if (entry?.Held is null || new ResultStore(officer.Node.Data).Identify(entry.Name) != entry.Held.Result)
             throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
                 $"No result of job '{job}' waits for you, or this hospital lacks its copy.", name,
                 "'study show' lists the results that wait. If a copy is missing, check the disk and the node's log."));
         _checks.RequireSeen(review, entry);
-        officer.Record(_ => new StudyEvent.ResultAccepted(officer.Now, entry.Name, entry.Held.Result, officer.Name));
+        officer.AppendEvent(_ => new StudyEvent.ResultAccepted(officer.Now, entry.Name, entry.Held.Result, officer.Name));
     }
 
     /// <summary>
@@ -100,7 +100,7 @@ public sealed class StudyDecisions(DataOfficer officer)
     /// <returns>Refused or withdrawn.</returns>
     public Verdict Refuse(string name, string reason)
     {
-        officer.Record(studyLog => officer.Find(studyLog, name).Decisions.LastOrDefault() is StudyEvent.StudyRefused
+        officer.AppendEvent(studyLog => officer.Find(studyLog, name).Decisions.LastOrDefault() is StudyEvent.StudyRefused
             ? null
             : new StudyEvent.StudyRefused(officer.Now, name, officer.Name, reason));
         officer.Retention.DeleteUnusedSnapshots();
@@ -120,10 +120,10 @@ public sealed class StudyDecisions(DataOfficer officer)
         if (isApproved)
         {
             _checks.RequireAccess(study, study.Signed, study.Read(entry, officer.Reader));
-            _checks.RequireReadable(officer.Glance(name).ReadSources(entry.Signed.Job));
-            _checks.RequireSeen(officer.Glance(name), entry);
+            _checks.RequireReadable(officer.ReviewWithoutSnapshot(name).ReadSources(entry.Signed.Job));
+            _checks.RequireSeen(officer.ReviewWithoutSnapshot(name), entry);
         }
-        officer.Record(_ => new StudyEvent.JobDecided(officer.Now, entry.Name, officer.Name, isApproved, reason));
+        officer.AppendEvent(_ => new StudyEvent.JobDecided(officer.Now, entry.Name, officer.Name, isApproved, reason));
         if (!isApproved)
             officer.Retention.DeleteJobFiles(officer.ReadStudy(name), confirmed: DateTimeOffset.UnixEpoch);
     }
@@ -140,7 +140,7 @@ public sealed class StudyDecisions(DataOfficer officer)
         var candidate = SnapshotCandidate.Take(officer.Node, studyLog, study, plan, officer.Snapshots);
         // Only the approval page shows the warnings about today's patients.
         if (!isRenewal)
-            _checks.RequireSeen(officer.Glance(name) with { Candidate = candidate });
+            _checks.RequireSeen(officer.ReviewWithoutSnapshot(name) with { Candidate = candidate });
         var howToAccept =
             officer.IsInBrowser ? "go back, and tick the box." : "repeat the command with --accept-difference.";
         if (!acceptsDifference && !candidate.Refusals.IsEmpty)
@@ -149,7 +149,7 @@ public sealed class StudyDecisions(DataOfficer officer)
                 $"Check the data, or wait until more patients differ. If you accept the risk, {howToAccept}"));
         var patients = candidate.Snapshot.Patients;
         var nominalPatients = _checks.CheckPatients(plan, patients);
-        using var draft = Write(candidate.Snapshot);
+        using var draft = WriteSnapshotDraft(candidate.Snapshot);
         var approval = new StudyEvent.StudyApproved(officer.Now, name, officer.Name, draft.Hash, patients)
         {
             Version = plan.Version,
@@ -168,7 +168,7 @@ public sealed class StudyDecisions(DataOfficer officer)
             return approval;
         });
         officer.Retention.DeleteUnusedSnapshots();
-        return officer.Glance(name) with { Candidate = candidate };
+        return officer.ReviewWithoutSnapshot(name) with { Candidate = candidate };
     }
 
     // A renewal or an amendment shows no earlier job. So a job that no approval could show still counts as not planned.
@@ -178,7 +178,7 @@ public sealed class StudyDecisions(DataOfficer officer)
         return [.. unknown.Union(study.Approval?.UnknownJobs ?? [])];
     }
 
-    private SnapshotStore.Draft Write(Snapshot snapshot)
+    private SnapshotStore.Draft WriteSnapshotDraft(Snapshot snapshot)
     {
         try
         {
@@ -191,7 +191,7 @@ public sealed class StudyDecisions(DataOfficer officer)
     }
 
     // A query can take minutes. An approval must not undo a colleague's withdrawal from that time.
-    private void RecordIfUnchanged(StudyEntry reviewed, Func<StudyEvent> decide) => officer.Record(studyLog =>
+    private void RecordIfUnchanged(StudyEntry reviewed, Func<StudyEvent> decide) => officer.AppendEvent(studyLog =>
     {
         var current = officer.Find(studyLog, reviewed.Plan.Name);
         if (current.Decisions.Count == reviewed.Decisions.Count && current.Newest.Hash == reviewed.Newest.Hash)

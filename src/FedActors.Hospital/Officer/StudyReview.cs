@@ -67,7 +67,7 @@ public sealed record StudyReview(
 
     /// <summary>The access level of the version that an approval would approve.</summary>
     public AccessLevel Level => StudyAccess.Derive(
-        Asked.Plan, Study.ListCounted(Asked, Reader), (Limits ?? PolicyFile.DefaultUpdates).MinimumCount).Level;
+        Asked.Plan, Study.ListJobsForAccessLevel(Asked, Reader), (Limits ?? PolicyFile.DefaultUpdates).MinimumCount).Level;
 
     /// <summary>Why the policy forbids the version that an approval would approve; null if it does not.</summary>
     public Fault? AccessFault => Verdict == Verdict.Ended ? null : CheckAccess(Asked);
@@ -78,7 +78,7 @@ public sealed record StudyReview(
 
     /// <summary>Whether the jobs with differential privacy wait for an approval, because the policy declares fewer
     /// patients now.</summary>
-    public bool NeedsCount => HasApproval && Study.NeedsCount(Policy?.NominalPatients ?? HospitalFacts.NoPolicy);
+    public bool NeedsCount => HasApproval && Study.NeedsPatientRecount(Policy?.NominalPatients ?? HospitalFacts.NoPolicy);
 
     /// <summary>Whether an approval would take a snapshot: the first one, or one with an amendment's new columns.
     /// </summary>
@@ -98,7 +98,7 @@ public sealed record StudyReview(
     {
         { NeedsDecision: true } => EnumText.Of(Verdict.Pending),
         { IsAbovePolicy: true } => EnumText.Of(Verdict.Refused),
-        _ => Study.Newest.Plan.NameVerdict(Verdict),
+        _ => Study.Newest.Plan.FormatVerdict(Verdict),
     };
 
     /// <summary>The keys that the members have now, and that the officer has not accepted for this study.</summary>
@@ -142,14 +142,14 @@ public sealed record StudyReview(
     // The jobs that wait until the officer has seen another job, by that job's name.
     private ILookup<string?, JobEntry> WarmStartsFromUnseen => field ??= Study.Jobs
         .Where(job => job.Signed.Job.Terms.StartFrom is not null && job.Decision is not { IsApproved: false })
-        .ToLookup(job => new JobApprovalStatus(Reader, Study, job, Roster).FindUnseenSource());
+        .ToLookup(job => new JobApprovalStatus(Reader, Study, job, Roster).FindUnreviewedSource());
 
     private bool HoldsSnapshot => Study.Approval is { } approval
-        && new SnapshotStore(HospitalPatients.LocateSnapshots(Node)).Holds(approval.Snapshot);
+        && new SnapshotStore(HospitalPatients.GetSnapshotFolder(Node)).Contains(approval.Snapshot);
 
     /// <summary>What the checks have found in the approved snapshot, once for each column.</summary>
     public ImmutableArray<StoredFinding> ListFindings() => Study.Approval is { } approval
-        ? new FindingStore(HospitalPatients.LocateSnapshots(Node)).List(approval.Snapshot)
+        ? new FindingStore(HospitalPatients.GetSnapshotFolder(Node)).List(approval.Snapshot)
         : [];
 
     /// <summary>Why an ended study still has its snapshot; null if it has none, or has not ended.</summary>
@@ -167,7 +167,7 @@ public sealed record StudyReview(
     }
 
     /// <summary>The person's name and institution, as the federation's office has recorded them.</summary>
-    public string NamePerson(string name) => Roster?.FindPerson(name) switch
+    public string FormatPerson(string name) => Roster?.FindPerson(name) switch
     {
         { FullName: not "", Institution: not "" } person => $"{person.FullName}, {person.Institution} ({name})",
         { FullName: not "" } person => $"{person.FullName} ({name})",
@@ -176,7 +176,7 @@ public sealed record StudyReview(
     };
 
     /// <summary>The version with which the officer should compare <see cref="Asked"/>; null if there is none.</summary>
-    public SignedStudy? FindCompared()
+    public SignedStudy? FindBaselineVersion()
     {
         if (Amendment is not null)
             return Study.Signed;
@@ -197,7 +197,7 @@ public sealed record StudyReview(
             return null;
         if (Study.NeedsNewApproval(job))
             return $"The node {StudyLog.Restore!.Describe()}.";
-        if (status.FindRefusal() is not { } refusal)
+        if (status.ExplainRequiredDecision() is not { } refusal)
             return ExplainWarmStart(job);
         // No approval lets a job exceed the budget.
         return status.FitsBudget() ? refusal : null;
@@ -217,7 +217,7 @@ public sealed record StudyReview(
 
     /// <summary>Why the policy forbids the study with this job; null if it does not.</summary>
     public Fault? CheckAccess(StudyJob job) =>
-        Limits?.CheckAccess(Plan, Study.ListCounted(Study.Signed, Reader).Append(job));
+        Limits?.CheckAccess(Plan, Study.ListJobsForAccessLevel(Study.Signed, Reader).Append(job));
 
     public bool IsWaiting(JobEntry job) => ExplainWait(job) is not null;
 
@@ -226,7 +226,7 @@ public sealed record StudyReview(
     /// only if the stamp is still the same.
     /// </summary>
     /// <param name="job">The job to decide about; null for the study.</param>
-    public string Stamp(JobEntry? job = null)
+    public string ComputeStamp(JobEntry? job = null)
     {
         var missingSource = job is null ? null : ReadSources(job.Signed.Job).FindMissing();
         var seen = $"{Study.Decisions.Count} {Asked.Hash} {job?.Decision?.At:O} {job?.Held?.Result} "
@@ -251,7 +251,7 @@ public sealed record StudyReview(
 
     /// <summary>All terms and settings of a job, as indented JSON.</summary>
     /// <inheritdoc cref="FindJob" path="/exception"/>
-    public string FindText(string job)
+    public string GetJobJson(string job)
     {
         var signed = FindJob(job);
         var parts = new Dictionary<string, object>
@@ -282,17 +282,17 @@ public sealed record StudyReview(
         warnings.AddRange(ListFileObstacles(Asked.Plan.Jobs.Concat(Study.Jobs.Select(job => job.Signed.Job))));
         if (MayApprove && ReadSources().FindObstacle() is { } sourceObstacle)
             warnings.Add($"The study cannot be approved now. {sourceObstacle}");
-        warnings.AddRange(Obstacles.Select(fault => $"The study cannot be approved now. {Quote(fault)}"));
+        warnings.AddRange(Obstacles.Select(fault => $"The study cannot be approved now. {FormatFault(fault)}"));
         if (Verdict != Verdict.Ended)
             warnings.AddRange(DescribeNewKeys());
         warnings.AddRange(Candidate?.Warnings ?? []);
-        warnings.AddRange(WarnOfOtherHospitals());
+        warnings.AddRange(ListHospitalChangeWarnings());
         if (ExplainKeptSnapshot() is { } snapshotNote)
             warnings.Add(snapshotNote);
         if (StudyLog.Restore is { } restore)
-            warnings.AddRange(CheckRestore(restore));
+            warnings.AddRange(ListRestoreWarnings(restore));
         if (HasApproval)
-            warnings.AddRange(CheckSnapshot(Study.Approval!));
+            warnings.AddRange(ListSnapshotWarnings(Study.Approval!));
         AddPolicyWarnings(warnings);
         return warnings;
     }
@@ -308,11 +308,11 @@ public sealed record StudyReview(
                 warnings.AddRange(FindRefusals(job, policy).Select(why => $"The node will refuse job {name}. {why}"));
             }
             if (Asked.Plan.Budget is { } budget && policy is not null)
-                warnings.AddRange(CheckBudget(budget, policy));
+                warnings.AddRange(ListBudgetWarnings(budget, policy));
         }
         catch (FaultException e)
         {
-            warnings.Add($"Nothing leaves this hospital until its policy file is corrected. {Quote(e.Faults[0])}");
+            warnings.Add($"Nothing leaves this hospital until its policy file is corrected. {FormatFault(e.Faults[0])}");
         }
     }
 
@@ -353,10 +353,10 @@ public sealed record StudyReview(
         }
     }
 
-    private string Quote(Fault fault) => $"{(IsInBrowser ? BrowserAdvice.Adapt(fault) : fault)}";
+    private string FormatFault(Fault fault) => $"{(IsInBrowser ? BrowserAdvice.Adapt(fault) : fault)}";
 
     private Fault? CheckAccess(SignedStudy version) =>
-        Limits?.CheckAccess(version.Plan, Study.ListCounted(version, Reader));
+        Limits?.CheckAccess(version.Plan, Study.ListJobsForAccessLevel(version, Reader));
 
     private string? ExplainWarmStart(JobEntry job) =>
         job.Decision is null && WarmStartsFromUnseen[job.Signed.Job.Terms.Name].FirstOrDefault() is { } warmStart
@@ -364,7 +364,7 @@ public sealed record StudyReview(
             : null;
 
     // The earlier result may be that of another study, so it does not matter whether this one has run a job.
-    private IEnumerable<string> WarnOfOtherHospitals()
+    private IEnumerable<string> ListHospitalChangeWarnings()
     {
         var hasMissedVersion = Study.Versions[0].Study.Plan.Version > 1
             || Study.Versions.Exists(version => !version.Study.Plan.Hospitals.Contains(Study.Hospital));
@@ -393,7 +393,7 @@ public sealed record StudyReview(
                 + "the new key is theirs. 'fedactors members list' shows a person the same digits.";
     }
 
-    private IEnumerable<string> CheckRestore(StudyEvent.Restored restore)
+    private IEnumerable<string> ListRestoreWarnings(StudyEvent.Restored restore)
     {
         var start = restore.BackupAt is { } taken ? $"{taken:u}" : "the day of that copy";
         var gap = $"between {start} and {restore.At:u}";
@@ -411,17 +411,17 @@ public sealed record StudyReview(
         if (Study.IsRestored)
             yield return $"Each job of this study needs your approval, because it may have run {gap}. A job that runs "
                 + "again on other patients reveals the difference. A new study needs only one approval.";
-        if (StudyLog.FindUnreconciled(ReadLedger()?.ReconciledAt ?? -1) is { } unreconciled)
-            yield return Quote(unreconciled);
+        if (StudyLog.FindReconciliationFault(ReadLedger()?.ReconciledAt ?? -1) is { } unreconciled)
+            yield return FormatFault(unreconciled);
     }
 
-    private IEnumerable<string> CheckSnapshot(StudyEvent.StudyApproved approval)
+    private IEnumerable<string> ListSnapshotWarnings(StudyEvent.StudyApproved approval)
     {
         if (LacksSnapshot)
             yield return $"{DataFaults.SnapshotLost.Code()}: The study's snapshot is missing, so no job can run. "
                 + $"Restore the folder snapshots. Or renew it in the console, or with 'study renew {Plan.Name}'.";
         if (OptOutList.FindChange(Node, approval) is { } change)
-            yield return Quote(change);
+            yield return FormatFault(change);
         if (Study.Jobs.Exists(Study.IsOutdated))
             yield return "Earlier jobs of this study have read an earlier snapshot. Each planned job may run once "
                 + "more. A similar job without noise reveals the patients by whom the snapshots differ.";
@@ -429,17 +429,17 @@ public sealed record StudyReview(
             yield return "Exploring has stopped, because the snapshot was renewed. An approval allows it again.";
     }
 
-    private IEnumerable<string> CheckBudget(PrivacyBudget budget, HospitalPolicy policy)
+    private IEnumerable<string> ListBudgetWarnings(PrivacyBudget budget, HospitalPolicy policy)
     {
         if (NeedsCount)
             yield return "The policy's nominal-patients are fewer than at the last approval, or are new. The study's "
                 + "jobs with noise wait until you approve it again.";
         if (Patients is { } patients && policy.Misjudges(patients) is { } misjudged)
-            yield return Quote(misjudged);
+            yield return FormatFault(misjudged);
         if (ReadLedger() is not { } ledger)
             yield break;
         if (StudyLog.Scope?.Scope.FindChange(ledger) is { } change)
-            yield return Quote(change);
+            yield return FormatFault(change);
         var isUndecided = Verdict == Verdict.Pending && !HasApproval;
         if (isUndecided && ledger.SpentUnder(policy.Lifetime).Epsilon + budget.Epsilon > policy.Lifetime.Epsilon)
             yield return "The study's budget may be more than your policy has left. The policy's limit counts.";

@@ -38,7 +38,7 @@ public static class PolicyFile
         var policy = Read(reader);
         reader.Done();
         faults.AddRange(policy.Faults().Where(fault => !reader.IsFaulty(fault.Where)).ToArray()
-            .Select(fault => fault with { Where = $"{path}: {reader.PathOf(fault.Where)}" }));
+            .Select(fault => fault with { Where = $"{path}: {reader.GetPath(fault.Where)}" }));
         return faults.Count == 0 ? policy : throw new FaultException(faults);
     }
 
@@ -48,18 +48,18 @@ public static class PolicyFile
         if (scope.Length > 200 || (scope.Length > 0 && string.IsNullOrWhiteSpace(scope)))
             reader.Report(InputFaults.ValueOutOfRange, "The scope is blank or too long.",
                 "scope", "Use 1 to 200 characters.");
-        var lifetime = Budget(reader, "epsilon-lifetime", "delta-lifetime");
+        var lifetime = ReadBudget(reader, "epsilon-lifetime", "delta-lifetime");
         return new HospitalPolicy(
             scope,
             ReadModes(reader),
             lifetime,
-            Budget(reader, "epsilon-per-job", "delta-per-job"),
+            ReadBudget(reader, "epsilon-per-job", "delta-per-job"),
             ReadRule(reader, lifetime),
             reader.Integer("nominal-patients", 1, 1_000_000_000),
             (int)reader.Integer("minimum-hospitals", 1, 100_000),
             reader.Integer("minimum-patients", 0, 1_000_000_000),
-            Checked(reader, "minimum-noise-multiplier", PrivacyRange.NoiseMultiplier),
-            Checked(reader, "maximum-sampling-rate", PrivacyRange.SamplingRate),
+            ReadValidatedNumber(reader, "minimum-noise-multiplier", PrivacyRange.NoiseMultiplier),
+            ReadValidatedNumber(reader, "maximum-sampling-rate", PrivacyRange.SamplingRate),
             reader.Integer("maximum-rounds", 1, 100_000_000),
             (int)reader.Integer("minimum-survivors", 1, 100_000),
             (int)reader.Integer("assumed-colluders", 0, 100_000))
@@ -76,7 +76,7 @@ public static class PolicyFile
         MaximumCells = reader.Integer("maximum-cells", 1, 1_000_000_000),
         PatientsPerCoefficient = reader.Integer("patients-per-coefficient", 1, 1_000_000),
         MaximumUnapprovedFiles = reader.Size("maximum-unapproved-files"),
-        AllowedEncoders = Hashes(reader, "allowed-encoders", "Write the SHA-256 of the ONNX file: 64 hex digits."),
+        AllowedEncoders = ReadHashes(reader, "allowed-encoders", "Write the SHA-256 of the ONNX file: 64 hex digits."),
     };
 
     private static TrainingLimits ReadTraining(HoconReader reader) => new(
@@ -107,7 +107,7 @@ public static class PolicyFile
         return [.. knownNames.Intersect(listedNames)];
     }
 
-    private static ImmutableArray<Digest> Hashes(HoconReader reader, string key, string fix)
+    private static ImmutableArray<Digest> ReadHashes(HoconReader reader, string key, string fix)
     {
         var hashes = ImmutableArray.CreateBuilder<Digest>();
         foreach (var text in reader.Texts(key))
@@ -127,10 +127,10 @@ public static class PolicyFile
         return isRenyi ? rule : CompositionRule.Basic;
     }
 
-    private static PrivacyBudget Budget(HoconReader reader, string epsilon, string delta) =>
-        new(Checked(reader, epsilon, PrivacyRange.Epsilon), Checked(reader, delta, PrivacyRange.Delta));
+    private static PrivacyBudget ReadBudget(HoconReader reader, string epsilon, string delta) =>
+        new(ReadValidatedNumber(reader, epsilon, PrivacyRange.Epsilon), ReadValidatedNumber(reader, delta, PrivacyRange.Delta));
 
-    private static double Checked(HoconReader reader, string key, Func<double, IEnumerable<Fault>> check)
+    private static double ReadValidatedNumber(HoconReader reader, string key, Func<double, IEnumerable<Fault>> check)
     {
         var value = reader.Number(key, double.MinValue, double.MaxValue);
         if (!reader.IsFaulty(key))

@@ -23,7 +23,7 @@ public static class PolicyRules
     /// <exception cref="FaultException">No noise reaches the job's epsilon.</exception>
     public static ImmutableArray<RuleVerdict> Check(HospitalPolicy policy, AnalysisRun run, int? invited = null)
     {
-        var privacyVerdicts = run.Job.HasNoise ? CheckNoise(policy, run, invited) : CheckWithoutNoise(policy, run);
+        var privacyVerdicts = run.Job.HasNoise ? CheckDifferentialPrivacy(policy, run, invited) : CheckWithoutDifferentialPrivacy(policy, run);
         var limitVerdicts = policy.Updates is { } updates ? CheckJob(updates, run) : [];
         return
         [
@@ -37,7 +37,7 @@ public static class PolicyRules
     /// <summary>The first rule that the job or this round of it breaks; null if there is none.</summary>
     /// <param name="policy">Null if the hospital has no policy file.</param>
     /// <param name="limits">The limits from the policy or from the node's settings; null for none.</param>
-    public static PrivacyRefusal? Refuse(RoundTask round, HospitalPolicy? policy, UpdateLimits? limits)
+    public static PrivacyRefusal? FindRefusal(RoundTask round, HospitalPolicy? policy, UpdateLimits? limits)
     {
         // Limits on the job's size come first, because the other rules compute with them.
         if (limits is not null && GetFirstRefusal(CheckLimits(limits, round)) is { } limitRefusal)
@@ -78,7 +78,7 @@ public static class PolicyRules
     public static IEnumerable<RuleVerdict> CheckEncoders(UpdateLimits limits, AnalysisRun run)
     {
         var columns = run.Limits.Columns.Select(run.Job.DeclareColumns().Find).OfType<DeclaredColumn>();
-        return EncodedColumns.List(columns).Select(encoded => encoded.Identify()).Select(hash => RuleVerdict.Judge(
+        return EncodedColumns.List(columns).Select(encoded => encoded.ComputeHash()).Select(hash => RuleVerdict.Judge(
             "allowed-encoders", limits.AllowedEncoders.Contains(hash), HospitalFaults.EncoderNotAllowed,
             $"the encoder with the SHA-256 {hash}", "a listed encoder"));
     }
@@ -110,7 +110,7 @@ public static class PolicyRules
     {
         var run = round.Run;
         var invited = round.Participants.Length;
-        var jobVerdicts = run.Job.HasNoise ? CheckNoise(policy, run, invited) : CheckWithoutNoise(policy, run);
+        var jobVerdicts = run.Job.HasNoise ? CheckDifferentialPrivacy(policy, run, invited) : CheckWithoutDifferentialPrivacy(policy, run);
         var stepVerdicts = round.Step.Noise is { } noise ? CheckReleases(policy, run, [noise]) : [];
         return
         [
@@ -121,7 +121,7 @@ public static class PolicyRules
         ];
     }
 
-    private static IEnumerable<RuleVerdict> CheckWithoutNoise(HospitalPolicy policy, AnalysisRun run)
+    private static IEnumerable<RuleVerdict> CheckWithoutDifferentialPrivacy(HospitalPolicy policy, AnalysisRun run)
     {
         var rounds = Math.Max(1, run.Model?.Rounds ?? 1);
         yield return RuleVerdict.Judge("maximum-rounds", rounds <= policy.MaximumRounds,
@@ -129,7 +129,7 @@ public static class PolicyRules
             $"{rounds} rounds", $"at most {policy.MaximumRounds}");
     }
 
-    private static IEnumerable<RuleVerdict> CheckNoise(HospitalPolicy policy, AnalysisRun run, int? invited)
+    private static IEnumerable<RuleVerdict> CheckDifferentialPrivacy(HospitalPolicy policy, AnalysisRun run, int? invited)
     {
         var privacy = run.Job.Privacy;
         var modes = string.Join(" or ", policy.Modes.Select(mode => EnumText.Of(mode)));
@@ -137,7 +137,7 @@ public static class PolicyRules
             EnumText.Of(privacy.Mode), modes.Length > 0 ? modes : "no noise at all");
 
         // The cost is rounded up, so that a refusal always shows a cost above the limit.
-        var cost = run.Price();
+        var cost = run.ComputePrivacyCost();
         var limit = policy.PerJob;
         yield return RuleVerdict.Judge("epsilon-per-job", cost.Epsilon <= limit.Epsilon,
             HospitalFaults.JobBudgetAbovePolicy, $"epsilon {NumberText.Above(cost.Epsilon, 6)}",
@@ -151,7 +151,7 @@ public static class PolicyRules
         if (!privacy.IsDistributed)
             yield break;
 
-        var survivors = privacy.SurvivorsOf(invited ?? 0);
+        var survivors = privacy.CountSurvivors(invited ?? 0);
         yield return RuleVerdict.Judge("minimum-survivors", survivors >= policy.MinimumSurvivors,
             HospitalFaults.SurvivorsBelowPolicy, $"{survivors} survivors", $"at least {policy.MinimumSurvivors}");
         yield return RuleVerdict.Judge("assumed-colluders", privacy.AssumedColluders >= policy.AssumedColluders,

@@ -38,13 +38,13 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
     public Action<Stream, byte[]> WriteLine { get; set; } = (lines, bytes) => lines.Write(bytes);
 
     /// <summary>The length of the lines' file; 0 if it is missing. Costs one system call, and takes no lock.</summary>
-    public long CountBytes() => new FileInfo(LinesPath) is { Exists: true } file ? file.Length : 0;
+    public long GetLength() => new FileInfo(LinesPath) is { Exists: true } file ? file.Length : 0;
 
     /// <summary>Checks that an entry can be added. Begins the file if it is missing.</summary>
-    public FileHead Check() => Write((_, head) => head);
+    public FileHead Check() => WriteUnderLock((_, head) => head);
 
     /// <summary>Adds an entry durably.</summary>
-    public FileHead Append(DateTimeOffset time, T entry) => Write((lines, head) => AddLine(lines, head, time, entry));
+    public FileHead Append(DateTimeOffset time, T entry) => WriteUnderLock((lines, head) => AddLine(lines, head, time, entry));
 
     /// <summary>Checks the lines after a head, and passes on each sound one in order. Writers go on meanwhile.
     /// </summary>
@@ -59,11 +59,11 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
             storedHead = ReadHead(headFile) ?? default;
         }
         using var lines = File.Exists(LinesPath) ? OpenLines(FileAccess.Read) : Stream.Null;
-        return Follow(lines, after, storedHead, visit);
+        return ReadAndVerifyLines(lines, after, storedHead, visit);
     }
 
     /// <summary>Returns when each line that a reader has seen so far is flushed.</summary>
-    public void AwaitWriter()
+    public void WaitForWriter()
     {
         if (File.Exists(HeadPath))
             LockHead(FileAccess.Read).Dispose();
@@ -81,18 +81,18 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
         copiedLines.SetLength(head.Bytes);
     }
 
-    private FileHead Write(Func<FileStream, FileHead, FileHead> extend)
+    private FileHead WriteUnderLock(Func<FileStream, FileHead, FileHead> extend)
     {
         lock (_gate)
         {
             if (!File.Exists(HeadPath))
                 CreateHead();
             using var headFile = LockHead(FileAccess.ReadWrite);
-            var storedHead = ReadHead(headFile) ?? Begin(headFile);
+            var storedHead = ReadHead(headFile) ?? Initialize(headFile);
             if (!File.Exists(LinesPath))
                 throw new InvalidDataException($"The file {name}.jsonl is missing.");
             using var lines = OpenLines(FileAccess.ReadWrite);
-            var end = Follow(lines, from: storedHead, storedHead, visit: _ => { });
+            var end = ReadAndVerifyLines(lines, from: storedHead, storedHead, visit: _ => { });
             var head = extend(lines, end);
             if (head != end)
                 WriteHead(headFile, head);
@@ -103,7 +103,7 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
     // A writer creates the head before the first line.
     private void RequireHead()
     {
-        if (CountBytes() > 0 && !File.Exists(HeadPath))
+        if (GetLength() > 0 && !File.Exists(HeadPath))
             throw new InvalidDataException($"The file {name}.head is missing.");
     }
 
@@ -122,7 +122,7 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
     }
 
     // Both files are durable before the first line. So no crash leaves lines without a head.
-    private FileHead Begin(FileStream headFile)
+    private FileHead Initialize(FileStream headFile)
     {
         PrivateFile.Make(LinesPath);
         FolderFlush.Of(LinesPath);
@@ -134,7 +134,7 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
     // Null if the file has not begun.
     private FileHead? ReadHead(FileStream headFile)
     {
-        if (headFile.Length == 0 && CountBytes() == 0)
+        if (headFile.Length == 0 && GetLength() == 0)
             return null;
         using var reader = new StreamReader(headFile, leaveOpen: true);
         return FileHead.Read(reader.ReadToEnd())
@@ -159,7 +159,7 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
     }
 
     // Reads and verifies the lines after a head. The chain must include the stored head.
-    private FileHead Follow(Stream lines, FileHead from, FileHead storedHead, Action<ChainedEntry<T>> visit)
+    private FileHead ReadAndVerifyLines(Stream lines, FileHead from, FileHead storedHead, Action<ChainedEntry<T>> visit)
     {
         if (from != default && !EndsLineAt(lines, from))
             throw new InvalidDataException($"The record does not have entry {from.Entries} where its head says.");

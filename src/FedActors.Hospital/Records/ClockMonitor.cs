@@ -15,7 +15,7 @@ public sealed class ClockMonitor(string data, TimeProvider clock)
     private const string FileName = "clock.json";
 
     /// <summary>Two clocks agree if they differ by less.</summary>
-    public static readonly TimeSpan Slack = Certificates.Slack;
+    public static readonly TimeSpan Slack = Certificates.ClockSkewTolerance;
 
     private readonly Lock _gate = new();
     private ClockRecord _record = Read(data);

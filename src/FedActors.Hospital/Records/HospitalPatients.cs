@@ -16,8 +16,8 @@ namespace FedActors.Hospital.Records;
 /// </summary>
 public sealed class HospitalPatients
 {
-    private const string KeyName = "holdout-key";
-    private const string MemoryName = "patients.json";
+    private const string KeyFileName = "holdout-key";
+    private const string LastStartFileName = "patients.json";
 
     private readonly byte[] _key;
     private readonly bool _isNewKey;
@@ -36,7 +36,7 @@ public sealed class HospitalPatients
     public static HospitalPatients Load(
         HospitalNode node, TrainerFactory openTrainer, bool isOnScreen = false, Action<string>? log = null)
     {
-        var key = KeyOf(node, out var isNew);
+        var key = LoadOrGenerateKey(node, out var isNew);
         var runnerOptions =
             new RunnerOptions(node.Settings.Environments, Path.Combine(node.Data, "trainers"), log ?? (_ => { }))
             {
@@ -47,10 +47,10 @@ public sealed class HospitalPatients
             };
         var datasets = node.Settings.Datasets
             .Select(dataset => dataset with { Source = dataset.Source with { MayQuote = isOnScreen } });
-        return new HospitalPatients(openTrainer([.. datasets], runnerOptions, key, LocateSnapshots(node)), key, isNew);
+        return new HospitalPatients(openTrainer([.. datasets], runnerOptions, key, GetSnapshotFolder(node)), key, isNew);
     }
 
-    public static SnapshotFolder LocateSnapshots(HospitalNode node) =>
+    public static SnapshotFolder GetSnapshotFolder(HospitalNode node) =>
         new(Path.Combine(node.Data, "snapshots"), FolderFlush.Of);
 
     /// <summary>The key that decides which patients are held out. A hospital without a ledger draws it once.</summary>
@@ -58,24 +58,24 @@ public sealed class HospitalPatients
     /// start.</exception>
     public static byte[] ReadKey(HospitalNode node)
     {
-        var key = KeyOf(node, out var isNew);
+        var key = LoadOrGenerateKey(node, out var isNew);
         if (isNew)
-            HoldoutKeyFile.Write(Path.Combine(node.Data, KeyName), key);
+            HoldoutKeyFile.Write(Path.Combine(node.Data, KeyFileName), key);
         return key;
     }
 
     /// <summary>Lets the node's next start accept another holdout key.</summary>
-    public static void ForgetKey(HospitalNode node) => File.Delete(Path.Combine(node.Data, MemoryName));
+    public static void ForgetKey(HospitalNode node) => File.Delete(Path.Combine(node.Data, LastStartFileName));
 
     /// <summary>Saves the number of patients and the key's fingerprint for the next start.</summary>
     /// <param name="folder">The node's data folder, which this process holds.</param>
     /// <returns>One line for the hospital's own log.</returns>
     /// <exception cref="FaultException">The folder cannot be written.</exception>
-    public string Remember(string folder)
+    public string SaveStartRecord(string folder)
     {
         var heldOut = Loaded.Datasets.Sum(dataset => dataset.HeldOut);
         var total = heldOut + Loaded.Datasets.Sum(dataset => dataset.Trained);
-        var lastStart = MemoryOf(folder);
+        var lastStart = ReadLastStart(folder);
         var change = (total - lastStart?.Patients) switch
         {
             null => "",
@@ -86,9 +86,9 @@ public sealed class HospitalPatients
         try
         {
             if (_isNewKey)
-                HoldoutKeyFile.Write(Path.Combine(folder, KeyName), _key);
-            PrivateFile.WriteAllText(Path.Combine(folder, MemoryName),
-                JsonSerializer.Serialize(new StartRecord(total, FingerprintOf(_key))));
+                HoldoutKeyFile.Write(Path.Combine(folder, KeyFileName), _key);
+            PrivateFile.WriteAllText(Path.Combine(folder, LastStartFileName),
+                JsonSerializer.Serialize(new StartRecord(total, ComputeFingerprint(_key))));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -102,17 +102,17 @@ public sealed class HospitalPatients
     // With another key, the hospital would train on the evaluation patients of earlier models. So the node only draws
     // a key at its first start, and only without a ledger. 'fedactors privacy create' makes the key that belongs to a
     // ledger.
-    private static byte[] KeyOf(HospitalNode node, out bool isNew)
+    private static byte[] LoadOrGenerateKey(HospitalNode node, out bool isNew)
     {
         var ledger = node.Settings.Privacy?.Ledger;
-        var lastStart = MemoryOf(node.Data);
-        var file = ledger is null ? Path.Combine(node.Data, KeyName) : HoldoutKeyFile.BesideLedger(ledger);
+        var lastStart = ReadLastStart(node.Data);
+        var file = ledger is null ? Path.Combine(node.Data, KeyFileName) : HoldoutKeyFile.BesideLedger(ledger);
         var recordingAdvice = lastStart?.Key is null ? "" : ", and record this with 'fedactors privacy new-population'";
         isNew = false;
         if (File.Exists(file))
         {
             var key = HoldoutKeyFile.Read(file);
-            if (lastStart?.Key is null || lastStart.Key == FingerprintOf(key))
+            if (lastStart?.Key is null || lastStart.Key == ComputeFingerprint(key))
                 return key;
             throw CreateKeyException(
                 "The holdout key differs from the key of the node's last start.",
@@ -133,13 +133,13 @@ public sealed class HospitalPatients
                 + "models were tested on.", file, fix));
     }
 
-    private static string FingerprintOf(byte[] key) => Digest.Of(key).ToString()[..16];
+    private static string ComputeFingerprint(byte[] key) => Digest.Of(key).ToString()[..16];
 
-    private static StartRecord? MemoryOf(string folder)
+    private static StartRecord? ReadLastStart(string folder)
     {
         try
         {
-            return JsonSerializer.Deserialize<StartRecord>(File.ReadAllText(Path.Combine(folder, MemoryName)));
+            return JsonSerializer.Deserialize<StartRecord>(File.ReadAllText(Path.Combine(folder, LastStartFileName)));
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {

@@ -38,11 +38,11 @@ public sealed record LedgerContents(PrivacyLedger? Ledger, PrivacyRefusal? Damag
         var last = Ledger?.Head.Sequence ?? -1;
         file.Position = WholeBytes;
         file.ReadExactly(rest);
-        for (var at = 0; at < rest.Length;)
+        for (var index = 0; index < rest.Length;)
         {
-            (last, at) = LedgerCodec.Read(rest.AsSpan(at), out var record, out var length) == LedgerCodec.Reading.Whole
-                ? (Math.Max(last, record!.Sequence), at + length)
-                : (last, at + 1);
+            (last, index) = LedgerCodec.Read(rest.AsSpan(index), out var record, out var length) == LedgerCodec.Reading.Whole
+                ? (Math.Max(last, record!.Sequence), index + length)
+                : (last, index + 1);
         }
         return last;
     }

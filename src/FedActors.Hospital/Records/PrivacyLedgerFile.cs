@@ -219,7 +219,7 @@ public sealed class PrivacyLedgerFile : IStoredLedger
         file.Position = 0;
         file.ReadExactly(intact);
         PrivateFile.WriteAllBytes(
-            path, [.. intact, .. repaired.Records.SelectMany(LedgerCodec.Frame)], isFlushed: true);
+            path, [.. intact, .. repaired.Records.SelectMany(LedgerCodec.Serialize)], isFlushed: true);
         FolderFlush.Of(path);
         return repaired.Next;
     }
@@ -245,7 +245,7 @@ public sealed class PrivacyLedgerFile : IStoredLedger
     internal static PrivacyLedgerFile Begin(
         Stream stream, Action flush, LedgerRecord first, string? path = null)
     {
-        stream.Write([.. LedgerCodec.Preamble, .. LedgerCodec.Frame(first)]);
+        stream.Write([.. LedgerCodec.Preamble, .. LedgerCodec.Serialize(first)]);
         flush();
         return new PrivacyLedgerFile(stream, flush, PrivacyLedger.From(first), path);
     }
@@ -272,7 +272,7 @@ public sealed class PrivacyLedgerFile : IStoredLedger
             try
             {
                 _stream.Position = end;
-                _stream.Write([.. accepted.Records.SelectMany(LedgerCodec.Frame)]);
+                _stream.Write([.. accepted.Records.SelectMany(LedgerCodec.Serialize)]);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException)
             {

@@ -78,15 +78,15 @@ public sealed class ReleaseFile : IReleaseRecord, IHashChain
             Use("read", () =>
             {
                 var head = ReadNewEntries();
-                _file.AwaitWriter();
+                _file.WaitForWriter();
                 return head;
             });
             return _links;
         }
     }
 
-    /// <inheritdoc cref="AppendOnlyFile{T}.CountBytes"/>
-    public long CountBytes() => _file.CountBytes();
+    /// <inheritdoc cref="AppendOnlyFile{T}.GetLength"/>
+    public long CountBytes() => _file.GetLength();
 
     /// <summary>Records that a snapshot is deleted. Call this before the deletion.</summary>
     /// <param name="officer">Empty if the node deletes the snapshot by itself.</param>

@@ -23,20 +23,20 @@ public sealed class StudyLogFile : IStoredStudyLog, IHashChain
     private static readonly JsonSerializerOptions Json = new(StudyJson.Options)
     {
         WriteIndented = false,
-        TypeInfoResolver = StudyJson.Options.TypeInfoResolver!.WithAddedModifier(NameEvents),
+        TypeInfoResolver = StudyJson.Options.TypeInfoResolver!.WithAddedModifier(ConfigureEventTypes),
     };
 
     private readonly string _data;
     private readonly string _folder;
     private readonly AppendOnlyFile<StudyEvent> _file;
-    private readonly Lock _reading = new();
-    private readonly Lock _writing = new();
-    private StudyLog _sound = StudyLog.Empty;
+    private readonly Lock _readLock = new();
+    private readonly Lock _writeLock = new();
+    private StudyLog _validLog = StudyLog.Empty;
     private ImmutableList<Digest> _links = [];
     private ImmutableList<NotedDecision> _decisions = [];
-    private StudyLog? _damaged;
+    private StudyLog? _damagedLog;
     private FileHead _head;
-    private bool _wasSound;
+    private bool _wasValid;
 
     /// <param name="data">The node's data folder.</param>
     public StudyLogFile(string data)
@@ -57,17 +57,17 @@ public sealed class StudyLogFile : IStoredStudyLog, IHashChain
 
     public StudyLog Read()
     {
-        lock (_reading)
+        lock (_readLock)
         {
-            if (_wasSound && _file.CountBytes() == _head.Bytes)
-                return _sound;
-            var damage = Follow();
-            _wasSound = damage is null;
+            if (_wasValid && _file.GetLength() == _head.Bytes)
+                return _validLog;
+            var damage = ApplyNewEvents();
+            _wasValid = damage is null;
             if (damage is null)
-                return _sound;
-            if (_damaged?.Damage != damage)
-                _damaged = _sound with { Damage = damage };
-            return _damaged;
+                return _validLog;
+            if (_damagedLog?.Damage != damage)
+                _damagedLog = _validLog with { Damage = damage };
+            return _damagedLog;
         }
     }
 
@@ -87,12 +87,12 @@ public sealed class StudyLogFile : IStoredStudyLog, IHashChain
         var links = _links;
         try
         {
-            _file.AwaitWriter();
+            _file.WaitForWriter();
             return links;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new FaultException(DescribeDamage("The file book.head cannot be opened."));
+            throw new FaultException(CreateDamageFault("The file book.head cannot be opened."));
         }
     }
 
@@ -103,7 +103,7 @@ public sealed class StudyLogFile : IStoredStudyLog, IHashChain
     {
         try
         {
-            lock (_writing)
+            lock (_writeLock)
             {
                 PrivateFile.MakeFolder(_folder);
                 using var folderLock = FolderLock.WaitFor(_folder);
@@ -119,7 +119,7 @@ public sealed class StudyLogFile : IStoredStudyLog, IHashChain
         }
         catch (InvalidDataException e)
         {
-            throw new FaultException(DescribeDamage(e.Message));
+            throw new FaultException(CreateDamageFault(e.Message));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {
@@ -134,7 +134,7 @@ public sealed class StudyLogFile : IStoredStudyLog, IHashChain
     /// <exception cref="IOException">The copy cannot be written.</exception>
     public void CopyTo(StudyLogFile copy)
     {
-        lock (_reading)
+        lock (_readLock)
         {
             ReadOrThrow();
             PrivateFile.MakeFolder(copy._folder);
@@ -144,34 +144,34 @@ public sealed class StudyLogFile : IStoredStudyLog, IHashChain
     }
 
     // Applies the new events. Returns why the next one cannot be read; null if there is no further one.
-    private Fault? Follow()
+    private Fault? ApplyNewEvents()
     {
         try
         {
             if (HasEventFiles())
-                return Describe("It is of an earlier version.", "Use the version that wrote it.");
+                return CreateFault("It is of an earlier version.", "Use the version that wrote it.");
             _file.Read(_head, Apply);
             return null;
         }
         catch (UnauthorizedAccessException)
         {
-            return Describe(
+            return CreateFault(
                 "This user may not read it.", $"Give the node's user all of its data: chown -R USER {_data}");
         }
         catch (InvalidDataException e)
         {
-            return DescribeDamage(e.Message);
+            return CreateDamageFault(e.Message);
         }
         catch (Exception e) when (e is IOException or InvalidOperationException or ArgumentException or FormatException)
         {
-            return DescribeDamage("A file is damaged, or of another version.");
+            return CreateDamageFault("A file is damaged, or of another version.");
         }
     }
 
     private void Apply(ChainedEntry<StudyEvent> line)
     {
-        var note = DecisionLogEntry.Find(line.Entry, _sound);
-        _sound = _sound.Apply(line.Entry);
+        var note = DecisionLogEntry.Find(line.Entry, _validLog);
+        _validLog = _validLog.Apply(line.Entry);
         if (note is not null)
             _decisions = _decisions.Add(new NotedDecision(line.Number, line.Entry.At, line.Entry.Account, note));
         if (line.Entry.IsWitnessed())
@@ -193,12 +193,12 @@ public sealed class StudyLogFile : IStoredStudyLog, IHashChain
         }
     }
 
-    private Fault DescribeDamage(string what) => Describe(what, "Restore it from a backup.");
+    private Fault CreateDamageFault(string what) => CreateFault(what, "Restore it from a backup.");
 
-    private Fault Describe(string what, string fix) => new(HospitalFaults.StudyLogUnusable,
+    private Fault CreateFault(string what, string fix) => new(HospitalFaults.StudyLogUnusable,
         $"The study log cannot be read, so nothing leaves this hospital. {what}", _file.LinesPath, fix);
 
-    private static void NameEvents(JsonTypeInfo type)
+    private static void ConfigureEventTypes(JsonTypeInfo type)
     {
         if (type.Type != typeof(StudyEvent))
             return;

@@ -89,7 +89,7 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
         };
         if (!run.Job.HasNoise)
             return entry;
-        var cost = run.Price();
+        var cost = run.ComputePrivacyCost();
         var epsilon = double.Parse(NumberText.Above(cost.Epsilon, EpsilonDigits), CultureInfo.InvariantCulture);
         return entry with { Epsilon = epsilon, Delta = cost.Delta };
     }

@@ -26,13 +26,13 @@ public sealed record HospitalSite(
     public IJobStore Store { get; init; } = new MemoryJobStore();
 
     /// <summary>Makes the protection of one job's vectors. Only a large simulation sets another one.</summary>
-    public Func<ISumProtection> Protect { get; init; } = () => new SecureAggregationClient();
+    public Func<ISumProtection> CreateSumProtection { get; init; } = () => new SecureAggregationClient();
 
     /// <summary>
     /// Lets the hospitals of one process share a job history, so that each aggregate is applied only once. Only a
     /// simulation sets this.
     /// </summary>
-    public IJobHistoryCache? Folds { get; init; }
+    public IJobHistoryCache? SharedHistory { get; init; }
 
     /// <inheritdoc cref="HospitalPolicy.ReviewsResults"/>
     public bool ReviewsResults => Privacy?.Policy.ReviewsResults == true;
@@ -60,7 +60,7 @@ public sealed record HospitalSite(
     /// <summary>
     /// This site with the current list of members. Call this before a new attempt at a round, never during one.
     /// </summary>
-    public HospitalSite Renewed()
+    public HospitalSite WithCurrentRoster()
     {
         if (Security.Newest?.Invoke() is not { } roster || ReferenceEquals(roster, Security.Roster))
             return this;
@@ -83,9 +83,9 @@ public sealed record HospitalSite(
     }
 
     /// <summary>What <see cref="JobAuthorizer"/> must know, under the rules that this site has.</summary>
-    public HospitalFacts Describe(DateTimeOffset now)
+    public HospitalFacts GetFacts(DateTimeOffset now)
     {
-        var facts = new HospitalFacts(Hospital, Renewed().Security.Roster, now) { Limits = Updates };
+        var facts = new HospitalFacts(Hospital, WithCurrentRoster().Security.Roster, now) { Limits = Updates };
         return Privacy is null ? facts : facts with
         {
             Limits = Privacy.Policy.Updates,
@@ -96,11 +96,11 @@ public sealed record HospitalSite(
         };
     }
 
-    /// <summary>As <see cref="Describe"/>, but reads the policy and the clock. Only for the agent's workers.</summary>
+    /// <summary>As <see cref="GetFacts"/>, but reads the policy and the clock. Only for the agent's workers.</summary>
     public HospitalFacts GatherFacts()
     {
         var current = ReadPrivacy is null ? this : With(ReadPrivacy());
-        return current.Describe(Studies!.Clock.GetUtcNow());
+        return current.GetFacts(Studies!.Clock.GetUtcNow());
     }
 
     /// <summary>Gets an entry before anything leaves the hospital. Null in a simulation.</summary>
@@ -113,7 +113,7 @@ public sealed record HospitalSite(
     public IncidentRecorder? Readings { get; init; }
 
     /// <summary>Gets the name of a job and its outcome, unless the hospital disputes it. It never throws.</summary>
-    public Action<string, JobOutcome> KeepResult { get; init; } = (_, _) => { };
+    public Action<string, JobOutcome> StoreResult { get; init; } = (_, _) => { };
 
     /// <summary>How many jobs may run a program of this hospital at the same time; at least 1.</summary>
     public int ProgramsAtOnce { get; init; } = 1;

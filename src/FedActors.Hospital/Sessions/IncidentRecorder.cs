@@ -20,9 +20,9 @@ namespace FedActors.Hospital.Sessions;
 public sealed class IncidentRecorder(
     IStoredStudyLog studyLog, IJobStore store, TimeProvider clock, Action<Effect.Log> log)
 {
-    private readonly Lock _writing = new();
-    private readonly ConcurrentQueue<StudyEvent.ReadingFailed> _unwritten = [];
-    private readonly HashSet<string> _reading = [];
+    private readonly Lock _writeLock = new();
+    private readonly ConcurrentQueue<StudyEvent.ReadingFailed> _unwrittenFailures = [];
+    private readonly HashSet<string> _jobsReadingData = [];
     private readonly Stack<string> _obsoleteMarkers = [];
     private bool _hasFoundCrashes;
     private bool _isClosed;
@@ -51,22 +51,22 @@ public sealed class IncidentRecorder(
     /// <exception cref="FaultException">The marker cannot be written, so the job must not read.</exception>
     public MonitoredDataAccess Begin(RoundId id, DateTimeOffset lateFrom, CancellationToken cancellationToken)
     {
-        lock (_writing)
+        lock (_writeLock)
         {
             Check();
-            store.Write(id.Job, JobFileKind.Reading, WriteMarker(id));
-            _reading.Add(id.Job);
+            store.Write(id.Job, JobFileKind.Reading, EncodeMarker(id));
+            _jobsReadingData.Add(id.Job);
         }
         return new MonitoredDataAccess(this, id, lateFrom, cancellationToken);
     }
 
     /// <summary>Makes a manipulated fit an incident, unless its job has an open one. A fault goes to the log, because
     /// the hub must see no difference.</summary>
-    public void ReportSteering(RoundId id)
+    public void ReportManipulatedFit(RoundId id)
     {
-        lock (_writing)
+        lock (_writeLock)
         {
-            if (!studyLog.Read().Incidents.HasSteeredFit(id.Job) && !_unwritten.Any(other => other.Job == id.Job))
+            if (!studyLog.Read().Incidents.HasSteeredFit(id.Job) && !_unwrittenFailures.Any(other => other.Job == id.Job))
                 Report(id, DataAccessFailure.SteeredFit);
             TrySave();
         }
@@ -75,22 +75,22 @@ public sealed class IncidentRecorder(
     /// <summary>The node stops as planned. That is no crash, and neither is what it does to open readings.</summary>
     public void Close()
     {
-        lock (_writing)
+        lock (_writeLock)
         {
-            foreach (var job in _reading.ToArray())
+            foreach (var job in _jobsReadingData.ToArray())
                 End(job);
             _isClosed = true;
         }
     }
 
     private void Report(RoundId id, DataAccessFailure kind, string cause = "") =>
-        _unwritten.Enqueue(new StudyEvent.ReadingFailed(Now, id.Job, id.Round, kind, cause));
+        _unwrittenFailures.Enqueue(new StudyEvent.ReadingFailed(Now, id.Job, id.Round, kind, cause));
 
     private void End(string job)
     {
-        lock (_writing)
+        lock (_writeLock)
         {
-            _reading.Remove(job);
+            _jobsReadingData.Remove(job);
             _obsoleteMarkers.Push(job);
             TrySave();
         }
@@ -111,15 +111,15 @@ public sealed class IncidentRecorder(
     // Writes the pending failures, and only then deletes the marker files, so that a crash loses no failure.
     private void Save()
     {
-        using var scope = _writing.EnterScope();
+        using var scope = _writeLock.EnterScope();
         if (_isClosed)
             return;
         if (!_hasFoundCrashes)
             FindCrashes();
-        while (_unwritten.TryPeek(out var failure))
+        while (_unwrittenFailures.TryPeek(out var failure))
         {
             Write(failure);
-            _unwritten.TryDequeue(out _);
+            _unwrittenFailures.TryDequeue(out _);
         }
         while (_obsoleteMarkers.TryPeek(out var job))
         {
@@ -134,7 +134,7 @@ public sealed class IncidentRecorder(
     {
         var crashes = store.ListJobs().Select(ReadMarker).OfType<StudyEvent.ReadingFailed>().ToList();
         foreach (var crash in crashes.DistinctBy(crash => crash.GetStudy()))
-            _unwritten.Enqueue(crash);
+            _unwrittenFailures.Enqueue(crash);
         foreach (var crash in crashes)
             _obsoleteMarkers.Push(crash.Job);
         _hasFoundCrashes = true;
@@ -152,7 +152,7 @@ public sealed class IncidentRecorder(
                 + "noise", [failure.Describe(), IncidentLog.InterruptionsPerIncident]));
     }
 
-    private ImmutableArray<ReadOnlyMemory<byte>> WriteMarker(RoundId id) =>
+    private ImmutableArray<ReadOnlyMemory<byte>> EncodeMarker(RoundId id) =>
         [BitConverter.GetBytes(Now.UtcTicks), BitConverter.GetBytes(id.Round)];
 
     private StudyEvent.ReadingFailed? ReadMarker(string job)

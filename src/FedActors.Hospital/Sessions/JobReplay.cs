@@ -21,10 +21,10 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     // A hub that sends false sums again and again must not fill the release record.
     private const int MaxRejections = 10;
 
-    private readonly List<SignedLedgerHead> _heads = [];
+    private readonly List<SignedLedgerHead> _unjournaledHeads = [];
     private GlobalModel _formerModel = GlobalModel.None;
     private long _nominalPatients;
-    private LastRelease? _last;
+    private LastRelease? _lastRelease;
     private bool? _hasLastResult;
     private bool _isClosed;
     private long _unstoredBytes;
@@ -36,7 +36,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     /// <inheritdoc cref="RoundProtocol.Upload.Stored"/>
     public int Stored { get; private set; }
 
-    public bool HasHeads => _heads.Count > 0;
+    public bool HasHeads => _unjournaledHeads.Count > 0;
 
     public bool IsStorageDue => HasHeads || IsStateDue;
 
@@ -45,7 +45,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     /// <summary>
     /// Checks that the hub's job is the approved job, and stores the hub's nominal number of patients.
     /// </summary>
-    public void Name(KeyProtocol.AnnouncementRequested request, SessionContext context)
+    public void AcceptJobAnnouncement(KeyProtocol.AnnouncementRequested request, SessionContext context)
     {
         if (request.Job != context.Job.Hash)
             throw new RoundRefusedException(DropReason.NotApproved, JobFaults.OfferNotSigned,
@@ -65,10 +65,10 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
         Math.Max(ReadLastRelease(context).Round, History?.Rounds.Count ?? 0);
 
     public LastRelease ReadLastRelease(SessionContext context) =>
-        _last ??= context.UseDisk(() => context.Site.Releases?.FindLast(context.JobName)) ?? LastRelease.None;
+        _lastRelease ??= context.UseDisk(() => context.Site.Releases?.FindLast(context.JobName)) ?? LastRelease.None;
 
     /// <summary>The release record has a vector for the next round.</summary>
-    public void NoteRelease() => _last = _last!.AfterVector(History!.NextRound, History.StateHash);
+    public void RecordRelease() => _lastRelease = _lastRelease!.AfterVector(History!.NextRound, History.StateHash);
 
     /// <summary>Checks that the job may go on. Without differential privacy, a second model would reveal the sums in
     /// between.</summary>
@@ -87,7 +87,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     /// Applies all aggregates that are available locally. Returns the request for what is still missing, or null if the
     /// history has reached the round of the question.
     /// </summary>
-    public IRoundAnswer? Reach(IRoundMessage question, SessionContext context)
+    public IRoundAnswer? CatchUp(IRoundMessage question, SessionContext context)
     {
         var id = question.Id;
         if (question is not RoundProtocol.Offered)
@@ -95,7 +95,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
         RequireNotAhead(id, ReadLastRelease(context).Round);
         if (History is null && !TryBegin(context))
             return new RoundProtocol.StartRequested(id, context.Hospital);
-        TakeShared(context);
+        TryAdoptSharedHistory(context);
         RequireNotAhead(id, History!.NextRound);
         if (History.NextRound < id.Round && question is RoundProtocol.Offered { Previous: { } previous }
             && previous.Offer.Id.Round == History.NextRound)
@@ -108,7 +108,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     public bool Awaits(RoundProtocol.Sums sums) => sums.Round == History?.NextRound;
 
     /// <summary>The bytes of the next round's sum; null if that round cannot have had this sum's offer.</summary>
-    public int? MeasureSum(SealedSum sum) => FindShape(sum.Offer)?.Bytes;
+    public int? GetSumLength(SealedSum sum) => FindShape(sum.Offer)?.Bytes;
 
     /// <inheritdoc cref="StartWeights.Expects"/>
     public bool ExpectsStart(Payload file, SessionContext context) =>
@@ -121,7 +121,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
         if (sums.Rounds.IsEmpty)
             throw new RoundRefusedException(DropReason.CannotCatchUp, SumFaults.CannotCatchUp,
                 $"The hub no longer has the sum of round {sums.Round}, which this hospital lacks.");
-        foreach (var sum in sums.Rounds.Take(before - sums.Round).TakeWhile(_ => !TakeShared(context)))
+        foreach (var sum in sums.Rounds.Take(before - sums.Round).TakeWhile(_ => !TryAdoptSharedHistory(context)))
             Update(sum, context);
     }
 
@@ -139,10 +139,10 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     /// </summary>
     public void Store(SessionContext context)
     {
-        var others = _heads.Where(head => head.Hospital != context.Hospital);
-        if (context.Witness.NewsIn([.. others], context.Roster) is [_, ..] newHeads)
+        var others = _unjournaledHeads.Where(head => head.Hospital != context.Hospital);
+        if (context.Witness.SelectNewVerifiedHeads([.. others], context.Roster) is [_, ..] newHeads)
             context.Effects.Write(new LedgerHeadsSeen(newHeads));
-        _heads.Clear();
+        _unjournaledHeads.Clear();
         if (!IsStateDue)
             return;
         context.Write(context.JobName, JobFileKind.State, History!.Write());
@@ -161,7 +161,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     }
 
     /// <summary>The bytes of the newest model; 0 if there is none.</summary>
-    public int MeasureModel() => History?.State.Weights.Bytes ?? 0;
+    public int GetModelLength() => History?.State.Weights.Bytes ?? 0;
 
     /// <summary>Leaves all models to the garbage collector. The session has ended.</summary>
     public void Forget()
@@ -180,7 +180,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     private bool TryBegin(SessionContext context)
     {
         var start = new StartWeights(_nominalPatients, context);
-        if ((context.Site.Folds?.Newest ?? start.TryBegin()) is not { } first)
+        if ((context.Site.SharedHistory?.Newest ?? start.TryBegin()) is not { } first)
             return false;
         Begin(() => first, context);
         return true;
@@ -188,14 +188,14 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
 
     private void Begin(Func<JobHistory> begin, SessionContext context)
     {
-        History = context.Site.Folds is { } shared ? shared.Begin(begin) : begin();
+        History = context.Site.SharedHistory is { } shared ? shared.Begin(begin) : begin();
         Stored = History.Rounds.Count;
     }
 
     // In a simulation, hospitals share one history. Adopts that history, and returns true, if it is ahead.
-    private bool TakeShared(SessionContext context)
+    private bool TryAdoptSharedHistory(SessionContext context)
     {
-        if (context.Site.Folds?.Newest is not { } shared || shared.NextRound <= History!.NextRound)
+        if (context.Site.SharedHistory?.Newest is not { } shared || shared.NextRound <= History!.NextRound)
             return false;
         History = shared;
         return true;
@@ -210,28 +210,28 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
         if (sum.Offer.Id == id && FindShape(sum.Offer) is { } shape
             && protection.Open(sum, shape, context, out isWellFormed) is { } words)
         {
-            next = context.Site.Folds is { } shared
+            next = context.Site.SharedHistory is { } shared
                 ? shared.Update(before, sum, () => before.Update(sum, words))
                 : before.Update(sum, words, buffers);
             buffers.ReturnIfRented(words);
         }
 
-        History = next ?? throw Reject(id, isWellFormed ? sum.ListHospitals() : [], context);
+        History = next ?? throw RecordRejection(id, isWellFormed ? sum.ListHospitals() : [], context);
         _formerModel = before.State.Weights;
         if (context.Job.Outline.HasNoise)
-            NoteHeads(sum);
-        if (sum.Vector.Words.IsLarge && context.Site.Folds is null)
+            RecordLedgerHeads(sum);
+        if (sum.Vector.Words.IsLarge && context.Site.SharedHistory is null)
             _unstoredBytes += sum.Vector.Words.Length;
     }
 
     // Only the newest heads matter.
-    private void NoteHeads(SealedSum sum)
+    private void RecordLedgerHeads(SealedSum sum)
     {
         if (sum.Contributions[0].Note is null)
             return;
         var heads = sum.Contributions.Select(part => part.Note).OfType<SignedLedgerHead>().ToList();
-        _heads.RemoveAll(old => heads.Exists(head => head.Hospital == old.Hospital));
-        _heads.AddRange(heads);
+        _unjournaledHeads.RemoveAll(old => heads.Exists(head => head.Hospital == old.Hospital));
+        _unjournaledHeads.AddRange(heads);
     }
 
     // Null if no round of this job can have had this offer.
@@ -239,7 +239,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     {
         try
         {
-            return History!.NextStep is null ? null : History.Describe(History.Plan(offer.Participants));
+            return History!.NextStep is null ? null : History.GetSumShape(History.PlanRound(offer.Participants));
         }
         catch (Exception e) when (e is FaultException or ArgumentException)
         {
@@ -247,10 +247,10 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
         }
     }
 
-    private RoundRefusedException Reject(RoundId id, ImmutableArray<HospitalId> hospitals, SessionContext context)
+    private RoundRefusedException RecordRejection(RoundId id, ImmutableArray<HospitalId> hospitals, SessionContext context)
     {
         var entry = ReleaseEntry.DescribeRejection(context.Authorization, id, hospitals);
-        _last = ReadLastRelease(context).After(entry);
+        _lastRelease = ReadLastRelease(context).After(entry);
         if (_rejections++ < MaxRejections)
         {
             context.Effects.Error("{Hospital} rejects the sum of {RoundId}. {Note}", context.Hospital, id, entry.Note);

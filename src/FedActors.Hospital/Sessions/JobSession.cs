@@ -23,15 +23,15 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
 {
     private readonly JobReplay _replay = new(protection, buffers);
     private readonly ProgressReporter _reporter = new();
-    private readonly HashSet<FaultNumber?> _logged = [];
+    private readonly HashSet<FaultNumber?> _loggedFaults = [];
 
     // The hub's request that waits for missing aggregates, or for the job's starting model.
-    private Question? _waiting;
+    private Question? _pendingRequest;
 
     // The unmasked update, cached for another attempt of the same round.
-    private CachedVector? _kept;
-    private Sent? _sent;
-    private LentWords? _lent;
+    private CachedVector? _cachedUpdate;
+    private Sent? _lastAnswer;
+    private LentWords? _leasedUpload;
 
     /// <summary>Handles a request, and adds the answers to the call's effects. It never throws.</summary>
     public void Handle(object request, SessionContext context)
@@ -64,9 +64,9 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
     {
         protection.Dispose();
         _reporter.Dispose();
-        ForgetVector();
-        _sent = null;
-        _lent = null;
+        ClearCachedUpdate();
+        _lastAnswer = null;
+        _leasedUpload = null;
         _replay.Forget();
         buffers.Clear();
     }
@@ -74,7 +74,7 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
     // The question that a refusal answers; null if nobody waits.
     private Question? FindQuestion(object request, SessionContext context) => request switch
     {
-        RoundProtocol.Sums or RoundProtocol.StartSent => _waiting,
+        RoundProtocol.Sums or RoundProtocol.StartSent => _pendingRequest,
         RoundProtocol.AttemptClosed or RoundProtocol.JobClosed => null,
         IRoundMessage message => new Question(message, context.Sender),
         SessionRequest.Mask mask =>
@@ -92,7 +92,7 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
         switch (request)
         {
             case KeyProtocol.AnnouncementRequested requested:
-                _replay.Name(requested, context);
+                _replay.AcceptJobAnnouncement(requested, context);
                 protection.Exchange(requested, _replay.FindLastRound(context), context);
                 break;
             case KeyProtocol.Members or KeyProtocol.AllKeys:
@@ -101,11 +101,11 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
             case RoundProtocol.Offered or ResultProtocol.ResultRequested or ResultProtocol.ResultOffered:
                 Answer(new Question((IRoundMessage)request, context.Sender), context);
                 break;
-            case RoundProtocol.Sums sums when _waiting is not null && _replay.Awaits(sums):
-                ApplySums(sums, _waiting, context);
+            case RoundProtocol.Sums sums when _pendingRequest is not null && _replay.Awaits(sums):
+                ApplySums(sums, _pendingRequest, context);
                 break;
-            case RoundProtocol.StartSent start when _waiting is not null && _replay.History is null:
-                ApplyStart(start, _waiting, context);
+            case RoundProtocol.StartSent start when _pendingRequest is not null && _replay.History is null:
+                ApplyStart(start, _pendingRequest, context);
                 break;
             case RoundProtocol.Inbox or RoundProtocol.Survivors or RoundProtocol.UnmaskRequest:
                 Send(protection.Answer((IRoundMessage)request, context), context);
@@ -137,8 +137,8 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
             case SessionRequest.Mask mask:
                 Mask(mask, context);
                 break;
-            case SessionRequest.Repeat repeat when _sent?.Offer == repeat.Offer.Hash:
-                context.Reply(_sent.Answer);
+            case SessionRequest.Repeat repeat when _lastAnswer?.Offer == repeat.Offer.Hash:
+                context.Reply(_lastAnswer.Answer);
                 break;
             case SessionRequest.Repeat:
                 throw new RoundRefusedException(
@@ -163,7 +163,7 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
     private void ApplySums(RoundProtocol.Sums sums, Question waiting, SessionContext context)
     {
         var payload = sums.GetPayload();
-        var expectedLength = payload.IsInMemory ? null : _replay.MeasureSum(sums.Rounds[0]);
+        var expectedLength = payload.IsInMemory ? null : _replay.GetSumLength(sums.Rounds[0]);
         if (expectedLength is { } length && length == payload.Length)
         {
             context.Effects.Send(context.Sender, new ExpectedFile(sums, length) { Buffers = buffers });
@@ -196,21 +196,21 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
     {
         var message = question.Message;
         var key = protection.RequireGeneration(question.Generation, context);
-        _waiting = null;
+        _pendingRequest = null;
         RequireRecordCapacity(context);
         // End the previous attempt first, because the next aggregate reuses the buffer of its upload.
-        if (_sent is not null && _sent.Answer.Id.IsBefore(message.Id))
-            EndAttempt(_sent.Answer.Id);
-        if (_replay.Reach(message, context) is { } request)
+        if (_lastAnswer is not null && _lastAnswer.Answer.Id.IsBefore(message.Id))
+            EndAttempt(_lastAnswer.Answer.Id);
+        if (_replay.CatchUp(message, context) is { } request)
         {
-            _waiting = question;
+            _pendingRequest = question;
             context.Effects.Send(question.Sender, request);
             return;
         }
 
         var history = _replay.History!;
-        if (_kept?.Round < history.NextRound)
-            ForgetVector();
+        if (_cachedUpdate?.Round < history.NextRound)
+            ClearCachedUpdate();
         if (message is RoundProtocol.Offered offered)
             DeriveStep(offered, history, question.Sender, context);
         else
@@ -233,9 +233,9 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
         object answer = question.Message switch
         {
             ResultProtocol.ResultOffered { Result.Content.IsInMemory: false } named =>
-                ResultSigner.Expect(named, history, key, context),
+                ResultSigner.ExpectDownload(named, history, key, context),
             ResultProtocol.ResultOffered offered =>
-                ResultSigner.Judge(offered, history, key, protection.ChooseReleaseRule(history, context), context),
+                ResultSigner.VerifyAndSign(offered, history, key, protection.ChooseReleaseRule(history, context), context),
             var requested => ResultSigner.Propose(requested.Id, history, key, context),
         };
         context.Effects.Send(question.Sender, answer);
@@ -259,12 +259,12 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
         if (offer.Draw != draw)
             throw new RoundRefusedException(
                 new RoundRefusal(DropReason.OtherDraw, "The step needs other hospitals.") { Subject = draw });
-        var round = history.Plan(offer.Participants);
+        var round = history.PlanRound(offer.Participants);
         var last = _replay.ReadLastRelease(context);
         protection.Check(offer, round, last, context);
-        if (last.Round == offer.Id.Round && KeepsVector(context))
-            _kept ??= CachedVector.Read(context);
-        var hasVector = _kept?.Plan == history.Describe(round).Plan;
+        if (last.Round == offer.Id.Round && ShouldCacheUpdate(context))
+            _cachedUpdate ??= CachedVector.Read(context);
+        var hasVector = _cachedUpdate?.Plan == history.GetSumShape(round).Plan;
         context.Tell(new SessionNotification.StepDerived(offered, round, hasVector, sender));
     }
 
@@ -278,28 +278,28 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
         }
 
         _replay.ReturnFormerModel();
-        ForgetAnswer();
-        var shape = history.Describe(mask.Round);
-        _replay.NoteRelease();
-        var vector = mask.Update ?? _kept!.Vector;
-        if (KeepsVector(context))
+        ClearLastAnswer();
+        var shape = history.GetSumShape(mask.Round);
+        _replay.RecordRelease();
+        var vector = mask.Update ?? _cachedUpdate!.Vector;
+        if (ShouldCacheUpdate(context))
         {
             if (mask.Update is not null)
             {
-                ForgetVector();
-                _kept = new CachedVector(history.NextRound, shape.Plan, vector);
+                ClearCachedUpdate();
+                _cachedUpdate = new CachedVector(history.NextRound, shape.Plan, vector);
             }
 
             // An external training program may compute a different update after a crash, so store this one. Its rounds
             // are long, so the write costs little.
             if (history.Run.Limits.StartsProcess)
-                _kept = _kept!.Store(context);
+                _cachedUpdate = _cachedUpdate!.Store(context);
             vector = CopyPadded(vector, shape.Bytes);
         }
 
         var answer = Send(protection.Mask(mask.Offer, shape, vector, context), context);
         if (protection.RepeatsAnswers)
-            _sent = new Sent(mask.Offer.Hash, answer);
+            _lastAnswer = new Sent(mask.Offer.Hash, answer);
     }
 
     private byte[] CopyPadded(byte[] vector, int length)
@@ -310,20 +310,20 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
         return copy;
     }
 
-    private RoundProtocol.Upload Lend(RoundProtocol.Upload upload)
+    private RoundProtocol.Upload LeaseUploadBuffer(RoundProtocol.Upload upload)
     {
         var words = upload.Vector.Words;
         if (!words.IsLarge || !protection.RepeatsAnswers)
             return upload;
-        _lent ??= new LentWords(words.Bytes, new BufferLease());
-        var lent = new Payload.Lent(words.Length, words.Bytes, words.File, _lent.Loan);
+        _leasedUpload ??= new LentWords(words.Bytes, new BufferLease());
+        var lent = new Payload.Lent(words.Length, words.Bytes, words.File, _leasedUpload.Loan);
         return upload with { Vector = upload.Vector with { Words = lent } };
     }
 
     private IRoundAnswer Send(IRoundAnswer answer, SessionContext context)
     {
         if (answer is RoundProtocol.Upload upload)
-            answer = Lend(upload) with { Iteration = _replay.History!.NextStep!.Iteration, Stored = _replay.Stored };
+            answer = LeaseUploadBuffer(upload) with { Iteration = _replay.History!.NextStep!.Iteration, Stored = _replay.Stored };
         context.Reply(answer);
         if (answer is RoundProtocol.Upload && _replay.IsStorageDue)
             context.Tell(new SessionNotification.StorageDue());
@@ -345,48 +345,48 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
     {
         if (question is null)
             return;
-        if (question == _waiting)
-            _waiting = null;
+        if (question == _pendingRequest)
+            _pendingRequest = null;
         var id = question.Message.Id;
         var isRoutine = refusal.Reason is DropReason.Done or DropReason.OtherDraw or DropReason.NeedsKeys;
-        if (!isRoutine && _logged.Add(refusal.Number))
+        if (!isRoutine && _loggedFaults.Add(refusal.Number))
             context.Effects.Warn("{Hospital} leaves {RoundId} out: {Reason}", context.Hospital, id, refusal.Detail);
         context.Effects.Send(question.Sender, refusal.ToMessage(id, context.Hospital));
     }
 
     private void EndAttempt(RoundId id)
     {
-        if (_waiting?.Message.Id == id)
-            _waiting = null;
-        if (_sent?.Answer.Id == id)
-            ForgetAnswer();
+        if (_pendingRequest?.Message.Id == id)
+            _pendingRequest = null;
+        if (_lastAnswer?.Answer.Id == id)
+            ClearLastAnswer();
     }
 
-    private void ForgetAnswer()
+    private void ClearLastAnswer()
     {
-        _sent = null;
+        _lastAnswer = null;
         protection.EndAttempt();
-        if (_lent is not null && _lent.Loan.TryEnd())
-            buffers.ReturnIfRented(_lent.Words.AsMemory());
-        _lent = null;
+        if (_leasedUpload is not null && _leasedUpload.Loan.TryEnd())
+            buffers.ReturnIfRented(_leasedUpload.Words.AsMemory());
+        _leasedUpload = null;
     }
 
-    private void ForgetVector()
+    private void ClearCachedUpdate()
     {
-        buffers.Return(_kept?.Vector);
-        _kept = null;
+        buffers.Return(_cachedUpdate?.Vector);
+        _cachedUpdate = null;
     }
 
     // With differential privacy, each attempt has a new update and a new charge.
-    private bool KeepsVector(SessionContext context) => !context.Job.Outline.HasNoise && protection.RepeatsAnswers;
+    private bool ShouldCacheUpdate(SessionContext context) => !context.Job.Outline.HasNoise && protection.RepeatsAnswers;
 
     // The hub can end a session in many ways. The kept update must survive each of them.
     private void Close(SessionContext context)
     {
-        var modelBytes = _replay.MeasureModel();
+        var modelBytes = _replay.GetModelLength();
         try
         {
-            _kept?.Store(context);
+            _cachedUpdate?.Store(context);
         }
         finally
         {
@@ -411,7 +411,7 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
 
     private void DeleteFiles(SessionContext context) => context.UseDisk(() =>
     {
-        ForgetVector();
+        ClearCachedUpdate();
         context.Site.Store.Delete(context.JobName, JobFileKind.Vector);
         context.Site.Store.Delete(context.JobName, JobFileKind.State);
         context.Site.Store.Delete(context.JobName, JobFileKind.Keys);

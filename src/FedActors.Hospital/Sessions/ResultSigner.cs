@@ -22,13 +22,13 @@ internal static class ResultSigner
 {
     // Each held result is an entry in the study log, and an alert. A hub that offers two in turn must not flood the
     // officer.
-    private const int MaxUnread = 10;
+    private const int MaxUnreadResults = 10;
 
     /// <summary>The hospital's own outcome, under a new key.</summary>
     public static ResultProtocol.ResultProposed Propose(
         RoundId id, JobHistory history, SecretKey jobKey, SessionContext context)
     {
-        var local = history.Conclude(context.StudyHospitals);
+        var local = history.CreateOutcome(context.StudyHospitals);
         // Prefer an equivalent outcome that was already signed. Floating-point results can differ in the last bits
         // between platforms, and hospitals that have signed accept no other bytes.
         if (StoredResult.Read(context.JobName, context) is { } stored && JobOutcome.Parse(stored.Outcome) is { } signed
@@ -43,29 +43,29 @@ internal static class ResultSigner
     }
 
     /// <summary>Lets the hospital fetch an offered result, if it is as long as the hospital's own.</summary>
-    public static ExpectedFile Expect(
+    public static ExpectedFile ExpectDownload(
         ResultProtocol.ResultOffered offered, JobHistory history, SecretKey jobKey, SessionContext context)
     {
-        using var key = offered.Result.Unwrap(jobKey, history.Link) ?? throw RefuseResult();
-        var local = history.Conclude(context.StudyHospitals).ToBytes();
+        using var key = offered.Result.Unwrap(jobKey, history.Link) ?? throw CreateBadResultException();
+        var local = history.CreateOutcome(context.StudyHospitals).ToBytes();
         var length = Cipher.MeasurePadded(OutcomePadding.Measure(history, local.Length));
-        return offered.Result.Content.Length == length ? new ExpectedFile(offered, length) : throw RefuseResult();
+        return offered.Result.Content.Length == length ? new ExpectedFile(offered, length) : throw CreateBadResultException();
     }
 
     /// <summary>Compares another hospital's outcome with this one's, records the verdict, and signs it.</summary>
-    public static ResultProtocol.ResultAnswered Judge(
+    public static ResultProtocol.ResultAnswered VerifyAndSign(
         ResultProtocol.ResultOffered offered, JobHistory history, SecretKey jobKey, ReleaseRule rule,
         SessionContext context)
     {
-        using var key = offered.Result.Unwrap(jobKey, history.Link) ?? throw RefuseResult();
+        using var key = offered.Result.Unwrap(jobKey, history.Link) ?? throw CreateBadResultException();
         var bytes = ResultPart.Outcome.Decrypt(key, offered.Result.Content.Bytes);
         if (bytes is null || JobOutcome.Parse(bytes) is not { } proposed
             || offered.Result.HasFailed != (proposed.Fault is not null))
-            throw RefuseResult();
+            throw CreateBadResultException();
 
         var claim = proposed.Claim(context.Authorization.Study, context.Job);
         var signed = FindSigned(claim, context);
-        var difference = history.Conclude(context.StudyHospitals).FindDifference(proposed);
+        var difference = history.CreateOutcome(context.StudyHospitals).FindDifference(proposed);
         var name = offered.Result.Name();
         var stored = new StoredResult(context.Job.Hash, bytes, [])
         {
@@ -73,7 +73,7 @@ internal static class ResultSigner
             Key = key.Span.ToArray(),
             Hold = rule,
             Room = OutcomePadding.Measure(history, bytes.Length),
-            PaddedModelLength = history.MeasurePaddedModelLength(),
+            PaddedModelLength = history.GetPaddedModelLength(),
         };
         var answer = difference is null
             ? Agree(claim, proposed, stored, signed, history, context)
@@ -110,7 +110,7 @@ internal static class ResultSigner
         return new ResultProtocol.Released(request.Id, context.Hospital, request.Result, wrappedKeys, model);
     }
 
-    private static RoundRefusedException RefuseResult() => new(DropReason.Withdrew, SumFaults.SecaggMalformed,
+    private static RoundRefusedException CreateBadResultException() => new(DropReason.Withdrew, SumFaults.SecaggMalformed,
         "The offered result cannot be opened, or belongs to other sums than this hospital has folded.");
 
     private static StoredResult LiftHold(
@@ -152,13 +152,13 @@ internal static class ResultSigner
         if (signed is null && context.Site.ReviewsResults)
             RequireReview(claim.Result, outcome, context);
 
-        var answer = signed is null ? null : FindOwn(signed, context);
+        var answer = signed is null ? null : FindLocalAnswer(signed, context);
         answer ??= Sign(claim, ResultVerdict.Computed, detail: "", context);
         var hasModel = outcome.Model != default;
         context.Write(
             context.JobName, JobFileKind.Model, hasModel ? history.State.Weights.ToBytes().AsMemory() : default);
         (result with { Answers = [answer.ToBytes()] }).Write(context.JobName, context);
-        context.Site.KeepResult(context.JobName, outcome);
+        context.Site.StoreResult(context.JobName, outcome);
         context.Effects.Info("{Hospital} signed for job {Job} that it {Verdict}. Release record: link {Link}",
             context.Hospital, context.JobName, ResultAnswer.Describe(answer.Verdict), answer.Link);
         return answer;
@@ -171,9 +171,9 @@ internal static class ResultSigner
         var job = studyLog.Read().FindJob(context.JobName)!;
         if (job.Accepted?.Result == result)
             return;
-        if (job.Held?.Result != result && job.UnreadResults < MaxUnread)
+        if (job.Held?.Result != result && job.UnreadResults < MaxUnreadResults)
         {
-            context.Site.KeepResult(context.JobName, outcome);
+            context.Site.StoreResult(context.JobName, outcome);
             context.UseDisk(() =>
             {
                 studyLog.Write(_ => new StudyEvent.ResultHeld(context.Now, context.JobName, result));
@@ -186,7 +186,7 @@ internal static class ResultSigner
             DropReason.Held, SumFaults.ResultHeld, "The result waits for the data officer.");
     }
 
-    private static ResultAnswer? FindOwn(StoredResult stored, SessionContext context) =>
+    private static ResultAnswer? FindLocalAnswer(StoredResult stored, SessionContext context) =>
         ResultAnswer.Parse(stored.Answers[0]) is { } first && first.Hospital == context.Hospital ? first : null;
 
     private static ResultAnswer Disagree(ResultClaim claim, string difference, SessionContext context)

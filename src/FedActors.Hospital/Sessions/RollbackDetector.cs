@@ -30,15 +30,15 @@ public sealed class RollbackDetector(
     public sealed record Exchanged(HeadsRemembered Answer);
 
     private readonly Lock _gate = new();
-    private readonly Digest _run = DrawRun(site);
-    private readonly List<RecordHead> _unchecked = [];                          // until the records can be used
-    private RecordWitness _others = RecordWitness.Empty.Remember(remembered);
-    private RecordWitness _atHub = RecordWitness.Empty;
-    private RecordHead? _signed;
-    private RecordHead? _announced;
+    private readonly Digest _runId = GenerateRunId(site);
+    private readonly List<RecordHead> _uncheckedHeads = [];                          // until the records can be used
+    private RecordWitness _peerHeads = RecordWitness.Empty.Remember(remembered);
+    private RecordWitness _headsAtHub = RecordWitness.Empty;
+    private RecordHead? _lastSignedHead;
+    private RecordHead? _announcedHead;
     private RecordHead? _lastGap;
     private bool _isUnsaved;
-    private volatile bool _hasHeard;
+    private volatile bool _hasReceivedAllHeads;
     private volatile Fault? _problem;
 
     /// <summary>Stores the other hospitals' heads. It returns false if it cannot.</summary>
@@ -48,7 +48,7 @@ public sealed class RollbackDetector(
     public Action<long> OnWitnessed { get; init; } = _ => { };
 
     /// <summary>Whether the hub has shown all heads since this start.</summary>
-    public bool HasHeard => _hasHeard;
+    public bool HasReceivedAllHeads => _hasReceivedAllHeads;
 
     /// <summary>Why the records cannot be compared or marked; null if they can. Nothing leaves meanwhile.</summary>
     public Fault? Problem => _problem;
@@ -64,20 +64,20 @@ public sealed class RollbackDetector(
         using var scope = _gate.EnterScope();
         if (shown is not null)
         {
-            Take(shown.Heads);
-            _atHub = RecordWitness.Empty.Remember(shown.Heads.Take(RecordWitness.MaxHeads));
+            AcceptHeads(shown.Heads);
+            _headsAtHub = RecordWitness.Empty.Remember(shown.Heads.Take(RecordWitness.MaxHeads));
         }
         var localHead = TrySign();
-        _hasHeard |= shown?.Complete == _run;
-        if (localHead is not null && _atHub.Of(site.Hospital).Exists(head => head.StudyLog == localHead.StudyLog))
+        _hasReceivedAllHeads |= shown?.Complete == _runId;
+        if (localHead is not null && _headsAtHub.GetHeads(site.Hospital).Exists(head => head.StudyLog == localHead.StudyLog))
             OnWitnessed(localHead.StudyLog.Entries);
         // A job adds releases in each round. If each answer named them, the hub would show the new head to the other
         // hospitals, and these would answer with theirs, without end. So an answer repeats the last own head,
         // unless the study log has changed, or the hospital announces its head unasked.
-        if (shown is null || localHead?.StudyLog != _announced?.StudyLog)
-            _announced = localHead;
-        var heads = _others.ListAll().Where(_atHub.Lacks).Prepend(_announced).OfType<RecordHead>();
-        var waiting = _hasHeard ? default : _run;
+        if (shown is null || localHead?.StudyLog != _announcedHead?.StudyLog)
+            _announcedHead = localHead;
+        var heads = _peerHeads.ListAll().Where(_headsAtHub.Lacks).Prepend(_announcedHead).OfType<RecordHead>();
+        var waiting = _hasReceivedAllHeads ? default : _runId;
         return new Exchanged(new HeadsRemembered(site.Hospital, waiting, [.. heads.Take(RecordWitness.MaxHeads)]));
     }
 
@@ -88,21 +88,21 @@ public sealed class RollbackDetector(
     {
         using var scope = _gate.EnterScope();
         foreach (var envelope in envelopes)
-            Take(envelope.Heads.Take(RecordWitness.MaxRuns + 1));
+            AcceptHeads(envelope.Heads.Take(RecordWitness.MaxRuns + 1));
         return Sign();
     }
 
     /// <summary>The heads for the envelope to one member of a key generation.</summary>
     /// <param name="localHead">As <see cref="Sign"/> has returned it.</param>
     /// <param name="members">Sorted.</param>
-    public ImmutableArray<RecordHead> Testify(
+    public ImmutableArray<RecordHead> ListHeadsFor(
         RecordHead localHead, HospitalId receiver, ImmutableArray<HospitalId> members)
     {
         using var scope = _gate.EnterScope();
-        var receiverHeads = LedgerWitness.Watched(site.Hospital, members).Contains(receiver)
-            ? _others.Of(receiver)
+        var receiverHeads = LedgerWitness.ListWatchedHospitals(site.Hospital, members).Contains(receiver)
+            ? _peerHeads.GetHeads(receiver)
             : [];
-        return LedgerWitness.Watched(receiver, members).Contains(site.Hospital)
+        return LedgerWitness.ListWatchedHospitals(receiver, members).Contains(site.Hospital)
             ? [localHead, .. receiverHeads]
             : [.. receiverHeads];
     }
@@ -113,7 +113,7 @@ public sealed class RollbackDetector(
     public RecordHead? RequireCompared()
     {
         using var scope = _gate.EnterScope();
-        return _unchecked.Count > 0 ? Sign() : _signed;
+        return _uncheckedHeads.Count > 0 ? Sign() : _lastSignedHead;
     }
 
     /// <summary>The head of the records as they are now.</summary>
@@ -137,7 +137,7 @@ public sealed class RollbackDetector(
         }
     }
 
-    private static Digest DrawRun(HospitalSite site)
+    private static Digest GenerateRunId(HospitalSite site)
     {
         Span<byte> bytes = stackalloc byte[Digest.Size];
         site.Security.Random.Fill(bytes);
@@ -157,19 +157,19 @@ public sealed class RollbackDetector(
     }
 
     // A former key may be stolen. So only the present key's heads count, or a thief could end all approvals.
-    private void Take(IEnumerable<RecordHead> heads)
+    private void AcceptHeads(IEnumerable<RecordHead> heads)
     {
         var headsByIsLocal = heads.Take(RecordWitness.MaxHeads).ToLookup(head => head.Hospital == site.Hospital);
-        foreach (var head in headsByIsLocal[true].Where(head => !_unchecked.Exists(head.HasSameEnds)))
+        foreach (var head in headsByIsLocal[true].Where(head => !_uncheckedHeads.Exists(head.HasSameEnds)))
         {
-            if (_unchecked.Count < RecordWitness.MaxHeads && head.IsSignedBy(site.Security.Key.Public))
-                _unchecked.Add(head);
+            if (_uncheckedHeads.Count < RecordWitness.MaxHeads && head.IsSignedBy(site.Security.Key.Public))
+                _uncheckedHeads.Add(head);
         }
 
-        var newHeads = _others.NewsIn(headsByIsLocal[false], site.Renewed().Security.Roster);
-        _others = _others.Remember(newHeads);
+        var newHeads = _peerHeads.SelectNewVerifiedHeads(headsByIsLocal[false], site.WithCurrentRoster().Security.Roster);
+        _peerHeads = _peerHeads.Remember(newHeads);
         if (_isUnsaved || !newHeads.IsEmpty)
-            _isUnsaved = !Save(_others.ListAll());
+            _isUnsaved = !Save(_peerHeads.ListAll());
     }
 
     // Files can also be replaced under a running node. So the last head of this run is always among the witnesses'.
@@ -178,27 +178,27 @@ public sealed class RollbackDetector(
         var studyLogLinks = studyLog.ReadLinks();
         var releaseLinks = releases.ReadLinks();
         var state = StudyLog.Read();
-        var lostHead = _unchecked.Append(_signed).OfType<RecordHead>()
+        var lostHead = _uncheckedHeads.Append(_lastSignedHead).OfType<RecordHead>()
             .Where(head => !head.StudyLog.IsIn(studyLogLinks) || !head.Releases.IsIn(releaseLinks))
-            .Where(head => !state.Excuses(head)).MaxBy(head => head.Rank());
+            .Where(head => !state.IsKnownLoss(head)).MaxBy(head => head.Rank());
         if (lostHead is not null)
         {
             MarkRestored(lostHead, state, releaseLinks.Count);
             return CompareAndSign();
         }
 
-        _unchecked.Clear();
+        _uncheckedHeads.Clear();
         var head = new RecordHead(
-            site.Hospital, _run, state.Restore?.Generation
+            site.Hospital, _runId, state.Restore?.Generation
                 ?? 0, Now, ChainHead.Of(studyLogLinks), ChainHead.Of(releaseLinks))
         {
             Decisions = state.Decisions,
             RulesAt = state.Rules.LastOrDefault()?.At ?? default,
-            Left = state.ListLeft(),
+            Left = state.ListRefusedStudies(),
         };
-        if (_signed?.HasSameEnds(head) != true)
-            _signed = head.SignedBy(site.Security.Key);
-        return _signed!;
+        if (_lastSignedHead?.HasSameEnds(head) != true)
+            _lastSignedHead = head.SignedBy(site.Security.Key);
+        return _lastSignedHead!;
     }
 
     // Records the gap before the restore. After a crash between the two writes, the rollback is then detected again.
@@ -221,7 +221,7 @@ public sealed class RollbackDetector(
                 Loss = loss,
             };
         });
-        log(new Effect.Log(Severity.Error, "{Fault}", [StudyLog.Read().DescribeOldCopy(loss)]));
+        log(new Effect.Log(Severity.Error, "{Fault}", [StudyLog.Read().CreateRollbackFault(loss)]));
         site.Studies!.OnEnded();
     }
 }

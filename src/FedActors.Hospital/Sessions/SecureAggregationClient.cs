@@ -21,8 +21,8 @@ internal sealed class SecureAggregationClient : ISumProtection
     private JobKeys? _keys;
 
     // The hospitals whose newest announcement says that they review no result. The key file holds them too.
-    private ImmutableSortedSet<HospitalId> _automatic = [];
-    private Handshake? _greeting;
+    private ImmutableSortedSet<HospitalId> _nonReviewingHospitals = [];
+    private Handshake? _handshake;
     private KeyGeneration? _generation;
     private GuardedAttempt? _guarded;
 
@@ -30,14 +30,14 @@ internal sealed class SecureAggregationClient : ISumProtection
     {
         if (message is KeyProtocol.AnnouncementRequested request)
         {
-            context.Reply(Greet(request, lastRound, context));
+            context.Reply(BeginKeyExchange(request, lastRound, context));
             return;
         }
 
         // Connections repeat messages.
-        if (message is KeyProtocol.AllKeys { Generation: var named } && named != _greeting?.Exchange.Sent?.Generation)
+        if (message is KeyProtocol.AllKeys { Generation: var named } && named != _handshake?.Exchange.Sent?.Generation)
             return;
-        var handshake = _greeting ?? throw LackKeys();
+        var handshake = _handshake ?? throw CreateMissingKeysException();
         try
         {
             if (message is KeyProtocol.Members members)
@@ -47,13 +47,13 @@ internal sealed class SecureAggregationClient : ISumProtection
         }
         catch (Exception e) when (e is FaultException or RoundRefusedException)
         {
-            EndGreeting();
+            EndKeyExchange();
             throw;
         }
     }
 
     public SecretKey RequireGeneration(Digest generation, SessionContext context) =>
-        GetGeneration(context).Id == generation ? _keys!.Find(_generation!.KeyId)! : throw LackKeys();
+        GetGeneration(context).Id == generation ? _keys!.Find(_generation!.KeyId)! : throw CreateMissingKeysException();
 
     public void Check(RoundOffer offer, RoundTask round, LastRelease last, SessionContext context)
     {
@@ -94,7 +94,7 @@ internal sealed class SecureAggregationClient : ISumProtection
     {
         GetGeneration(context);
         if (_guarded is not { } attempt || attempt.Id != question.Id)
-            throw LackKeys();
+            throw CreateMissingKeysException();
         try
         {
             return question switch
@@ -121,20 +121,20 @@ internal sealed class SecureAggregationClient : ISumProtection
     // sum, because the results of all rounds share it.
     public ReleaseRule ChooseReleaseRule(JobHistory history, SessionContext context)
     {
-        var reviewers = history.Hospitals.Except(_automatic);
+        var reviewers = history.Hospitals.Except(_nonReviewingHospitals);
         var hasVoters = !context.Job.Outline.HasNoise && !history.Rounds.IsEmpty;
         return new ReleaseRule([.. reviewers], hasVoters ? history.Rounds[0].Included : []);
     }
 
     public void Dispose()
     {
-        EndGreeting();
+        EndKeyExchange();
         EndGeneration();
         _keys?.Dispose();
         _keys = null;
     }
 
-    private static RoundRefusedException LackKeys() => new(
+    private static RoundRefusedException CreateMissingKeysException() => new(
         DropReason.NeedsKeys, SumFaults.SecaggSecretsLost, "The hospital does not have the keys of this attempt.");
 
     // The masks cover the zeros too.
@@ -148,23 +148,23 @@ internal sealed class SecureAggregationClient : ISumProtection
         return padded;
     }
 
-    private KeyProtocol.AnnouncementSent Greet(
+    private KeyProtocol.AnnouncementSent BeginKeyExchange(
         KeyProtocol.AnnouncementRequested request, int lastRound, SessionContext context)
     {
-        if (_greeting?.Ticket != request.Ticket)
+        if (_handshake?.Ticket != request.Ticket)
         {
-            EndGreeting();
+            EndKeyExchange();
             _keys ??= LoadKeys(context);
-            var head = context.Job.Outline.HasNoise ? ShowLedger(request, context) : null;
+            var head = context.Job.Outline.HasNoise ? VerifyAndSignLedgerHead(request, context) : null;
             var reviews = context.Site.ReviewsResults;
             var exchange = new KeyExchange(context.Site.ToSigner(), context.Job.Hash, lastRound, reviews, head);
-            _greeting = new Handshake(request.Ticket, exchange, context.Witness);
+            _handshake = new Handshake(request.Ticket, exchange, context.Witness);
         }
-        return new KeyProtocol.AnnouncementSent(request.Id, request.Ticket, _greeting.Exchange.Announcement);
+        return new KeyProtocol.AnnouncementSent(request.Id, request.Ticket, _handshake.Exchange.Announcement);
     }
 
     // The ledger must contain every head that this hospital has signed.
-    private static SignedLedgerHead ShowLedger(KeyProtocol.AnnouncementRequested request, SessionContext context)
+    private static SignedLedgerHead VerifyAndSignLedgerHead(KeyProtocol.AnnouncementRequested request, SessionContext context)
     {
         var rules = context.Site.Privacy;
         var refusal = rules?.ForRound(context.Site.Security.Key.Public) is { } privacy
@@ -180,7 +180,7 @@ internal sealed class SecureAggregationClient : ISumProtection
         if (context.Site.RollbackDetector is { } rollbackDetector)
         {
             var ownHead = context.UseDisk(rollbackDetector.Sign);
-            handshake.Exchange.Testify = (receiver, all) => rollbackDetector.Testify(ownHead, receiver, all);
+            handshake.Exchange.GetWitnessedHeads = (receiver, all) => rollbackDetector.ListHeadsFor(ownHead, receiver, all);
         }
         var keys = handshake.Exchange.Answer(members, context.StudyHospitals, _keys!, context.Site.ToSigner());
         if (!context.Job.Outline.HasNoise)
@@ -195,7 +195,7 @@ internal sealed class SecureAggregationClient : ISumProtection
     {
         var isShown = announcement.Ledger is { } head && head.Hospital == announcement.Hospital
             && head.IsSignedBy(roster.KeyOf(announcement.Hospital)!);
-        var conflictingHead = witness.Against(announcement.Hospital, announcement.Ledger);
+        var conflictingHead = witness.FindConflictingHead(announcement.Hospital, announcement.Ledger);
         if (isShown && conflictingHead is null)
             return;
         var refusal = RoundRefusal.Of(DropReason.Withdrew, SumFaults.SecaggLedgerBehind,
@@ -206,12 +206,12 @@ internal sealed class SecureAggregationClient : ISumProtection
     private void Complete(KeyProtocol.AllKeys all, Handshake handshake, SessionContext context)
     {
         var generation = handshake.Exchange.Complete(all.Envelopes, _keys!, context.Site.ToSigner());
-        EndGreeting();
+        EndKeyExchange();
         EndGeneration();
         context.Tell(new SessionNotification.NewGeneration());
         var reviewing = generation.Announcements.Where(announcement => announcement.Reviews)
             .Select(keyAnnouncement => keyAnnouncement.Hospital);
-        _automatic = _automatic.Union(generation.Members).Except(reviewing);
+        _nonReviewingHospitals = _nonReviewingHospitals.Union(generation.Members).Except(reviewing);
         // Without its key file, the hospital must not upload.
         try
         {
@@ -228,7 +228,7 @@ internal sealed class SecureAggregationClient : ISumProtection
 
         ImmutableArray<SignedLedgerHead> heads =
             [.. generation.Announcements.Select(announcement => announcement.Ledger).OfType<SignedLedgerHead>()];
-        if (context.Witness.NewsIn(
+        if (context.Witness.SelectNewVerifiedHeads(
             heads.RemoveAll(head => head.Hospital == context.Hospital), context.Roster) is [_, ..] newHeads)
             context.Effects.Write(new LedgerHeadsSeen(newHeads));
     }
@@ -240,7 +240,7 @@ internal sealed class SecureAggregationClient : ISumProtection
             return keys;
         keys.Import(secret);
         CryptographicOperations.ZeroMemory(secret);
-        _automatic = [.. OutcomeJson.Read<HospitalId[]>(nonReviewingJson) ?? []];
+        _nonReviewingHospitals = [.. OutcomeJson.Read<HospitalId[]>(nonReviewingJson) ?? []];
         return keys;
     }
 
@@ -250,7 +250,7 @@ internal sealed class SecureAggregationClient : ISumProtection
         var secret = exported.Span.ToArray();
         try
         {
-            context.Write(context.JobName, JobFileKind.Keys, secret, OutcomeJson.Write(_automatic.ToArray()));
+            context.Write(context.JobName, JobFileKind.Keys, secret, OutcomeJson.Write(_nonReviewingHospitals.ToArray()));
         }
         finally
         {
@@ -262,13 +262,13 @@ internal sealed class SecureAggregationClient : ISumProtection
     {
         if (_generation?.HasSameMembers(context.Roster) == false)
             EndGeneration();
-        return _generation ?? throw LackKeys();
+        return _generation ?? throw CreateMissingKeysException();
     }
 
-    private void EndGreeting()
+    private void EndKeyExchange()
     {
-        _greeting?.Exchange.Dispose();
-        _greeting = null;
+        _handshake?.Exchange.Dispose();
+        _handshake = null;
     }
 
     private void EndGeneration()

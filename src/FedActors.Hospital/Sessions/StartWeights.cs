@@ -33,7 +33,7 @@ internal sealed class StartWeights(long nominalPatients, SessionContext context)
             return Load(run) ?? Begin(run, ReadAttached(run));
         }
 
-        return WarmStartResult.Find(name, context) is { IsLast: true } earlier ? Inherit(earlier) : null;
+        return WarmStartResult.Find(name, context) is { IsFinal: true } earlier ? Inherit(earlier) : null;
     }
 
     /// <summary>Whether the earlier job's result can have the length of this file.</summary>
@@ -51,7 +51,7 @@ internal sealed class StartWeights(long nominalPatients, SessionContext context)
             return GlobalModel.None;
         if (context.Site.ReadFile(Terms.Study, file) is not { } bytes || bytes.Length != run.Model!.Bytes)
             throw Refuse("The job's start weights are damaged, or they do not fit its model.");
-        return run.Model.ReadParameters(GlobalModel.Unread(bytes, file.Sha256));
+        return run.Model.ReadParameters(GlobalModel.WithUnknownLayout(bytes, file.Sha256));
     }
 
     private JobHistory Inherit(WarmStartResult earlier)

@@ -27,7 +27,7 @@ internal sealed class WarmStartResult
         _job = job;
         _result = JobResult.Parse(outcome.Result);
         Parameters = outcome.Model;
-        IsLast = outcome.IsFinal || _result.Privacy.Epsilon is null;
+        IsFinal = outcome.IsFinal || _result.Privacy.Epsilon is null;
     }
 
     /// <summary>As <see cref="ResultClaim.Model"/>.</summary>
@@ -37,7 +37,7 @@ internal sealed class WarmStartResult
 
     /// <summary>Whether the job can have no later result. With differential privacy, an aborted job can go on after an
     /// export.</summary>
-    public bool IsLast { get; }
+    public bool IsFinal { get; }
 
     /// <summary>Null if the hospital has no released result of this job.</summary>
     public static WarmStartResult? Find(string job, SessionContext context)
@@ -53,7 +53,7 @@ internal sealed class WarmStartResult
     /// hospital lacks it too.</summary>
     public static Payload Pack(SecretKey jobKey, SessionContext context)
     {
-        if (context.Job.Job.Terms.EarlierJob is not { } name || Find(name, context) is not { IsLast: true })
+        if (context.Job.Job.Terms.EarlierJob is not { } name || Find(name, context) is not { IsFinal: true })
             return Payload.Empty;
         var stored = StoredResult.Read(name, context)!;
         var header = OutcomeJson.Write(stored.ToImport());
@@ -76,7 +76,7 @@ internal sealed class WarmStartResult
         var separatorIndex = Array.IndexOf(bytes, (byte)0);
         var stored = separatorIndex < 0 ? null : OutcomeJson.Read<StoredResult>(bytes.AsSpan(0, separatorIndex));
         var weights = bytes.AsMemory(separatorIndex + 1);
-        if (stored is null || !IsProven(stored, weights.Span, terms.StartFrom!, context))
+        if (stored is null || !HasEnoughSignatures(stored, weights.Span, terms.StartFrom!, context))
             throw new RoundRefusedException(DropReason.Refused, SumFaults.SecaggStartUnknown,
                 $"This hospital has no released result of job '{terms.EarlierJob}', and no other hospital has sent it "
                 + "with enough signatures. A hospital that has it may be away or suspended.");
@@ -89,12 +89,12 @@ internal sealed class WarmStartResult
     {
         if (context.Read(_job, JobFileKind.Model) is [var bytes] && Digest.Of(bytes) is var hash
             && $"{hash}" == _result.WeightsSha256)
-            return GlobalModel.Unread(bytes, hash);
+            return GlobalModel.WithUnknownLayout(bytes, hash);
         throw new RoundRefusedException(
             DropReason.Refused, SumFaults.SecaggStartUnknown, $"This hospital has lost the model of job '{_job}'.");
     }
 
-    private static bool IsProven(StoredResult stored, ReadOnlySpan<byte> weights, string name, SessionContext context)
+    private static bool HasEnoughSignatures(StoredResult stored, ReadOnlySpan<byte> weights, string name, SessionContext context)
     {
         if (JobOutcome.Parse(stored.Outcome) is not { Result: { } bytes } outcome)
             return false;
@@ -109,7 +109,7 @@ internal sealed class WarmStartResult
             return false;
         var earlier = new WarmStartResult(name, outcome);
         var result = earlier.Result;
-        return earlier.IsLast && signers > (result.SecureAggregation?.ToleratedColluders ?? 0) && result.Job == name
+        return earlier.IsFinal && signers > (result.SecureAggregation?.ToleratedColluders ?? 0) && result.Job == name
             && (weights.IsEmpty ? result.WeightsSha256 is null : result.WeightsSha256 == $"{Digest.Of(weights)}");
     }
 }

@@ -19,9 +19,9 @@ internal static class AuditCommands
         if (request.Link is not null && !Digest.TryParse(request.Link, out link))
             throw new FaultException(new Fault(InputFaults.Usage, $"'{request.Link}' is not a link.", "--link",
                 "Write the 64 hex digits that 'audit verify' printed."));
-        var chosen = await hub.JobAsync(request.Job, cancellationToken);
+        var chosen = await hub.GetJobAsync(request.Job, cancellationToken);
         var audits = new List<JobAudit>();
-        foreach (var job in request.Job is null ? (await hub.ViewAsync(cancellationToken)).Jobs : [chosen])
+        foreach (var job in request.Job is null ? (await hub.GetViewAsync(cancellationToken)).Jobs : [chosen])
         {
             try
             {
@@ -48,7 +48,7 @@ internal static class AuditCommands
     {
         var audited =
             await hub.AskAsync<SchedulerProtocol.Audited>(new SchedulerProtocol.AuditRequested(job), cancellationToken);
-        var result = await hub.FindResultAsync(await hub.JobAsync(job, cancellationToken), cancellationToken);
+        var result = await hub.FindResultAsync(await hub.GetJobAsync(job, cancellationToken), cancellationToken);
         if (result is not null)
         {
             await hub.LoadAsync(result.Result.Content, cancellationToken);

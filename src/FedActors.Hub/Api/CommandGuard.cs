@@ -141,7 +141,7 @@ public static class CommandGuard
     // a refusal. Each excess throws, until the hour ends.
     private static async Task WriteWithQuotaAsync(OperatorHub hub, TrailEntry entry)
     {
-        var count = hub.Caller == Caller.Machine ? 0 : hub.CountEntry(entry);
+        var count = hub.Caller == Caller.Machine ? 0 : hub.IncrementAuditCount(entry);
         if (UserQuota.CheckTrail(entry.Person, count) is not { } fault)
         {
             await WriteAsync(hub, entry);

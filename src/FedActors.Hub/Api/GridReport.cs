@@ -21,20 +21,20 @@ internal static class GridReport
             .Select(record => (record.Id, Column: Describe(record, hospitals)));
         var failed = records.Failures.Where(failure => failure.Id.Round <= until).TakeLast(Width)
             .Select(failure => (failure.Id, Column: Describe(failure)));
-        var attempts = committed.Concat(failed).OrderBy(one => one.Id.Round).ThenBy(one => one.Id.Attempt);
+        var attempts = committed.Concat(failed).OrderBy(item => item.Id.Round).ThenBy(item => item.Id.Attempt);
         return new RoundGrid(job, [.. hospitals.Select(hospital => $"{hospital}")], records.Committed.Length,
-            [.. attempts.TakeLast(Width).Select(one => one.Column)],
+            [.. attempts.TakeLast(Width).Select(item => item.Column)],
             Curves: []);
     }
 
     internal static async Task<HubReply> AnswerAsync(
         OperatorHub hub, OperatorRequest.ShowGrid request, CancellationToken cancellationToken)
     {
-        var view = await hub.JobAsync(request.Job, cancellationToken);
+        var view = await hub.GetJobAsync(request.Job, cancellationToken);
         var job = view.Job;
-        var study = (await hub.ViewAsync(cancellationToken)).Studies.First(one => one.Hash == job.Signed.Study);
+        var study = (await hub.GetViewAsync(cancellationToken)).Studies.First(signedStudy => signedStudy.Hash == job.Signed.Study);
         var grid =
-            Describe(job.Name, study.Plan.Hospitals, await hub.RecordsAsync(view, cancellationToken), request.Round);
+            Describe(job.Name, study.Plan.Hospitals, await hub.GetRecordsAsync(view, cancellationToken), request.Round);
         return grid with { Hidden = view.HidesRounds };
     }
 

@@ -13,14 +13,14 @@ public static class HubCommands
     public static IAsyncEnumerable<HubReply> RunAsync(
         OperatorHub hub, OperatorRequest request, CancellationToken cancellationToken) =>
         CommandGuard.RunAsync(hub, OperatorPalette.Find(request), request, () =>
-            Reply(hub, request, cancellationToken), cancellationToken);
+            StreamReplies(hub, request, cancellationToken), cancellationToken);
 
-    private static IAsyncEnumerable<HubReply> Reply(
+    private static IAsyncEnumerable<HubReply> StreamReplies(
         OperatorHub hub, OperatorRequest request, CancellationToken cancellationToken) => request switch
         {
             WatchJob watch => RoundCommands.WatchAsync(hub, watch.Name, cancellationToken),
             WatchRounds watch => RoundCommands.WatchAsync(hub, watch.Job, cancellationToken),
-            _ => Once(AnswerAsync(hub, request, cancellationToken)),
+            _ => ToSingleReplyStream(AnswerAsync(hub, request, cancellationToken)),
         };
 
     private static Task<HubReply> AnswerAsync(
@@ -39,7 +39,7 @@ public static class HubCommands
             ResumeJob command => JobCommands.ResumeAsync(hub, command, cancellationToken),
             ExportJob command => JobResults.ExportAsync(hub, command, cancellationToken),
             ListLetters command => JobResults.ListProgressAsync(hub, command, cancellationToken),
-            ShowPrivacy command => JobCommands.PrivacyAsync(hub, command, cancellationToken),
+            ShowPrivacy command => JobCommands.ShowPrivacyAsync(hub, command, cancellationToken),
             _ => AnswerOperatorAsync(hub, request, cancellationToken),
         };
 
@@ -64,7 +64,7 @@ public static class HubCommands
             _ => throw new InvalidOperationException($"The hub has no command for {request.GetType().Name}."),
         };
 
-    private static async IAsyncEnumerable<HubReply> Once(Task<HubReply> reply)
+    private static async IAsyncEnumerable<HubReply> ToSingleReplyStream(Task<HubReply> reply)
     {
         yield return await reply;
     }

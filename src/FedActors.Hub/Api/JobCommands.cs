@@ -29,17 +29,17 @@ internal static class JobCommands
     // The scheduler accepts a job once its hospitals have answered. If they have refused it, it has failed already.
     private static async Task ThrowIfFailedAsync(OperatorHub hub, string name, CancellationToken cancellationToken)
     {
-        if ((await hub.JobAsync(name, cancellationToken)).Job.Fault is { } fault && !IsSealed(fault))
+        if ((await hub.GetJobAsync(name, cancellationToken)).Job.Fault is { } fault && !HasEncryptedReason(fault))
             throw new FaultException(fault);
     }
 
     // The hub cannot read the reason of these faults. The researcher's client decrypts it while following the job.
-    private static bool IsSealed(Fault fault) => fault.Number.IsAnyOf(SumFaults.EndedBySum, SumFaults.ReasonSealed);
+    private static bool HasEncryptedReason(Fault fault) => fault.Number.IsAnyOf(SumFaults.EndedBySum, SumFaults.ReasonSealed);
 
     internal static async Task<HubReply> AbortAsync(
         OperatorHub hub, AbortJob request, CancellationToken cancellationToken)
     {
-        var job = await FindNameAsync(hub, request.Name, cancellationToken);
+        var job = await GetFullNameAsync(hub, request.Name, cancellationToken);
         return await ChangeJobAsync(
             hub, new SchedulerProtocol.Abort(job, ReasonOrDefault(request.Reason)), cancellationToken);
     }
@@ -47,7 +47,7 @@ internal static class JobCommands
     internal static async Task<HubReply> PauseAsync(
         OperatorHub hub, PauseJob request, CancellationToken cancellationToken)
     {
-        var job = await FindNameAsync(hub, request.Name, cancellationToken);
+        var job = await GetFullNameAsync(hub, request.Name, cancellationToken);
         return await ChangeJobAsync(
             hub, new SchedulerProtocol.Pause(job, ReasonOrDefault(request.Reason)), cancellationToken);
     }
@@ -55,31 +55,31 @@ internal static class JobCommands
     internal static async Task<HubReply> ResumeAsync(
         OperatorHub hub, ResumeJob request, CancellationToken cancellationToken)
     {
-        var job = await FindNameAsync(hub, request.Name, cancellationToken);
+        var job = await GetFullNameAsync(hub, request.Name, cancellationToken);
         return await ChangeJobAsync(hub, new SchedulerProtocol.Resume(job), cancellationToken);
     }
 
     // Returns the job's full name. Only the jobs that the caller may see are searched.
-    private static async Task<string> FindNameAsync(
+    private static async Task<string> GetFullNameAsync(
         OperatorHub hub, string name, CancellationToken cancellationToken) =>
-        (await hub.JobAsync(name, cancellationToken)).Job.Name;
+        (await hub.GetJobAsync(name, cancellationToken)).Job.Name;
 
     internal static async Task<HubReply> ListAsync(
         OperatorHub hub, ListJobs request, CancellationToken cancellationToken)
     {
-        var view = await hub.ViewAsync(cancellationToken);
+        var view = await hub.GetViewAsync(cancellationToken);
         var storage = hub.Storage();
-        return new JobListing([.. view.Jobs.Select(job => Describe(job, RoundReport.Reason(view, job, storage)))]);
+        return new JobListing([.. view.Jobs.Select(job => Describe(job, RoundReport.DescribeReason(view, job, storage)))]);
     }
 
     internal static async Task<HubReply> ShowAsync(
         OperatorHub hub, ShowJob request, CancellationToken cancellationToken)
     {
-        var job = await hub.JobAsync(request.Name, cancellationToken);
+        var job = await hub.GetJobAsync(request.Name, cancellationToken);
         var signed = job.Job.Signed;
-        var records = await hub.RecordsAsync(job, cancellationToken);
-        var view = await hub.ViewAsync(cancellationToken);
-        return new JobDetails(Describe(job, RoundReport.Reason(view, job, hub.Storage())))
+        var records = await hub.GetRecordsAsync(job, cancellationToken);
+        var view = await hub.GetViewAsync(cancellationToken);
+        return new JobDetails(Describe(job, RoundReport.DescribeReason(view, job, hub.Storage())))
         {
             CommittedRounds = job.HidesRounds ? null : records.Committed.Length,
             FailedAttempts = job.HidesRounds ? null : records.Failures.Length,
@@ -92,10 +92,10 @@ internal static class JobCommands
         };
     }
 
-    internal static async Task<HubReply> PrivacyAsync(
+    internal static async Task<HubReply> ShowPrivacyAsync(
         OperatorHub hub, ShowPrivacy request, CancellationToken cancellationToken)
     {
-        var view = await hub.ViewAsync(cancellationToken);
+        var view = await hub.GetViewAsync(cancellationToken);
         var jobs = view.Jobs.Select(DescribeGuarantee);
         var ledgers = view.Ledgers.ListAll()
             .Select(head => new PrivacyListing.Ledger($"{head.Hospital}", head.Scope, $"{head.Head}"));
@@ -103,10 +103,10 @@ internal static class JobCommands
     }
 
     private static PrivacyListing.Guarantee DescribeGuarantee(SchedulerProtocol.JobView job) =>
-        new(job.Job.Name, Word(job.Stage), job.Job.Signed.Outline.Privacy, Promise(job.Job.Signed));
+        new(job.Job.Name, FormatStage(job.Stage), job.Job.Signed.Outline.Privacy, FormatGuarantee(job.Job.Signed));
 
     // The cost is rounded up, so the shown guarantee is never too strong.
-    private static string Promise(SignedJob job)
+    private static string FormatGuarantee(SignedJob job)
     {
         if (!job.Outline.HasNoise)
             return "none";
@@ -123,7 +123,7 @@ internal static class JobCommands
         {
             Name = job.Job.Name,
             SubmittedBy = job.Job.Signed.Author,
-            Stage = Word(job.Stage),
+            Stage = FormatStage(job.Stage),
             Reason = reason,
             Code = job.Job.Fault?.Code,
             Refused = job.Job.Fault?.Number.IsRefusal() == true,
@@ -147,5 +147,5 @@ internal static class JobCommands
             "To continue from its last committed round, submit the job again.");
     }
 
-    internal static string Word(JobStage stage) => stage.ToString().ToLowerInvariant();
+    internal static string FormatStage(JobStage stage) => stage.ToString().ToLowerInvariant();
 }

@@ -19,7 +19,7 @@ public static class JobResults
     public static async Task<ByteString> ExportModelAsync(
         OperatorHub hub, string name, CancellationToken cancellationToken)
     {
-        var job = await hub.JobAsync(name, cancellationToken);
+        var job = await hub.GetJobAsync(name, cancellationToken);
         if (await hub.FindResultAsync(job, cancellationToken) is not { Model: { Length: > 0 } model })
             throw new FaultException(new Fault(HubFaults.NothingCommitted,
                 $"Job '{job.Job.Name}' has released no model.", name, "'job export' gives its result."));
@@ -29,9 +29,9 @@ public static class JobResults
     internal static async Task<HubReply> ListProgressAsync(
         OperatorHub hub, ListLetters request, CancellationToken cancellationToken)
     {
-        var view = await hub.JobAsync(request.Name, cancellationToken);
+        var view = await hub.GetJobAsync(request.Name, cancellationToken);
         var job = view.Job;
-        var records = await hub.RecordsAsync(view, cancellationToken);
+        var records = await hub.GetRecordsAsync(view, cancellationToken);
         var letters = records.Progress.Where(progress => progress.Round == 0 || progress.Round > request.After)
             .Select(
                 encryptedProgress => encryptedProgress with { Boxes = SelectOwn(encryptedProgress.Boxes, hub.Caller) });
@@ -41,7 +41,7 @@ public static class JobResults
     internal static async Task<HubReply> ExportAsync(
         OperatorHub hub, ExportJob request, CancellationToken cancellationToken)
     {
-        var job = await hub.JobAsync(request.Name, cancellationToken);
+        var job = await hub.GetJobAsync(request.Name, cancellationToken);
         if (job.Job.Signers.IsEmpty)
             job = await AwaitNewestModelAsync(hub, job, cancellationToken);
         var result = await hub.FindResultAsync(job, cancellationToken)
@@ -57,14 +57,14 @@ public static class JobResults
             Boxes = await FindBoxesAsync(hub, job.Job.Name, result, cancellationToken),
             Model = result.Model.WithoutBytes(),
         };
-        var study = (await hub.ViewAsync(cancellationToken)).Studies.First(one => one.Hash == job.Job.Signed.Study);
+        var study = (await hub.GetViewAsync(cancellationToken)).Studies.First(signedStudy => signedStudy.Hash == job.Job.Signed.Study);
         return new SealedExport(study, job.Job.Signed, own);
     }
 
     /// <inheritdoc cref="JobStatus.UnfinishedStart"/>
     internal static string? FindUnfinishedStart(SchedulerProtocol.View view, SchedulerProtocol.JobView job)
     {
-        var earlier = view.Jobs.FirstOrDefault(one => one.Job.Name == job.Job.Signed.Job.Terms.EarlierJob);
+        var earlier = view.Jobs.FirstOrDefault(jobView => jobView.Job.Name == job.Job.Signed.Job.Terms.EarlierJob);
         return earlier is { Stage: JobStage.Aborted or JobStage.Failed } ? earlier.Job.Name : null;
     }
 
@@ -102,8 +102,8 @@ public static class JobResults
 
         await hub.AskAsync<SchedulerProtocol.CommandAccepted>(
             new SchedulerProtocol.NewestModelRequested(name), cancellationToken);
-        while ((job = await hub.JobAsync(name, cancellationToken)).Job.WantsNewestModel)
-            await hub.AwaitUpdatesAsync(name, cancellationToken);
+        while ((job = await hub.GetJobAsync(name, cancellationToken)).Job.WantsNewestModel)
+            await hub.WaitForUpdatesAsync(name, cancellationToken);
         return job;
     }
 }

@@ -13,22 +13,22 @@ internal static class NodeCommands
     public static async Task<HubReply> ListHospitalsAsync(
         OperatorHub hub, ListHospitals request, CancellationToken cancellationToken)
     {
-        var hospitals = (await hub.CurrentViewAsync(cancellationToken)).Hospitals;
+        var hospitals = (await hub.GetCurrentViewAsync(cancellationToken)).Hospitals;
         return new HospitalListing([.. hospitals.Select(Describe)]);
     }
 
     public static async Task<HubReply> ShowHospitalAsync(
         OperatorHub hub, ShowHospital request, CancellationToken cancellationToken)
     {
-        var view = await hub.CurrentViewAsync(cancellationToken);
+        var view = await hub.GetCurrentViewAsync(cancellationToken);
         var one = view.Hospitals.FirstOrDefault(known => known.Hospital.ToString() == request.Name)
             ?? throw new FaultException(new Fault(JobFaults.UnknownHospital,
                 $"There is no hospital named '{request.Name}'.",
                 "", $"The hospitals are: {string.Join(", ", view.Hospitals.Select(known => known.Hospital))}."));
         if (view.Jobs.IsEmpty)
             return Describe(one);
-        var job = await hub.JobAsync(request.Job, cancellationToken);
-        var records = await hub.RecordsAsync(job, cancellationToken);
+        var job = await hub.GetJobAsync(request.Job, cancellationToken);
+        var records = await hub.GetRecordsAsync(job, cancellationToken);
         var lost = records.Committed.SelectMany(record => record.Dropped)
             .Concat(records.Failures.SelectMany(failure => failure.Dropped))
             .Where(drop => drop.Hospital == one.Hospital).OrderBy(drop => drop.Reason);
@@ -58,6 +58,6 @@ internal static class NodeCommands
         return Task.FromResult<HubReply>(new NodeListing([.. nodes]));
     }
 
-    public static HospitalStatus Describe(HospitalView one) =>
-        new($"{one.Hospital}", one.IsAttached, one.Suspended, one.LastHeard, one.Version);
+    public static HospitalStatus Describe(HospitalView view) =>
+        new($"{view.Hospital}", view.IsAttached, view.Suspended, view.LastHeard, view.Version);
 }

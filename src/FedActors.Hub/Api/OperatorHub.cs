@@ -36,9 +36,9 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     private static readonly TimeSpan ModelTimeout = TimeSpan.FromMinutes(10);
 
     // The copies for all callers share these objects.
-    private readonly LastContact _last = new();
-    private readonly ConcurrentDictionary<string, SemaphoreSlim> _turns = [];
-    private readonly ConcurrentDictionary<string, (long Hour, int Count)> _entries = [];
+    private readonly LastContact _lastContact = new();
+    private readonly ConcurrentDictionary<string, SemaphoreSlim> _uploadLocks = [];
+    private readonly ConcurrentDictionary<string, (long Hour, int Count)> _auditEntryCounts = [];
 
     /// <summary>The folder for uploads that are not checked yet.</summary>
     public string Folder { get; init; } = Path.GetTempPath();
@@ -61,23 +61,23 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     /// <summary>
     /// Counts a new audit entry. Returns how many entries its person has caused at this node in that hour.
     /// </summary>
-    internal int CountEntry(TrailEntry entry)
+    internal int IncrementAuditCount(TrailEntry entry)
     {
         var hour = entry.At.UtcTicks / TimeSpan.TicksPerHour;
-        return _entries.AddOrUpdate(
+        return _auditEntryCounts.AddOrUpdate(
             entry.Person, (hour, 1), (_, last) => (hour, last.Hour == hour ? last.Count + 1 : 1)).Count;
     }
 
     /// <summary>The hub's jobs and hospitals. If the job scheduler does not answer, the last known state.</summary>
-    public async Task<SchedulerProtocol.View> ViewAsync(CancellationToken cancellationToken)
+    public async Task<SchedulerProtocol.View> GetViewAsync(CancellationToken cancellationToken)
     {
         try
         {
-            return await CurrentViewAsync(cancellationToken);
+            return await GetCurrentViewAsync(cancellationToken);
         }
-        catch (FaultException e) when (e.Faults[0].Number == JobFaults.HubNotReady && _last.View is not null)
+        catch (FaultException e) when (e.Faults[0].Number == JobFaults.HubNotReady && _lastContact.View is not null)
         {
-            return Restrict(_last.View);
+            return FilterForCaller(_lastContact.View);
         }
     }
 
@@ -86,11 +86,11 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     /// disconnected.
     /// </summary>
     /// <inheritdoc cref="AskAsync{T}(object, CancellationToken)" path="/exception"/>
-    public async Task<SchedulerProtocol.View> CurrentViewAsync(CancellationToken cancellationToken)
+    public async Task<SchedulerProtocol.View> GetCurrentViewAsync(CancellationToken cancellationToken)
     {
         var view = await AskAsync<SchedulerProtocol.View>(new SchedulerProtocol.ViewRequested(), cancellationToken);
-        _last.View = view;
-        return Restrict(view);
+        _lastContact.View = view;
+        return FilterForCaller(view);
     }
 
     /// <summary>The job with this name, among those that the caller may see. Without a name: the job that trains, else
@@ -98,24 +98,24 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     /// <param name="name">STUDY.JOB, or only the name in the job's file.</param>
     /// <exception cref="FaultException">FA-7093: there is no such job. FA-8121: the job is older than the researcher's
     /// key, and the officers have not approved the key.</exception>
-    public async Task<SchedulerProtocol.JobView> JobAsync(string? name, CancellationToken cancellationToken)
+    public async Task<SchedulerProtocol.JobView> GetJobAsync(string? name, CancellationToken cancellationToken)
     {
-        var job = ChooseJob((await ViewAsync(cancellationToken)).Jobs, name);
+        var job = ChooseJob((await GetViewAsync(cancellationToken)).Jobs, name);
         if (!Caller.MayReadResults || job.Job.CheckReader(Caller.Key) is null)
             return job;
         // The hub hears of an approval only when it asks the hospitals.
         await AskAsync<SchedulerProtocol.Studies>(new SchedulerProtocol.StudiesRequested(), cancellationToken);
-        job = ChooseJob((await ViewAsync(cancellationToken)).Jobs, job.Job.Name);
+        job = ChooseJob((await GetViewAsync(cancellationToken)).Jobs, job.Job.Name);
         return job.Job.CheckReader(Caller.Key) is { } fault ? throw new FaultException(fault) : job;
     }
 
     /// <summary>Waits until the job has ended, or until it is time to show its progress again.</summary>
-    public Task AwaitUpdatesAsync(string job, CancellationToken cancellationToken) =>
+    public Task WaitForUpdatesAsync(string job, CancellationToken cancellationToken) =>
         AskAsync<SchedulerProtocol.JobUpdates>(new SchedulerProtocol.UpdatesRequested(job), cancellationToken);
 
     /// <summary>A job's rounds, as far as the caller may see them.</summary>
-    /// <param name="job">As <see cref="JobAsync"/> has found it.</param>
-    public async Task<JobProtocol.JobRecords> RecordsAsync(
+    /// <param name="job">As <see cref="GetJobAsync"/> has found it.</param>
+    public async Task<JobProtocol.JobRecords> GetRecordsAsync(
         SchedulerProtocol.JobView job, CancellationToken cancellationToken)
     {
         var records = await AskRecordsAsync(job, cancellationToken);
@@ -129,7 +129,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     /// <summary>Null unless the hospitals have released a result since the job was last submitted.</summary>
     public async Task<ReleasedResult?> FindResultAsync(
         SchedulerProtocol.JobView job, CancellationToken cancellationToken) =>
-        job.Job.Signers.IsEmpty ? null : (await RecordsAsync(job, cancellationToken)).Result;
+        job.Job.Signers.IsEmpty ? null : (await GetRecordsAsync(job, cancellationToken)).Result;
 
     /// <summary>A payload of the journal with its bytes. The store has checked the hash of a large one.</summary>
     public async Task<Payload> LoadAsync(Payload payload, CancellationToken cancellationToken)
@@ -151,8 +151,8 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
 
     /// <summary>Stores a file of a study's job. It passes through the disk, not through memory.</summary>
     /// <exception cref="FaultException">FA-8129: no job of the study names a file with these bytes.</exception>
-    public Task KeepFileAsync(string study, Stream content, CancellationToken cancellationToken) =>
-        AcquireAsync(async () =>
+    public Task StoreFileAsync(string study, Stream content, CancellationToken cancellationToken) =>
+        RunWithUploadLockAsync(async () =>
     {
         await using var file = AnonymousTempFile.Create(Folder);
         await content.CopyToAsync(file, cancellationToken);
@@ -180,7 +180,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     }
 
     /// <summary>The state of the job's open round. Null if none is open, or if the job hides it.</summary>
-    public async Task<RoundStatus?> RoundAsync(SchedulerProtocol.JobView job, CancellationToken cancellationToken)
+    public async Task<RoundStatus?> GetRoundStatusAsync(SchedulerProtocol.JobView job, CancellationToken cancellationToken)
     {
         if (job.Stage != JobStage.Running || job.HidesRounds)
             return null;
@@ -198,9 +198,9 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
             new SchedulerProtocol.Ask(job.Job.Name, new JobProtocol.RecordsRequested()), cancellationToken);
 
     // Runs each person's uploads one at a time, which limits the temporary disk space that a person can use.
-    private async Task AcquireAsync(Func<Task> work, CancellationToken cancellationToken)
+    private async Task RunWithUploadLockAsync(Func<Task> work, CancellationToken cancellationToken)
     {
-        var uploadLock = _turns.GetOrAdd(Caller.Name, _ => new SemaphoreSlim(1));
+        var uploadLock = _uploadLocks.GetOrAdd(Caller.Name, _ => new SemaphoreSlim(1));
         await uploadLock.WaitAsync(cancellationToken);
         try
         {
@@ -242,7 +242,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     }
 
     // Removes the studies and jobs that the caller may not see. Every command looks up its job in this view.
-    private SchedulerProtocol.View Restrict(SchedulerProtocol.View view)
+    private SchedulerProtocol.View FilterForCaller(SchedulerProtocol.View view)
     {
         var newest = view.Studies.GroupBy(study => study.Plan.Name)
             .ToDictionary(versions => versions.Key, versions => versions.Last());
@@ -262,18 +262,18 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
             answer = Scheduler.IsNobody()
                 ? new SchedulerProtocol.NoScheduler(IsBeginning: false)
                 : await Scheduler.Ask<object>(
-                    question, _last.IsSilent || Storage() is not null ? ShortTimeout : timeout, cancellationToken);
-            _last.IsSilent = false;
+                    question, _lastContact.IsSilent || Storage() is not null ? ShortTimeout : timeout, cancellationToken);
+            _lastContact.IsSilent = false;
         }
         catch (AskTimeoutException)
         {
-            _last.IsSilent = true;
-            throw NotReady();
+            _lastContact.IsSilent = true;
+            throw CreateNotReadyException();
         }
         return answer switch
         {
-            SchedulerProtocol.NoScheduler { IsBeginning: true } => throw NotReady(),
-            SchedulerProtocol.NoScheduler => throw new FaultException(NotLeading()),
+            SchedulerProtocol.NoScheduler { IsBeginning: true } => throw CreateNotReadyException(),
+            SchedulerProtocol.NoScheduler => throw new FaultException(CreateNotLeadingFault()),
             BlobProtocol.Missing missing => throw new FaultException(new Fault(
                 FileFaults.BlobDamaged, $"The stored part {missing.Name} of a result is missing or damaged.",
                 "", "Restore the hub's database from a backup.")),
@@ -285,7 +285,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         };
     }
 
-    private FaultException NotReady()
+    private FaultException CreateNotReadyException()
     {
         if (Storage() is { } problem)
             return new FaultException(new Fault(
@@ -296,7 +296,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     }
 
     // The management endpoint of a node can only be reached on the node's own machine.
-    private Fault NotLeading() => Nodes().FirstOrDefault(node => node.IsLeader) is { } leader
+    private Fault CreateNotLeadingFault() => Nodes().FirstOrDefault(node => node.IsLeader) is { } leader
         ? new Fault(RuntimeFaults.NodeNotLeading,
             $"This node does not lead the hub. The leader is {leader.Address}.", "",
             "Add --identity, and the command finds the leader by itself. "

@@ -16,8 +16,8 @@ internal static class RoundCommands
     public static async Task<HubReply> ListAsync(
         OperatorHub hub, ListRounds request, CancellationToken cancellationToken)
     {
-        var job = ReviewFilter.RequireRounds(await hub.JobAsync(request.Job, cancellationToken));
-        var records = await hub.RecordsAsync(job, cancellationToken);
+        var job = ReviewFilter.RequireRounds(await hub.GetJobAsync(request.Job, cancellationToken));
+        var records = await hub.GetRecordsAsync(job, cancellationToken);
         return new RoundListing(job.Job.Name,
             [.. records.Committed.Select(RoundReport.ToReply)], [.. records.Failures.Select(RoundReport.ToReply)]);
     }
@@ -25,8 +25,8 @@ internal static class RoundCommands
     public static async Task<HubReply> ShowAsync(
         OperatorHub hub, ShowRound request, CancellationToken cancellationToken)
     {
-        var job = ReviewFilter.RequireRounds(await hub.JobAsync(request.Job, cancellationToken));
-        var committed = (await hub.RecordsAsync(job, cancellationToken)).Committed;
+        var job = ReviewFilter.RequireRounds(await hub.GetJobAsync(request.Job, cancellationToken));
+        var committed = (await hub.GetRecordsAsync(job, cancellationToken)).Committed;
         var round = request.Round;
         if (round < 1 || round > committed.Length)
             throw new FaultException(new Fault(HubFaults.RoundUnknown,
@@ -39,14 +39,14 @@ internal static class RoundCommands
     public static async Task<HubReply> ExplainAsync(
         OperatorHub hub, ExplainRound request, CancellationToken cancellationToken)
     {
-        var view = await hub.ViewAsync(cancellationToken);
-        var job = ReviewFilter.RequireRounds(await hub.JobAsync(request.Job, cancellationToken));
+        var view = await hub.GetViewAsync(cancellationToken);
+        var job = ReviewFilter.RequireRounds(await hub.GetJobAsync(request.Job, cancellationToken));
         var requestedRound = request.Round;
         // The rounds are in the database that has failed.
         if (requestedRound is null && !job.Stage.IsOver() && hub.Storage() is { } storage)
-            return RoundReport.Blocked(view, job, storage);
-        var records = await hub.RecordsAsync(job, cancellationToken);
-        var open = await hub.RoundAsync(job, cancellationToken);
+            return RoundReport.CreateWaitingReply(view, job, storage);
+        var records = await hub.GetRecordsAsync(job, cancellationToken);
+        var open = await hub.GetRoundStatusAsync(job, cancellationToken);
         var newest = records.Committed.Length + (job.Stage == JobStage.Done ? 0 : 1);
         var round = requestedRound ?? open?.Id.Round ?? newest;
         if (requestedRound is not null && (round < 1 || round > records.Committed.Length + 1))
@@ -60,15 +60,15 @@ internal static class RoundCommands
     public static async IAsyncEnumerable<HubReply> WatchAsync(
         OperatorHub hub, string? name, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var job = await hub.JobAsync(name, cancellationToken);
+        var job = await hub.GetJobAsync(name, cancellationToken);
         var shownRounds = 0;
         var shownFailures = 0;
         var lastStatusJson = "";
         DateTimeOffset? heldSince = null;
         while (true)
         {
-            job = await hub.JobAsync(job.Job.Name, cancellationToken);
-            var records = await hub.RecordsAsync(job, cancellationToken);
+            job = await hub.GetJobAsync(job.Job.Name, cancellationToken);
+            var records = await hub.GetRecordsAsync(job, cancellationToken);
             for (; shownFailures < records.Failures.Length; shownFailures++)
                 yield return RoundReport.ToReply(records.Failures[shownFailures]);
             if (shownRounds < records.Committed.Length)
@@ -85,23 +85,23 @@ internal static class RoundCommands
                 yield return RoundReport.ToReply(records.Committed[shownRounds]);
             if (job.Stage.IsOver())
             {
-                var start = JobResults.FindUnfinishedStart(await hub.ViewAsync(cancellationToken), job);
+                var start = JobResults.FindUnfinishedStart(await hub.GetViewAsync(cancellationToken), job);
                 yield return JobCommands.Describe(job, job.Job.Reason) with { UnfinishedStart = start };
                 yield break;
             }
-            var open = await hub.RoundAsync(job, cancellationToken);
-            var view = await hub.ViewAsync(cancellationToken);
-            var status = RoundReport.Now(view, job, open, hub.Storage());
+            var open = await hub.GetRoundStatusAsync(job, cancellationToken);
+            var view = await hub.GetViewAsync(cancellationToken);
+            var status = RoundReport.DescribeCurrentState(view, job, open, hub.Storage());
             var json = status.ToJson().GetRawText();
             var hasChanged = json != lastStatusJson
-                && (open is not null || !RoundReport.RunsFreely(view, job, hub.Storage()));
+                && (open is not null || !RoundReport.IsUnblocked(view, job, hub.Storage()));
             var isInOrder = shownRounds >= records.Committed.Length || hub.Clock.GetUtcNow() - heldSince > MaxHoldTime;
             if (isInOrder && hasChanged)
             {
                 lastStatusJson = json;
                 yield return status;
             }
-            await hub.AwaitUpdatesAsync(job.Job.Name, cancellationToken);
+            await hub.WaitForUpdatesAsync(job.Job.Name, cancellationToken);
         }
     }
 

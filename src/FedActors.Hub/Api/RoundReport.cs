@@ -14,13 +14,13 @@ namespace FedActors.Hub.Api;
 internal static class RoundReport
 {
     /// <summary>The job's open round, or the reason why the job waits.</summary>
-    public static HubReply Now(
+    public static HubReply DescribeCurrentState(
         SchedulerProtocol.View view, SchedulerProtocol.JobView job, RoundStatus? open, Fault? storage) =>
-        open is null ? Blocked(view, job, storage) : ToReply(open, view);
+        open is null ? CreateWaitingReply(view, job, storage) : ToReply(open, view);
 
     /// <summary>The reason why a job waits.</summary>
-    public static JobWaiting Blocked(SchedulerProtocol.View view, SchedulerProtocol.JobView job, Fault? storage) =>
-        new(job.Job.Name, Waiting: true, Waiting(view, job, storage));
+    public static JobWaiting CreateWaitingReply(SchedulerProtocol.View view, SchedulerProtocol.JobView job, Fault? storage) =>
+        new(job.Job.Name, Waiting: true, DescribeWait(view, job, storage));
 
     public static RoundExplanation Explain(
         SchedulerProtocol.View view, SchedulerProtocol.JobView job, int round, JobProtocol.JobRecords records,
@@ -31,10 +31,10 @@ internal static class RoundReport
         var failures = records.Failures.Where(failure => failure.Id.Round == round).Select(ToReply);
         var waits = current is null && !job.Stage.IsOver();
         return new RoundExplanation(
-            job.Job.Name, JobCommands.Word(job.Stage), round, committed, current, [.. failures],
+            job.Job.Name, JobCommands.FormatStage(job.Stage), round, committed, current, [.. failures],
             JobResults.FindUnfinishedStart(view, job))
         {
-            Reason = waits ? Waiting(view, job, storage: null) : job.Job.Reason,
+            Reason = waits ? DescribeWait(view, job, storage: null) : job.Job.Reason,
             Hospitals = [.. view.Hospitals.Select(NodeCommands.Describe)],
             TimeoutSeconds = view.Timeout.TotalSeconds,
         };
@@ -68,12 +68,12 @@ internal static class RoundReport
 
     /// <summary>Why a job waits or how it ended. Empty while the job trains without problems.</summary>
     /// <param name="storage">The fault of the hub's database, or null.</param>
-    public static string Reason(SchedulerProtocol.View view, SchedulerProtocol.JobView job, Fault? storage)
+    public static string DescribeReason(SchedulerProtocol.View view, SchedulerProtocol.JobView job, Fault? storage)
     {
         if (job.Stage.IsOver())
             return job.Job.Reason;
         if (job.Stage != JobStage.Running || storage is not null)
-            return Waiting(view, job, storage);
+            return DescribeWait(view, job, storage);
         if (job.Job.Reason.Length == 0 && ListAbsent(view) is [_, ..] absent)
             return $"Not connected: {string.Join(", ", absent)}";
         return job.Job.Reason;
@@ -81,11 +81,11 @@ internal static class RoundReport
 
     // An open round waits for a lost hospital until its deadline.
     private static ImmutableArray<string> ListAbsent(SchedulerProtocol.View view) => Replies.ListNames(
-        view.Hospitals.Where(one => one is { IsAttached: false, Suspended: null }).Select(one => one.Hospital));
+        view.Hospitals.Where(hospital => hospital is { IsAttached: false, Suspended: null }).Select(hospitalView => hospitalView.Hospital));
 
     /// <summary>Why a job does not train now, and what to do.</summary>
     /// <param name="storage">The fault of the hub's database, or null.</param>
-    public static string Waiting(SchedulerProtocol.View view, SchedulerProtocol.JobView job, Fault? storage)
+    public static string DescribeWait(SchedulerProtocol.View view, SchedulerProtocol.JobView job, Fault? storage)
     {
         var name = job.Job.Name;
         job = Refresh(view, job);
@@ -97,7 +97,7 @@ internal static class RoundReport
             return $"Job {name} runs, or waits for its release. {RoundText.UnderReview}";
         if (job.Stage == JobStage.Running)
             return $"Job {name} is running.";
-        if (LackOfHospitals(view, job) is { } shortage)
+        if (DescribeMissingHospitals(view, job) is { } shortage)
             return shortage;
         if (job.Job.Reason.Length > 0)
             return $"Job {name} waits: {job.Job.Reason}";
@@ -106,29 +106,29 @@ internal static class RoundReport
 
     /// <summary>Whether nothing holds the job up. It still has no open round while it prepares the next one, and while
     /// the hospitals sign its result.</summary>
-    public static bool RunsFreely(SchedulerProtocol.View view, SchedulerProtocol.JobView job, Fault? storage) =>
+    public static bool IsUnblocked(SchedulerProtocol.View view, SchedulerProtocol.JobView job, Fault? storage) =>
         storage is null && Refresh(view, job) is { Stage: JobStage.Running, HidesRounds: false };
 
     // The caller may have asked for the job before it began, and for the view afterwards.
     private static SchedulerProtocol.JobView Refresh(SchedulerProtocol.View view, SchedulerProtocol.JobView job) =>
-        view.Jobs.FirstOrDefault(one => one.Job.Name == job.Job.Name && one.Stage == JobStage.Running) ?? job;
+        view.Jobs.FirstOrDefault(jobView => jobView.Job.Name == job.Job.Name && jobView.Stage == JobStage.Running) ?? job;
 
     // Null if the hospitals that the job needs are attached.
-    private static string? LackOfHospitals(SchedulerProtocol.View view, SchedulerProtocol.JobView job)
+    private static string? DescribeMissingHospitals(SchedulerProtocol.View view, SchedulerProtocol.JobView job)
     {
-        var away = view.Hospitals.Where(one => !one.IsAttached).Select(one => one.Hospital).ToImmutableArray();
+        var away = view.Hospitals.Where(hospital => !hospital.IsAttached).Select(hospitalView => hospitalView.Hospital).ToImmutableArray();
         var attached = view.Hospitals.Length - away.Length;
         var participation = job.Job.Signed.Job.Terms.Participation;
         if (attached >= participation.CountMin() && !participation.Require.Any(away.Contains))
             return null;
-        var required = participation.Require.IsEmpty ? "" : $" and {List(participation.Require)}";
+        var required = participation.Require.IsEmpty ? "" : $" and {JoinNames(participation.Require)}";
         ImmutableArray<HospitalId> suspended =
-            [.. view.Hospitals.Where(one => one.Suspended is not null).Select(one => one.Hospital)];
+            [.. view.Hospitals.Where(hospital => hospital.Suspended is not null).Select(hospitalView => hospitalView.Hospital)];
         return $"Job {job.Job.Name} waits for hospitals: {attached} are attached, but it needs "
             + $"{participation.CountMin()}{required}."
-            + (suspended.IsEmpty ? "" : $" Suspended until 'hospitals resume': {List(suspended)}.")
-            + (away.RemoveRange(suspended) is [_, ..] others ? $" Away: {List(others)}" : "");
+            + (suspended.IsEmpty ? "" : $" Suspended until 'hospitals resume': {JoinNames(suspended)}.")
+            + (away.RemoveRange(suspended) is [_, ..] others ? $" Away: {JoinNames(others)}" : "");
     }
 
-    private static string List(ImmutableArray<HospitalId> hospitals) => string.Join(", ", hospitals);
+    private static string JoinNames(ImmutableArray<HospitalId> hospitals) => string.Join(", ", hospitals);
 }

@@ -71,7 +71,7 @@ internal static class StudyCommands
             ?? throw new FaultException(
             new Fault(JobFaults.UnknownStudy, $"{hub.Caller.Name} has no study '{request.Name}'.", "",
                 "'study list' shows your studies, and 'study propose' adds one."));
-        var jobs = (await hub.ViewAsync(cancellationToken))
+        var jobs = (await hub.GetViewAsync(cancellationToken))
             .Jobs.Where(job => job.Job.Signed.Job.Terms.Study == request.Name);
         var evidence = new StudyEvidence(
             [.. view.Versions.SkipLast(1).Select(version => version.Study)], ListAnswers(view),
@@ -138,13 +138,13 @@ internal static class StudyCommands
             group (list.Hospital, dataset.Columns, dataset.Signature) by string.Join(
                 '\n', dataset.Columns.Select(column => $"{column}").Order());
         var versions = offers.Select(matches => new DatasetVersion(
-            name, matches.First().Columns, matches.First().Signature, [.. matches.Select(one => one.Hospital)]));
+            name, matches.First().Columns, matches.First().Signature, [.. matches.Select(match => match.Hospital)]));
         return [.. versions.OrderByDescending(version => version.Hospitals.Length)];
     }
 
-    private static IEnumerable<string> ListDifferences(DatasetVersion one, DatasetVersion other)
+    private static IEnumerable<string> ListDifferences(DatasetVersion version, DatasetVersion other)
     {
-        var columns = one.Columns.Concat(other.Columns).GroupBy(column => $"{column}");
+        var columns = version.Columns.Concat(other.Columns).GroupBy(column => $"{column}");
         return columns.Where(matches => matches.Count() == 1).Select(single => single.First().Name).Distinct();
     }
 

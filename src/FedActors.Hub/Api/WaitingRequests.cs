@@ -40,8 +40,8 @@ public sealed class WaitingRequests(MemberIdentity hub, RequestStore store)
 
     private static JoinAnswer Judge(JoinRequest request, X509Certificate2 sender, MembersFile members)
     {
-        var senderKey = Certificates.KeyOf(sender);
-        if (request.Name != Certificates.NameOf(sender))
+        var senderKey = Certificates.GetPublicKey(sender);
+        if (request.Name != Certificates.GetName(sender))
             return JoinAnswer.Forged;
         if (request.Serial != sender.SerialNumber || !request.IsSigned(members.Roster.Federation, senderKey))
             return JoinAnswer.Forged;

@@ -31,9 +31,9 @@ public sealed class BlobStore : ReceiveActor
         _database = database;
         Receive<Put>(put => Store(put.Name, put.Owner, OpenBytes(put.Bytes)));
         Receive<PutFile>(put => Store(put.Name, put.Owner, put.Content));
-        Receive<Get>(get => Try(get.Name, isWrite: false, connection => ReadVerified(connection, get.Name)));
-        Receive<GetPart>(get => Try(get.Name, isWrite: false, connection => ReadPart(connection, get)));
-        Receive<ListMissingBlobs>(list => Try(name: default, isWrite: false, connection =>
+        Receive<Get>(get => ExecuteAndReply(get.Name, isWrite: false, connection => ReadVerified(connection, get.Name)));
+        Receive<GetPart>(get => ExecuteAndReply(get.Name, isWrite: false, connection => ReadPart(connection, get)));
+        Receive<ListMissingBlobs>(list => ExecuteAndReply(name: default, isWrite: false, connection =>
             new MissingBlobs([.. list.Owner.Needed.Except(ListOwned(connection, list.Owner).Select(Digest.Parse))])));
         Receive<Prune>(FreeSpace);
     }
@@ -47,11 +47,11 @@ public sealed class BlobStore : ReceiveActor
         ? new MemoryStream(part.Array!, part.Offset, part.Count, writable: false)
         : new MemoryStream(bytes.Span.ToArray());
 
-    private void Store(Digest name, OwnedBlobs owner, Stream content) => Try(name, isWrite: true, connection =>
+    private void Store(Digest name, OwnedBlobs owner, Stream content) => ExecuteAndReply(name, isWrite: true, connection =>
     {
         using var transaction = connection.BeginTransaction();
         // Delete first, so that the new blob can use the space of the old ones.
-        AddModel(connection, owner, name);
+        RegisterBlob(connection, owner, name);
         Insert(connection, name, content);
         transaction.Commit();
         return new Stored(name);
@@ -119,7 +119,7 @@ public sealed class BlobStore : ReceiveActor
             using (var transaction = connection.BeginTransaction())
             {
                 foreach (var owner in prune.Owners)
-                    DeleteOtherModels(connection, owner);
+                    DeleteUnneededBlobs(connection, owner);
                 transaction.Commit();
             }
             _database.Shrink(connection);
@@ -148,21 +148,21 @@ public sealed class BlobStore : ReceiveActor
             + "AND NOT EXISTS (SELECT 1 FROM models WHERE models.sha256 = blobs.sha256)", ("@name", name));
     }
 
-    private void Try(Digest name, bool isWrite, Func<DbConnection, object> work)
+    private void ExecuteAndReply(Digest name, bool isWrite, Func<DbConnection, object> work)
     {
         try
         {
             var answer = work(Connect());
             // Note the success before answering. Else the note could erase a failure of the sender's next write.
             if (isWrite)
-                _storage.EndWithWrite();
+                _storage.RecordSuccessfulWrite();
             else
-                _storage.EndWithRead();
+                _storage.RecordSuccessfulRead();
             Sender.Tell(answer);
         }
         catch (DbException e)
         {
-            _storage.Begin(e);
+            _storage.RecordFailure(e);
             Sender.Tell(new BlobFailed(name, e.Message));
             LeaderFencing.EndsAt(e, Context.System);
         }
@@ -175,14 +175,14 @@ public sealed class BlobStore : ReceiveActor
 
     // This runs in the same transaction as the write to the blobs. So a server that refuses a former leader's write
     // also refuses this one.
-    private static void AddModel(DbConnection connection, OwnedBlobs owner, Digest newest)
+    private static void RegisterBlob(DbConnection connection, OwnedBlobs owner, Digest newest)
     {
         connection.Execute("INSERT INTO models (journal, sha256) VALUES (@journal, @name) ON CONFLICT DO NOTHING",
             ("@journal", owner.Journal), ("@name", newest));
-        DeleteOtherModels(connection, owner with { Needed = owner.Needed.Add(newest) });
+        DeleteUnneededBlobs(connection, owner with { Needed = owner.Needed.Add(newest) });
     }
 
-    private static void DeleteOtherModels(DbConnection connection, OwnedBlobs owner)
+    private static void DeleteUnneededBlobs(DbConnection connection, OwnedBlobs owner)
     {
         foreach (var name in ListOwned(connection, owner).Except(owner.Needed.Select(needed => $"{needed}")))
             Delete(connection, owner.Journal, name);

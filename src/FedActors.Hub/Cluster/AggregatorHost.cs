@@ -33,7 +33,7 @@ public sealed class AggregatorHost : ReceiveActor
 
     public AggregatorHost(HubIdentity identity)
     {
-        var nonce = SessionProtocol.NewNonce(SecureRandomSource.Instance);
+        var nonce = SessionProtocol.GenerateNonce(SecureRandomSource.Instance);
         var acceptor = new SessionAcceptor(identity.Key, nonce, term: 0);
         Receive<SessionProtocol.SessionHello>(hello =>
         {

@@ -24,10 +24,10 @@ internal static class ControlSerializer
     public const string Manifest = "control/1";
 
     /// <summary>The largest message, in bytes.</summary>
-    public const int MessageBytes = 64 * 1024;
+    public const int MaxMessageBytes = 64 * 1024;
 
     // Hyperion's markers for a named type and for a text of more than 253 bytes. A four-byte length follows each.
-    private const byte ByName = 255, LongText = 255;
+    private const byte NamedTypeMarker = 255, LongStringMarker = 255;
 
     /// <summary>The only types that can be deserialized.</summary>
     public static ImmutableArray<Type> Types { get; } =
@@ -45,12 +45,12 @@ internal static class ControlSerializer
     private static readonly FrozenDictionary<Type, (byte[] Name, ImmutableArray<Type> Fields)> Shapes =
         Types.ToFrozenDictionary(type => type, DescribeShape);
 
-    /// <exception cref="SerializationException">The message exceeds <see cref="MessageBytes"/>.</exception>
+    /// <exception cref="SerializationException">The message exceeds <see cref="MaxMessageBytes"/>.</exception>
     public static byte[] Write(IControlMessage message)
     {
         using var stream = new MemoryStream();
         Hyperion.Serialize(message, stream);
-        return stream.Length <= MessageBytes
+        return stream.Length <= MaxMessageBytes
             ? stream.ToArray()
             : throw new SerializationException($"{message.GetType().Name} has {stream.Length} bytes.");
     }
@@ -61,9 +61,9 @@ internal static class ControlSerializer
     {
         message = null;
         reason = null;
-        if (bytes.Length > MessageBytes || !Types.Any(type => IsOne(bytes, type)))
+        if (bytes.Length > MaxMessageBytes || !Types.Any(type => HasShapeOf(bytes, type)))
             reason = $"{bytes.Length} bytes are not a control message.";
-        else if (Make(bytes) is IControlMessage deserialized && deserialized.IsValid())
+        else if (TryDeserialize(bytes) is IControlMessage deserialized && deserialized.IsValid())
             message = deserialized;
         else
             reason = "The bytes are not a valid control message.";
@@ -72,8 +72,8 @@ internal static class ControlSerializer
 
     private static (byte[] Name, ImmutableArray<Type> Fields) DescribeShape(Type type)
     {
-        var name = Encoding.UTF8.GetBytes(ShortNameOf(type));
-        byte[] header = [ByName, .. BitConverter.GetBytes(name.Length), .. name];
+        var name = Encoding.UTF8.GetBytes(GetShortName(type));
+        byte[] header = [NamedTypeMarker, .. BitConverter.GetBytes(name.Length), .. name];
         var fieldTypes = type.GetFields(BindingFlags.Instance | BindingFlags.NonPublic | BindingFlags.Public)
             .OrderBy(field => field.Name, StringComparer.Ordinal)
             .Select(field => field.FieldType);
@@ -83,20 +83,20 @@ internal static class ControlSerializer
     // Hyperion allocates up to two gigabytes for a length before it checks that the bytes exist. It also reads numbers,
     // texts and arrays without asking the filter. So Hyperion only gets bytes that have the shape of a listed type, and
     // whose lengths all fit.
-    private static bool IsOne(ReadOnlySpan<byte> bytes, Type type) => Passes(ref bytes, type) && bytes.IsEmpty;
+    private static bool HasShapeOf(ReadOnlySpan<byte> bytes, Type type) => TrySkipValue(ref bytes, type) && bytes.IsEmpty;
 
     // Checks one value and advances past it. Null values are refused.
-    private static bool Passes(ref ReadOnlySpan<byte> bytes, Type type)
+    private static bool TrySkipValue(ref ReadOnlySpan<byte> bytes, Type type)
     {
         if (type == typeof(int))
-            return Skips(ref bytes, sizeof(int));
+            return TrySkipBytes(ref bytes, sizeof(int));
         if (type == typeof(string))
         {
             return bytes switch
             {
-                [LongText, _, _, _, _, ..] =>
-                    Skips(ref bytes, 5L + BinaryPrimitives.ReadUInt32LittleEndian(bytes[1..])),
-                [> 0 and < LongText and var next, ..] => Skips(ref bytes, next),
+                [LongStringMarker, _, _, _, _, ..] =>
+                    TrySkipBytes(ref bytes, 5L + BinaryPrimitives.ReadUInt32LittleEndian(bytes[1..])),
+                [> 0 and < LongStringMarker and var next, ..] => TrySkipBytes(ref bytes, next),
                 _ => false,
             };
         }
@@ -106,20 +106,20 @@ internal static class ControlSerializer
         bytes = bytes[name.Length..];
         foreach (var field in fields)
         {
-            if (!Passes(ref bytes, field))
+            if (!TrySkipValue(ref bytes, field))
                 return false;
         }
         return true;
     }
 
-    private static bool Skips(ref ReadOnlySpan<byte> bytes, long count)
+    private static bool TrySkipBytes(ref ReadOnlySpan<byte> bytes, long count)
     {
         var hasEnoughBytes = count <= bytes.Length;
         bytes = hasEnoughBytes ? bytes[(int)count..] : [];
         return hasEnoughBytes;
     }
 
-    private static object? Make(byte[] bytes)
+    private static object? TryDeserialize(byte[] bytes)
     {
         try
         {
@@ -133,14 +133,14 @@ internal static class ControlSerializer
         }
     }
 
-    private static string ShortNameOf(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
+    private static string GetShortName(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
 
     // Hyperion asks the filter for a type's short name when it reads, and for the long name when it writes. Its own
     // filter knows only short names, so it refuses every write.
     private sealed class AllowList(IEnumerable<Type> types) : ITypeFilter
     {
         private readonly FrozenSet<string> _names = types
-            .SelectMany(type => (string[])[type.AssemblyQualifiedName!, ShortNameOf(type)])
+            .SelectMany(type => (string[])[type.AssemblyQualifiedName!, GetShortName(type)])
             .ToFrozenSet(StringComparer.Ordinal);
 
         public bool IsAllowed(string typeName) => _names.Contains(typeName);

@@ -98,12 +98,12 @@ public sealed class HubLeader(HubLeader.LeaderSettings settings)
             Self,
             success: own =>
             {
-                storage.EndWithRead();
+                storage.RecordSuccessfulRead();
                 return new Claimed(own.Database, own.Term);
             },
             failure: e =>
             {
-                storage.Begin(e);
+                storage.RecordFailure(e);
                 return new LeaderMachine.NotClaimed(e.GetBaseException().Message);
             });
     }
@@ -112,7 +112,7 @@ public sealed class HubLeader(HubLeader.LeaderSettings settings)
     {
         var identity = settings.Identity;
         var hospitals = new RemoteHospitals(() => identity.Roster.Hospitals, settings.Timeout, settings.Clock);
-        var nonce = SessionProtocol.NewNonce(SecureRandomSource.Instance);
+        var nonce = SessionProtocol.GenerateNonce(SecureRandomSource.Instance);
         hospitals.Open(settings.Gateway);
         settings.Gateway.Tell(new GatewayMachine.Open(hospitals, nonce, term));
         var blobs = Host.Start(LeaderMachine.Blobs, BlobStore.Props(_database));

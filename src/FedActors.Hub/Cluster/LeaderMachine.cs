@@ -78,17 +78,17 @@ internal sealed class LeaderMachine(TimeSpan timeout) : StateMachine
         Closing,
     }
 
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ClaimRetryDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
 
     private readonly HashSet<Peer> _writers = [];
-    private readonly List<Request> _waiting = [];
+    private readonly List<Request> _queuedRequests = [];
     private readonly List<Peer> _resigners = [];
     private Phase _phase;
     private Peer.Child? _reader;
     private long _term;
-    private bool _hasTurn;
-    private bool _isLate;
+    private bool _isElected;
+    private bool _hasWaitExpired;
 
     /// <summary>The blob store.</summary>
     public static Peer.Child Blobs { get; } = new("blobs");
@@ -105,8 +105,8 @@ internal sealed class LeaderMachine(TimeSpan timeout) : StateMachine
                 ReadJournal();
                 break;
             case LeaderProtocol.Lead:
-                _hasTurn = true;
-                _isLate = false;
+                _isElected = true;
+                _hasWaitExpired = false;
                 Effects.StartTimer(new WaitExpired(), timeout);
                 ClaimIfPossible();
                 break;
@@ -114,8 +114,8 @@ internal sealed class LeaderMachine(TimeSpan timeout) : StateMachine
                 Resign(sender);
                 break;
             case WaitExpired:
-                _isLate = true;
-                RouteWaiting();
+                _hasWaitExpired = true;
+                RouteQueuedRequests();
                 break;
             case ClaimAgain:
                 ClaimIfPossible();
@@ -125,7 +125,7 @@ internal sealed class LeaderMachine(TimeSpan timeout) : StateMachine
                 break;
             case NotClaimed failed:
                 Effects.Warn("This node cannot claim the lead of the hub: {Reason}", failed.Reason);
-                Effects.StartTimer(new ClaimAgain(), Pause);
+                Effects.StartTimer(new ClaimAgain(), ClaimRetryDelay);
                 BecomeIdle();
                 break;
             case CheckDue:
@@ -152,7 +152,7 @@ internal sealed class LeaderMachine(TimeSpan timeout) : StateMachine
 
     private void ClaimIfPossible()
     {
-        if (!_hasTurn || _phase != Phase.Idle)
+        if (!_isElected || _phase != Phase.Idle)
             return;
         _phase = Phase.Claiming;
         Effects.Add(new Claim());
@@ -213,7 +213,7 @@ internal sealed class LeaderMachine(TimeSpan timeout) : StateMachine
         _phase = Phase.Serving;
         _writers.UnionWith([Scheduler, Blobs]);
         Effects.Add(new Serve(_term));
-        RouteWaiting();
+        RouteQueuedRequests();
     }
 
     // The slow claim of a node that the cluster has replaced can end after this node's claim. Hospitals that have seen
@@ -230,7 +230,7 @@ internal sealed class LeaderMachine(TimeSpan timeout) : StateMachine
 
     private void Resign(Peer sender)
     {
-        _hasTurn = false;
+        _isElected = false;
         _resigners.Add(sender);
         switch (_phase)
         {
@@ -251,7 +251,7 @@ internal sealed class LeaderMachine(TimeSpan timeout) : StateMachine
                 AnswerResigners();
                 break;
         }
-        RouteWaiting();
+        RouteQueuedRequests();
     }
 
     private void OnChildStopped(Peer child)
@@ -287,10 +287,10 @@ internal sealed class LeaderMachine(TimeSpan timeout) : StateMachine
         _resigners.Clear();
     }
 
-    private void RouteWaiting()
+    private void RouteQueuedRequests()
     {
-        Request[] waiting = [.. _waiting];
-        _waiting.Clear();
+        Request[] waiting = [.. _queuedRequests];
+        _queuedRequests.Clear();
         foreach (var request in waiting)
             Route(request);
     }
@@ -298,14 +298,14 @@ internal sealed class LeaderMachine(TimeSpan timeout) : StateMachine
     private void Route(Request request)
     {
         var hasNoDeadline = request.Message is LeaderProtocol.WhenLeading or SchedulerProtocol.WhenEnded;
-        var mayWait = hasNoDeadline || (_hasTurn && !_isLate);
+        var mayWait = hasNoDeadline || (_isElected && !_hasWaitExpired);
         if (_phase == Phase.Serving && request.Message is LeaderProtocol.WhenLeading)
             Effects.Send(request.Sender, new LeaderProtocol.Leading(_term));
         else if (_phase == Phase.Serving)
             Effects.Forward(Scheduler, request.Message, request.Sender);
         else if (mayWait)
-            _waiting.Add(request);
+            _queuedRequests.Add(request);
         else
-            Effects.Send(request.Sender, new SchedulerProtocol.NoScheduler(_hasTurn));
+            Effects.Send(request.Sender, new SchedulerProtocol.NoScheduler(_isElected));
     }
 }

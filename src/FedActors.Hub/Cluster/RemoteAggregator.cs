@@ -30,7 +30,7 @@ internal sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
     private readonly IActorRef _supervisor = Context.Parent;
     private readonly SigningKey _key;
     private readonly RemoteNode _node;
-    private readonly Digest _nonce = SessionProtocol.NewNonce(SecureRandomSource.Instance);
+    private readonly Digest _nonce = SessionProtocol.GenerateNonce(SecureRandomSource.Instance);
     private SessionEndpoint? _end;
     private FlowControlledSession? _line;
     private int _silent;
@@ -65,7 +65,7 @@ internal sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
         if (_end is not null || challenge.Hospital != AggregatorHost.LineName || challenge.Nonce != _nonce
             || !_key.Public.Verifies(challenge.Statement(), challenge.Signature))
             return;
-        var session = SessionProtocol.SessionOf(AggregatorHost.LineName, _nonce, challenge.HubNonce);
+        var session = SessionProtocol.ComputeSessionId(AggregatorHost.LineName, _nonce, challenge.HubNonce);
         _end = new SessionEndpoint(
             session, AggregatorHost.LineName, isHospital: true, _key, _key.Public, AggregatorHost.MessageBytes);
         foreach (var piece in WireSerializer.Seal(_end, 0, new SessionProtocol.Attach(_nonce)))

@@ -90,11 +90,11 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
     private sealed record Tick;
 
     /// <summary>The size limit of a message from a hospital. Its keys for the largest study fit.</summary>
-    public const int MessageBytes = 2 << 20;
+    public const int MaxMessageBytes = 2 << 20;
 
     /// <summary>The gateway takes at most this many envelopes from one post. The hospital sends the rest again. So a
     /// question costs few checks of signatures, and the other hospitals get their turn.</summary>
-    public const int PiecesAtOnce = 8;
+    public const int MaxEnvelopesPerPost = 8;
 
     /// <summary>The log gets at most this many lines a minute about the sessions of one hospital.</summary>
     public const int LinesPerMinute = 30;
@@ -104,11 +104,11 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
-    private readonly Dictionary<HospitalId, Mailbox> _boxes = [];
+    private readonly Dictionary<HospitalId, Mailbox> _mailboxes = [];
     private readonly Dictionary<Peer, long> _conversations = [];
-    private readonly Dictionary<long, Requester> _askers = [];
-    private readonly Dictionary<Type, IWireMessage> _lastSaid = [];
-    private readonly LogLimit _strangers = new(), _errors = new();
+    private readonly Dictionary<long, Requester> _requesters = [];
+    private readonly Dictionary<Type, IWireMessage> _lastSentByType = [];
+    private readonly LogLimit _nonMemberLogLimit = new(), _errorLogLimit = new();
     private long _lastConversation;
     private HospitalPresence? _hospitals;
     private SessionAcceptor? _acceptor;
@@ -151,10 +151,10 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
                 Effects.Send(sender, new NodeStatus(_acceptor?.Term, Cluster: null));
                 break;
             case Tick:
-                DetectSilent();
+                DetectAbsentHospitals();
                 break;
             case SendToHospital send when IsOpen:
-                Tell(send.Hospital, ConversationOf(sender), send.Message);
+                Tell(send.Hospital, GetOrAddConversation(sender), send.Message);
                 break;
             case AllowFiles allowed:
                 Effects.Add(allowed);
@@ -166,26 +166,26 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
                 LogFailure(failed.Effect, failed.Cause);
                 break;
             case Signal.ChildStopped:
-                End(sender);
+                EndConversation(sender);
                 break;
             case SessionProtocol.ISessionQuestion when !IsOpen:
                 Effects.Send(sender, new SessionProtocol.NotLeading());
                 break;
             case SessionProtocol.SessionHello hello:
-                Answer(hello, sender);
+                OnHello(hello, sender);
                 break;
             case SessionProtocol.Posted posted:
-                Take(posted, sender);
+                OnPosted(posted, sender);
                 break;
             case SessionProtocol.MailRequested request:
-                HandOut(request, sender);
+                OnMailRequested(request, sender);
                 break;
         }
     }
 
     private void OnOpen(Open open)
     {
-        Forget();
+        Reset();
         _hospitals = open.Hospitals;
         _acceptor = new SessionAcceptor(identity.Key, open.Nonce, open.Term);
         Effects.Add(new OpenFiles(open.Hospitals));
@@ -194,29 +194,29 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
 
     private void OnClose(Peer sender)
     {
-        foreach (var mailbox in _boxes.Values)
+        foreach (var mailbox in _mailboxes.Values)
             Reply(mailbox, new SessionProtocol.NotLeading());
-        Forget();
+        Reset();
         _hospitals = null;
         _acceptor = null;
         Effects.CancelTimer(new Tick());
         Effects.Send(sender, new GatewayClosed());
     }
 
-    private void Answer(SessionProtocol.SessionHello hello, Peer sender)
+    private void OnHello(SessionProtocol.SessionHello hello, Peer sender)
     {
         if (!identity.Roster.Contains(hello.Hospital))
         {
-            Log(_strangers, Severity.Warning, "'{Hospital}' connects, but is not a member of the federation",
+            Log(_nonMemberLogLimit, Severity.Warning, "'{Hospital}' connects, but is not a member of the federation",
                 hello.Hospital);
             return;
         }
         // A hello has no signature. Its version counts only until the hospital has a session.
-        if (BoxOf(hello.Hospital).End is null)
+        if (GetOrAddMailbox(hello.Hospital).End is null)
             Hospitals.RecordVersion(hello.Hospital, hello.Version);
         if (ProtocolVersion.Check($"{hello.Hospital}", hello.Protocol) is { } mismatch)
         {
-            var mailbox = BoxOf(hello.Hospital);
+            var mailbox = GetOrAddMailbox(hello.Hospital);
             if (mismatch != mailbox.VersionLogged)
                 Log(mailbox.Lines, Severity.Warning, "{Fault}", mismatch);
             mailbox.VersionLogged = mismatch;
@@ -231,12 +231,12 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
         });
     }
 
-    private void Take(SessionProtocol.Posted posted, Peer sender)
+    private void OnPosted(SessionProtocol.Posted posted, Peer sender)
     {
         if (identity.Roster.KeyOf(posted.Hospital) is not { } key)
             return;
-        var mailbox = BoxOf(posted.Hospital);
-        foreach (var envelope in posted.Messages.Take(PiecesAtOnce))
+        var mailbox = GetOrAddMailbox(posted.Hospital);
+        foreach (var envelope in posted.Messages.Take(MaxEnvelopesPerPost))
         {
             if (envelope.Hospital != posted.Hospital)
                 return;
@@ -252,11 +252,11 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
             switch (mailbox.End.Open(envelope))
             {
                 case SessionStep.Whole whole:
-                    Receive(posted.Hospital, mailbox);
+                    RecordContact(posted.Hospital, mailbox);
                     Read(posted.Hospital, whole);
                     break;
                 case SessionStep.Known:
-                    Receive(posted.Hospital, mailbox);
+                    RecordContact(posted.Hospital, mailbox);
                     break;
                 case SessionStep.SessionRefused refused:
                     LogRefusal(posted.Hospital, refused.Reason);
@@ -274,7 +274,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
 
     private bool TryAttach(Mailbox mailbox, SessionProtocol.Envelope envelope, SigningPublicKey key)
     {
-        if (_acceptor!.Begin(envelope, key, MessageBytes) is not { } end)
+        if (_acceptor!.Begin(envelope, key, MaxMessageBytes) is not { } end)
             return false;
         if (mailbox.End is not null && mailbox.Losses.Add(envelope.Hospital, Now) is { } duplicateNodeFault)
             Effects.Warn("{Fault}", duplicateNodeFault);
@@ -294,7 +294,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
             LogRefusal(hospital, $"It cannot be read: {reason}");
         else if (message is not IFromHospital from || from.Hospital != hospital)
             LogRefusal(hospital, $"{hospital} may not send {message.GetType().Name}.");
-        else if (_askers.TryGetValue(whole.Conversation, out var requester) && requester.Asked.Contains(hospital))
+        else if (_requesters.TryGetValue(whole.Conversation, out var requester) && requester.Asked.Contains(hospital))
             Deliver(hospital, whole.Conversation, message, requester);
     }
 
@@ -333,25 +333,25 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
     }
 
     private void LogFailure(object handled, Exception cause) =>
-        Log(_errors, Severity.Error, "{Number}: the hub cannot handle {Message} {Hospital}: {Place}",
+        Log(_errorLogLimit, Severity.Error, "{Number}: the hub cannot handle {Message} {Hospital}: {Place}",
             InternalFaults.Unexpected.Code(), handled.GetType().Name,
             $"{(handled as SessionProtocol.ISessionQuestion)?.Hospital}", UnexpectedError.Locate(cause));
 
     // A flood must not fill the disk. The reason can quote the message.
     private void LogRefusal(HospitalId hospital, string reason)
     {
-        var mailbox = BoxOf(hospital);
+        var mailbox = GetOrAddMailbox(hospital);
         if (Now - mailbox.RefusalLogged < Interval)
             return;
         mailbox.RefusalLogged = Now;
         Effects.Warn("A message in the name of {Hospital} is refused: {Reason}", hospital, UntrustedText.Safe(reason));
     }
 
-    private void HandOut(SessionProtocol.MailRequested request, Peer sender)
+    private void OnMailRequested(SessionProtocol.MailRequested request, Peer sender)
     {
         if (identity.Roster.KeyOf(request.Hospital) is not { } key)
             return;
-        var mailbox = BoxOf(request.Hospital);
+        var mailbox = GetOrAddMailbox(request.Hospital);
         if (mailbox.End?.Session != request.Session)
         {
             Effects.Send(sender, new SessionProtocol.Broken(request.Session));
@@ -362,7 +362,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
             LogRefusal(request.Hospital, "Its signature is wrong.");
             return;
         }
-        Receive(request.Hospital, mailbox);
+        RecordContact(request.Hospital, mailbox);
         Hospitals.RecordVersion(request.Hospital, request.Version);
         mailbox.Outbox.Heard(request.Heard);
         // The newest question counts. An older one belongs to a connection that failed.
@@ -394,24 +394,24 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
     {
         if (!identity.Roster.Contains(hospital))
             return;
-        _askers[conversation].Asked.Add(hospital);
+        _requesters[conversation].Asked.Add(hospital);
         if (message is RoundProtocol.Offered { Offer: { IsGuarded: false } direct })
-            _askers[conversation].DirectAttempt = direct.Id;
+            _requesters[conversation].DirectAttempt = direct.Id;
         if (message is ICarriesPayload carrier && carrier.GetPayload().IsLarge)
             message = OfferAsFile(hospital, carrier);
         else if (message is RoundProtocol.JobClosed closed)
             Effects.Add(new CloseJobFiles(closed.Id.Job));
-        var mailbox = BoxOf(hospital);
-        mailbox.Outbox.Add(conversation, Share(message));
+        var mailbox = GetOrAddMailbox(hospital);
+        mailbox.Outbox.Add(conversation, Intern(message));
         SendReady(mailbox);
     }
 
     // A message is serialised once for each instance. So the equal messages of a broadcast must be one instance.
-    private IWireMessage Share(IWireMessage message)
+    private IWireMessage Intern(IWireMessage message)
     {
-        if (_lastSaid.TryGetValue(message.GetType(), out var last) && last.Equals(message))
+        if (_lastSentByType.TryGetValue(message.GetType(), out var last) && last.Equals(message))
             return last;
-        return _lastSaid[message.GetType()] = message;
+        return _lastSentByType[message.GetType()] = message;
     }
 
     /// <summary>Returns the message without the bytes of its payload.</summary>
@@ -422,7 +422,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
         return message.With(payload.WithoutBytes());
     }
 
-    private void Receive(HospitalId hospital, Mailbox mailbox)
+    private void RecordContact(HospitalId hospital, Mailbox mailbox)
     {
         Hospitals.Receive(hospital);
         if (mailbox.IsAway)
@@ -434,7 +434,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
     // A proxy may have cut a connection that was only waiting. The hospital then asks again at once.
     private void OnDisconnected(Disconnected ended)
     {
-        if (!_boxes.TryGetValue(ended.Hospital, out var mailbox))
+        if (!_mailboxes.TryGetValue(ended.Hospital, out var mailbox))
             return;
         if (ReferenceEquals(ended.Question, mailbox.Poll?.Question))
             mailbox.Poll = null;
@@ -442,9 +442,9 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
             mailbox.LostAt ??= Now;
     }
 
-    private void DetectSilent()
+    private void DetectAbsentHospitals()
     {
-        foreach (var (hospital, mailbox) in _boxes)
+        foreach (var (hospital, mailbox) in _mailboxes)
         {
             if (Now >= mailbox.Poll?.Until)
                 SendMail(mailbox, []);
@@ -465,7 +465,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
         foreach (var hospital in changed.Left)
         {
             _hospitals?.Forget(hospital);
-            if (!_boxes.Remove(hospital, out var mailbox))
+            if (!_mailboxes.Remove(hospital, out var mailbox))
                 continue;
             Effects.Warn(
                 "{Hospital} is not a member any more, or has another key. The hub ends its connections", hospital);
@@ -473,39 +473,39 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
             Effects.Add(new CloseHospitalFiles(hospital));
         }
         // All hospitals learn the new list at once.
-        foreach (var mailbox in _boxes.Values)
+        foreach (var mailbox in _mailboxes.Values)
             SendMail(mailbox, []);
         if (IsOpen && !changed.Left.IsEmpty)
-            Effects.Add(new KeepOnlyNodes([.. _boxes.Values.Select(mailbox => mailbox.LastReader)]));
+            Effects.Add(new KeepOnlyNodes([.. _mailboxes.Values.Select(mailbox => mailbox.LastReader)]));
     }
 
-    private void Forget()
+    private void Reset()
     {
         _conversations.Clear();
-        _askers.Clear();
-        _boxes.Clear();
+        _requesters.Clear();
+        _mailboxes.Clear();
         Effects.Add(new CloseFiles());
     }
 
-    private long ConversationOf(Peer asker)
+    private long GetOrAddConversation(Peer asker)
     {
         if (_conversations.TryGetValue(asker, out var conversation))
             return conversation;
         Effects.Add(new Watch(asker));
-        _askers[++_lastConversation] = new Requester(asker, []);
+        _requesters[++_lastConversation] = new Requester(asker, []);
         return _conversations[asker] = _lastConversation;
     }
 
-    private void End(Peer asker)
+    private void EndConversation(Peer asker)
     {
         if (!_conversations.Remove(asker, out var conversation))
             return;
-        _askers.Remove(conversation);
-        foreach (var mailbox in _boxes.Values)
+        _requesters.Remove(conversation);
+        foreach (var mailbox in _mailboxes.Values)
             mailbox.Outbox.Close(conversation);
     }
 
-    private Mailbox BoxOf(HospitalId hospital) => _boxes.GetValueOrDefault(hospital) ?? (_boxes[hospital] = new());
+    private Mailbox GetOrAddMailbox(HospitalId hospital) => _mailboxes.GetValueOrDefault(hospital) ?? (_mailboxes[hospital] = new());
 
     private sealed class LogLimit
     {

@@ -14,13 +14,13 @@ namespace FedActors.Hub.Gateway;
 /// <remarks>
 /// In a <i>direct attempt</i> of a round, the hub adds each masked update to a <see cref="RunningSum"/> while the
 /// update arrives, one chunk at a time. The hospital's message carries a checksum for each chunk
-/// (<see cref="PieceChecksums"/>), so the hub can verify a chunk before adding it. Any other upload is buffered on
+/// (<see cref="ChunkChecksums"/>), so the hub can verify a chunk before adding it. Any other upload is buffered on
 /// disk until it is complete.
 /// </remarks>
 /// <param name="folder">The folder for uploads that are buffered on disk.</param>
 public sealed class HospitalFiles(string folder)
 {
-    /// <summary>The result of <see cref="TakeAsync"/> for an upload that the hub rejects.</summary>
+    /// <summary>The result of <see cref="ReceiveUploadAsync"/> for an upload that the hub rejects.</summary>
     public const long UploadRejected = -1;
 
     private readonly ConcurrentDictionary<string, JobFiles> _jobs = new();
@@ -30,7 +30,7 @@ public sealed class HospitalFiles(string folder)
     public bool IsOpen => _isOpen;
 
     /// <summary>The bytes transferred for a job, in both directions. Retransmitted bytes count once.</summary>
-    public long CountBytesMoved(string job) => _jobs.GetValueOrDefault(job)?.BytesMoved ?? 0;
+    public long CountTransferredBytes(string job) => _jobs.GetValueOrDefault(job)?.TransferredBytes ?? 0;
 
     /// <summary>Enables transfers, because this node has become the leader.</summary>
     public void Open() => _isOpen = true;
@@ -44,7 +44,7 @@ public sealed class HospitalFiles(string folder)
     }
 
     /// <summary>Lets the job's hospitals upload files of at most this length.</summary>
-    public void Allow(string job, long maxBytes) => GetOrAddJob(job).MaxBytes = Math.Min(maxBytes, Array.MaxLength);
+    public void AllowUploads(string job, long maxBytes) => GetOrAddJob(job).MaxBytes = Math.Min(maxBytes, Array.MaxLength);
 
     /// <summary>Ends the transfers of a job that has ended or pauses.</summary>
     public void CloseJob(string job)
@@ -56,7 +56,7 @@ public sealed class HospitalFiles(string folder)
     }
 
     /// <summary>Ends all transfers of this hospital.</summary>
-    public void Forget(HospitalId hospital)
+    public void CloseHospital(HospitalId hospital)
     {
         foreach (var job in _jobs.Values)
         {
@@ -79,7 +79,7 @@ public sealed class HospitalFiles(string folder)
     }
 
     /// <summary>Opens a file for download; null if this hospital may not read it.</summary>
-    public OutgoingFile? Find(HospitalId hospital, Digest name)
+    public OutgoingFile? OpenDownload(HospitalId hospital, Digest name)
     {
         if (FindOffered(hospital, name)?.File.Payload is not { } payload)
             return null;
@@ -89,11 +89,11 @@ public sealed class HospitalFiles(string folder)
     }
 
     /// <summary>Records that a hospital has downloaded a file up to this offset.</summary>
-    public void NoteSent(HospitalId hospital, Digest name, long end)
+    public void RecordDownloadProgress(HospitalId hospital, Digest name, long end)
     {
         if (FindOffered(hospital, name) is not var (job, file) || end <= file.Sent)
             return;
-        job.Move(end - file.Sent);
+        job.AddTransferredBytes(end - file.Sent);
         file.Sent = end;
     }
 
@@ -103,7 +103,7 @@ public sealed class HospitalFiles(string folder)
     /// <param name="directAttemptId">The number by which the gateway identifies a direct attempt, and which selects the
     /// running sum. Null if the upload belongs to no direct attempt.</param>
     /// <returns>False if the job allows no such file.</returns>
-    public bool Expect(
+    public bool TryExpectUpload(
         HospitalId hospital, ICarriesPayload message, Action<ICarriesPayload> deliver, long? directAttemptId = null)
     {
         var payload = message.GetPayload();
@@ -126,7 +126,7 @@ public sealed class HospitalFiles(string folder)
         if (previousUpload?.TryRedirect(message, sum, deliver) == true)
             return true;
         previousUpload?.End();
-        job.Uploads[hospital] = new IncomingFile(hospital, message, sum, deliver, job.Move, folder);
+        job.Uploads[hospital] = new IncomingFile(hospital, message, sum, deliver, job.AddTransferredBytes, folder);
         return true;
     }
 
@@ -143,12 +143,12 @@ public sealed class HospitalFiles(string folder)
     /// </returns>
     /// <exception cref="IOException">The connection or the disk failed. The hospital can continue from the first
     /// missing byte.</exception>
-    public async Task<long?> TakeAsync(
+    public async Task<long?> ReceiveUploadAsync(
         HospitalId hospital, Digest name, long from, Stream body, CancellationToken cancellationToken)
     {
         var file = _jobs.Values.Select(job => job.Uploads.GetValueOrDefault(hospital))
             .FirstOrDefault(file => file?.Name == name);
-        return file is null ? UploadRejected : await file.TakeAsync(from, body, cancellationToken);
+        return file is null ? UploadRejected : await file.ReceiveAsync(from, body, cancellationToken);
     }
 
     // Only a masked update has chunk checksums. They are optional outside a direct attempt.
@@ -158,7 +158,7 @@ public sealed class HospitalFiles(string folder)
             return true;
         if (upload.Pieces.Length == 0 && !areRequired)
             return true;
-        return upload.Vector.IsWellFormed && upload.Pieces.Length == PieceChecksums.Measure(upload.Vector.Words.Length);
+        return upload.Vector.IsWellFormed && upload.Pieces.Length == ChunkChecksums.GetLength(upload.Vector.Words.Length);
     }
 
     private JobFiles GetOrAddJob(string job) => _jobs.GetOrAdd(job, _ => new JobFiles());
@@ -168,7 +168,7 @@ public sealed class HospitalFiles(string folder)
         foreach (var job in _jobs.Values)
         {
             OfferedFile?[] files = [job.Offered.GetValueOrDefault(hospital), job.Results.GetValueOrDefault(hospital)];
-            if (Array.Find(files, one => one?.Payload.File == name) is { } file)
+            if (Array.Find(files, offeredFile => offeredFile?.Payload.File == name) is { } file)
                 return (job, file);
         }
         return null;
@@ -176,7 +176,7 @@ public sealed class HospitalFiles(string folder)
 
     private sealed class JobFiles
     {
-        private long _bytesMoved;
+        private long _transferredBytes;
 
         public ConcurrentDictionary<HospitalId, OfferedFile> Offered { get; } = new();
 
@@ -192,9 +192,9 @@ public sealed class HospitalFiles(string folder)
 
         public long MaxBytes { get; set; }
 
-        public long BytesMoved => Interlocked.Read(ref _bytesMoved);
+        public long TransferredBytes => Interlocked.Read(ref _transferredBytes);
 
-        public void Move(long bytes) => Interlocked.Add(ref _bytesMoved, bytes);
+        public void AddTransferredBytes(long bytes) => Interlocked.Add(ref _transferredBytes, bytes);
 
         public bool IsOffered(RunningSum sum) =>
             Offered.Values.Any(file => file.Payload is Payload.InSum inSum && inSum.Sum == sum);

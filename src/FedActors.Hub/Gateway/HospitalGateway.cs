@@ -54,24 +54,24 @@ public sealed class HospitalGateway(HubIdentity identity, TimeProvider clock, Ho
                 files.CloseJob(close.Job);
                 break;
             case GatewayMachine.CloseHospitalFiles close:
-                files.Forget(close.Hospital);
+                files.CloseHospital(close.Hospital);
                 break;
             case AllowFiles allowed:
-                files.Allow(allowed.Job, allowed.MaxBytes);
+                files.AllowUploads(allowed.Job, allowed.MaxBytes);
                 break;
             case GatewayMachine.OfferFile offer:
                 files.Offer(offer.Hospital, offer.Message);
                 break;
             case GatewayMachine.AwaitFile file:
                 var asker = Host.Find(file.Asker);
-                var isAllowed = files.Expect(file.Hospital, file.Message,
+                var isAllowed = files.TryExpectUpload(file.Hospital, file.Message,
                     whole => asker.Tell(whole, ActorRefs.NoSender), directAttemptId: file.IsDirect
                         ? file.Conversation
                         : null);
                 OnReceive(new GatewayMachine.FileAwaited(file, isAllowed));
                 break;
             case GatewayMachine.KeepOnlyNodes keep:
-                HubCluster.PutOutOthers(keep.Readers.Select(one => Host.Find(one).Path.Address), Context.System);
+                HubCluster.DownRevokedHospitals(keep.Readers.Select(peer => Host.Find(peer).Path.Address), Context.System);
                 break;
             default:
                 base.CarryOut(effect);

@@ -49,17 +49,17 @@ public sealed class HospitalPort : IAsyncDisposable
 {
     /// <summary>The most connections that have not shown a valid certificate yet. A thousand hospitals behind one proxy
     /// can connect at the same moment.</summary>
-    public const int MaxUnproven = 1024;
+    public const int MaxUnauthenticatedConnections = 1024;
 
     /// <summary>The most connections of one hospital. It needs four: for messages and files, in both directions. Each
     /// connection carries one request at a time, so this also limits a flood of requests.</summary>
-    public const int MaxOfOneHospital = 16;
+    public const int MaxConnectionsPerHospital = 16;
 
     // Only a person may use HTTP/2. Her command watches a job, and fetches its progress reports on the same connection.
     private const int MaxRequestsOfOneConnection = 8;
 
     private const int MaxMessageLength = 1 << 17;
-    private const int PieceBytes = 1 << 18;
+    private const int ChunkBytes = 1 << 18;
     private const int BufferBytes = 1 << 20;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
@@ -67,8 +67,8 @@ public sealed class HospitalPort : IAsyncDisposable
     // Longer than any question may wait for its answer.
     private static readonly TimeSpan AnswerLimit = TimeSpan.FromMinutes(2);
 
-    private readonly ConnectionLimit<IPAddress> _unproven = new(MaxUnproven, MaxUnproven);
-    private readonly ConnectionLimit<SigningPublicKey> _proven = new(MaxOfOneHospital, int.MaxValue);
+    private readonly ConnectionLimit<IPAddress> _unauthenticatedLimit = new(MaxUnauthenticatedConnections, MaxUnauthenticatedConnections);
+    private readonly ConnectionLimit<SigningPublicKey> _authenticatedLimit = new(MaxConnectionsPerHospital, int.MaxValue);
     private readonly WebApplication _web;
     private readonly MemberIdentity _identity;
     private readonly WaitingRequests? _requests;
@@ -78,7 +78,7 @@ public sealed class HospitalPort : IAsyncDisposable
     private readonly IActorRef _gateway;
     private readonly HospitalFiles _files;
     private readonly ILoggingAdapter _log;
-    private readonly LocalCertificate _own;
+    private readonly LocalCertificate _localCertificate;
     private readonly SslProtocols _tls;
     private long _refusalLogged;
 
@@ -88,7 +88,7 @@ public sealed class HospitalPort : IAsyncDisposable
     {
         _tls = tls;
         _identity = identity;
-        _own = new LocalCertificate(identity);
+        _localCertificate = new LocalCertificate(identity);
         _gateway = gateway;
         _files = files;
         _log = log;
@@ -176,13 +176,13 @@ public sealed class HospitalPort : IAsyncDisposable
         kestrel.Limits.MinRequestBodyDataRate = new MinDataRate(bytesPerSecond: 1000, gracePeriod: 2 * Timeout);
         // Each chunk of a file has its own time limit. See SendFileAsync.
         kestrel.Limits.MinResponseDataRate = null;
-        kestrel.Listen(listen, Secure);
+        kestrel.Listen(listen, ConfigureTls);
     }
 
-    private void Secure(ListenOptions listen)
+    private void ConfigureTls(ListenOptions listen)
     {
         listen.Protocols = HttpProtocols.Http1AndHttp2;
-        listen.Use(next => connection => LimitUnprovenAsync(next, connection));
+        listen.Use(next => connection => LimitUnauthenticatedAsync(next, connection));
         listen.UseHttps(new TlsHandshakeCallbackOptions
         {
             HandshakeTimeout = Timeout,
@@ -191,36 +191,36 @@ public sealed class HospitalPort : IAsyncDisposable
                 EnabledSslProtocols = _tls,
                 AllowTlsResume = false,
                 ClientCertificateRequired = true,
-                ServerCertificateContext = _own.Newest,
-                CertificateChainPolicy = Certificates.PolicyOf(_identity.Members.Root),
+                ServerCertificateContext = _localCertificate.Newest,
+                CertificateChainPolicy = Certificates.CreateChainPolicy(_identity.Members.Root),
                 RemoteCertificateValidationCallback = (_, certificate, _, _) =>
                     IsAdmitted(certificate as X509Certificate2, context.Connection.RemoteEndPoint),
             }),
         });
-        listen.Use(next => connection => LimitProvenAsync(next, connection));
+        listen.Use(next => connection => LimitAuthenticatedAsync(next, connection));
     }
 
-    private async Task LimitUnprovenAsync(ConnectionDelegate next, ConnectionContext connection)
+    private async Task LimitUnauthenticatedAsync(ConnectionDelegate next, ConnectionContext connection)
     {
         var address = (connection.RemoteEndPoint as IPEndPoint)?.Address ?? IPAddress.None;
-        using var slot = _unproven.Enter(address, () =>
-            Abort(connection, $"more than {MaxUnproven} connections have not shown a certificate yet"));
-        connection.Items[_unproven] = slot;
+        using var slot = _unauthenticatedLimit.Enter(address, () =>
+            Abort(connection, $"more than {MaxUnauthenticatedConnections} connections have not shown a certificate yet"));
+        connection.Items[_unauthenticatedLimit] = slot;
         await next(connection);
     }
 
-    private async Task LimitProvenAsync(ConnectionDelegate next, ConnectionContext connection)
+    private async Task LimitAuthenticatedAsync(ConnectionDelegate next, ConnectionContext connection)
     {
-        ((IDisposable)connection.Items[_unproven]!).Dispose();
+        ((IDisposable)connection.Items[_unauthenticatedLimit]!).Dispose();
         var certificate = connection.Features.Get<ITlsConnectionFeature>()!.ClientCertificate!;
-        var peer = new Peer(Certificates.NameOf(certificate), Certificates.KeyOf(certificate), certificate);
+        var peer = new Peer(Certificates.GetName(certificate), Certificates.GetPublicKey(certificate), certificate);
         if (UsesHttp2(connection) && FindRole(peer) is null or Role.Hub or Role.Hospital)
         {
             Abort(connection, $"{peer.Name} is no person, and must use HTTP/1.1");
             return;
         }
-        using var slot = _proven.Enter(peer.Key, () =>
-            Abort(connection, $"{peer.Name} has more than {MaxOfOneHospital} connections"));
+        using var slot = _authenticatedLimit.Enter(peer.Key, () =>
+            Abort(connection, $"{peer.Name} has more than {MaxConnectionsPerHospital} connections"));
         connection.Items[typeof(Peer)] = peer;
         if (FindRole(peer) == Role.Hospital)
         {
@@ -242,7 +242,7 @@ public sealed class HospitalPort : IAsyncDisposable
 
         void EndIfRevoked()
         {
-            if (_identity.Members.Revokes(peer.Key))
+            if (_identity.Members.IsRevoked(peer.Key))
                 Abort(connection, $"{peer.Name} is not a member any more");
         }
     }
@@ -275,9 +275,9 @@ public sealed class HospitalPort : IAsyncDisposable
         var members = _identity.Members;
         // An admitted hospital may start its node weeks later. It then fetches its first members file.
         var isGranted = members.List.UsedInvitations.Contains(certificate.SerialNumber)
-            && members.List.Find(Certificates.NameOf(certificate)) is not null;
-        var at = isGranted ? certificate.NotBefore + Certificates.Slack : _admission.Clock.GetUtcNow();
-        return Certificates.FaultOf(certificate, members.Root, Certificates.ClientUsage, at, "")?.What;
+            && members.List.Find(Certificates.GetName(certificate)) is not null;
+        var at = isGranted ? certificate.NotBefore + Certificates.ClockSkewTolerance : _admission.Clock.GetUtcNow();
+        return Certificates.Validate(certificate, members.Root, Certificates.ClientUsage, at, "")?.What;
     }
 
     private void LogRefusal(object? address, string reason)
@@ -312,8 +312,8 @@ public sealed class HospitalPort : IAsyncDisposable
         var isInvited = Certificates.IsInvitation(peer.Certificate) && CheckInvitation(peer.Certificate) is null;
         return (method, path) switch
         {
-            ("POST", ["", "v1", "join"]) when isInvited => await TakeRequestAsync(context, peer),
-            ("GET", ["", "v1", "members"]) when role is not null => await SendOtherMembersAsync(context),
+            ("POST", ["", "v1", "join"]) when isInvited => await ReceiveJoinRequestAsync(context, peer),
+            ("GET", ["", "v1", "members"]) when role is not null => await SendMembersIfChangedAsync(context),
             ("GET", ["", "v1", "status"]) when role is not null => await SendStatusAsync(context, peer),
             _ when role != Role.Hospital => StatusCodes.Status403Forbidden,
             ("POST", ["", "v1", "messages"]) => await ExchangeAsync(context, peer),
@@ -323,7 +323,7 @@ public sealed class HospitalPort : IAsyncDisposable
             ("GET", ["", "v1", "files", var name]) when Digest.TryParse(name, out var file) =>
                 await SendFileAsync(context, peer, file),
             ("PUT", ["", "v1", "files", var name]) when Digest.TryParse(name, out var file) =>
-                await TakeFileAsync(context, peer, file),
+                await ReceiveFileAsync(context, peer, file),
             _ => StatusCodes.Status404NotFound,
         };
     }
@@ -376,7 +376,7 @@ public sealed class HospitalPort : IAsyncDisposable
         return StatusCodes.Status200OK;
     }
 
-    private async Task<int> SendOtherMembersAsync(HttpContext context)
+    private async Task<int> SendMembersIfChangedAsync(HttpContext context)
     {
         if (context.Request.Query["known"] == _identity.Members.Id)
             return StatusCodes.Status204NoContent;
@@ -391,7 +391,7 @@ public sealed class HospitalPort : IAsyncDisposable
         return StatusCodes.Status200OK;
     }
 
-    private async Task<int> TakeRequestAsync(HttpContext context, Peer peer)
+    private async Task<int> ReceiveJoinRequestAsync(HttpContext context, Peer peer)
     {
         if (_requests is null)
             return StatusCodes.Status404NotFound;
@@ -450,7 +450,7 @@ public sealed class HospitalPort : IAsyncDisposable
 
     private async Task<int> SendFileAsync(HttpContext context, Peer member, Digest name)
     {
-        using var download = _files.Find(member.Hospital, name);
+        using var download = _files.OpenDownload(member.Hospital, name);
         if (download?.Bytes is not { } file)
             return StatusCodes.Status404NotFound;
         var from = context.Request.GetTypedHeaders().Range?.Ranges.FirstOrDefault()?.From ?? 0;
@@ -466,13 +466,13 @@ public sealed class HospitalPort : IAsyncDisposable
         {
             if (FindRole(member) is null)
                 throw new IOException("The hospital is not a member any more.");
-            var length = Math.Min(PieceBytes, file.Length - next);
+            var length = Math.Min(ChunkBytes, file.Length - next);
             file.Span.Slice(next, length).CopyTo(response.BodyWriter.GetSpan(length));
             response.BodyWriter.Advance(length);
             timeout.CancelAfter(2 * Timeout);
             await response.BodyWriter.FlushAsync(timeout.Token);
             next += length;
-            _files.NoteSent(member.Hospital, name, next);
+            _files.RecordDownloadProgress(member.Hospital, name, next);
         }
         return StatusCodes.Status206PartialContent;
     }
@@ -495,12 +495,12 @@ public sealed class HospitalPort : IAsyncDisposable
         }
     }
 
-    private async Task<int> TakeFileAsync(HttpContext context, Peer member, Digest name)
+    private async Task<int> ReceiveFileAsync(HttpContext context, Peer member, Digest name)
     {
         if (!long.TryParse(context.Request.Query["from"], out var from) || from < 0)
             return StatusCodes.Status400BadRequest;
         context.Features.Get<IHttpMaxRequestBodySizeFeature>()!.MaxRequestBodySize = null;
-        switch (await _files.TakeAsync(member.Hospital, name, from, context.Request.Body, context.RequestAborted))
+        switch (await _files.ReceiveUploadAsync(member.Hospital, name, from, context.Request.Body, context.RequestAborted))
         {
             case null:
                 return StatusCodes.Status201Created;

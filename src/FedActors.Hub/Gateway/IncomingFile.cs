@@ -46,21 +46,21 @@ internal sealed class IncomingFile(
     }
 
     /// <summary>Runs a transfer. It replaces an older one, whose connection may have failed unnoticed.</summary>
-    /// <inheritdoc cref="HospitalFiles.TakeAsync" path="/returns"/>
-    public async Task<long?> TakeAsync(long offset, Stream body, CancellationToken cancellationToken)
+    /// <inheritdoc cref="HospitalFiles.ReceiveUploadAsync" path="/returns"/>
+    public async Task<long?> ReceiveAsync(long offset, Stream body, CancellationToken cancellationToken)
     {
         using var transfer = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         if (Begin(offset, transfer) is { } other)
             return other;
         try
         {
-            var buffer = new byte[PieceChecksums.PieceBytes];
+            var buffer = new byte[ChunkChecksums.ChunkBytes];
             while (offset < _length)
             {
                 var chunk = buffer.AsMemory(0, (int)Math.Min(buffer.Length, _length - offset));
                 await body.ReadExactlyAsync(chunk, transfer.Token);
-                if (_checksums.Length > 0 && !PieceChecksums.Match(_checksums, offset, chunk.Span))
-                    return AskAgain(offset);
+                if (_checksums.Length > 0 && !ChunkChecksums.IsValidChunk(_checksums, offset, chunk.Span))
+                    return RequestRetransmission(offset);
                 if (!TryWrite(chunk.Span, transfer))
                     return HospitalFiles.UploadRejected;
                 offset += chunk.Length;
@@ -102,7 +102,7 @@ internal sealed class IncomingFile(
     }
 
     // If the same piece is damaged again, the fault is at the hospital. It would send the piece forever.
-    private long AskAgain(long offset)
+    private long RequestRetransmission(long offset)
     {
         lock (_lock)
         {

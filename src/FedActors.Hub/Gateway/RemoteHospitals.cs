@@ -30,7 +30,7 @@ internal sealed class RemoteHospitals(Func<ImmutableArray<HospitalId>> members, 
         return true;
     }
 
-    public long CountBytesMoved(string job) => Files?.CountBytesMoved(job) ?? 0;
+    public long CountBytesMoved(string job) => Files?.CountTransferredBytes(job) ?? 0;
 
     // The gateway closes a job's files in the order of the job's messages. So it must open them in that order too.
     public void AllowFiles(string job, long maxBytes) => _gateway.Tell(new AllowFiles(job, maxBytes));

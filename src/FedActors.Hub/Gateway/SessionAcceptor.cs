@@ -43,7 +43,7 @@ internal sealed class SessionAcceptor(SigningKey key, Digest nonce, long term)
             _used[piece.Hospital] = used = [];
         if (!WireSerializer.TryRead(piece.Manifest, piece.Bytes.Span.ToArray(), out var message, out _)
             || message is not SessionProtocol.Attach attach
-            || SessionProtocol.SessionOf(piece.Hospital, attach.Nonce, NonceFor(piece.Hospital)) != piece.Session
+            || SessionProtocol.ComputeSessionId(piece.Hospital, attach.Nonce, NonceFor(piece.Hospital)) != piece.Session
             || used.Contains(attach.Nonce) || end.Open(piece) is not SessionStep.Whole)
             return null;
         used.Add(attach.Nonce);

@@ -26,7 +26,7 @@ internal sealed class Coordinator : JournalingActor
 
     public static Props Props(HubServices hub, string id) => Akka.Actor.Props.Create<Coordinator>(hub, id);
 
-    protected override SupervisorStrategy SupervisorStrategy() => Host.StopAndTell();
+    protected override SupervisorStrategy SupervisorStrategy() => Host.CreateStopAndNotifyStrategy();
 
     protected override void CarryOut(Effect effect)
     {

@@ -127,7 +127,7 @@ internal sealed class CoordinatorMachine : StateMachine
                 break;
             case JobProtocol.LedgersSeen seen:
                 job.Witness = job.Witness.Remember(seen.Heads);
-                job.WantsKeys = true;
+                job.NeedsNewKeys = true;
                 break;
             case RoundProtocol.Reported reported:
                 KeepReport(reported.Progress);
@@ -222,7 +222,7 @@ internal sealed class CoordinatorMachine : StateMachine
             Finish(result);
         else if (_state.Open is not null && !wantsNewestModel)
         {
-            job.WantsKeys = false;
+            job.NeedsNewKeys = false;
             Supervise(job, _state.Open.Offer);
         }
         else
@@ -254,7 +254,7 @@ internal sealed class CoordinatorMachine : StateMachine
     private bool NeedsNewKeys(RunningJob job)
     {
         var generation = _state.Generation;
-        if (job.WantsKeys || generation is null)
+        if (job.NeedsNewKeys || generation is null)
             return true;
         if (!_hub.HospitalsUseMasks)
             return false;
@@ -265,7 +265,7 @@ internal sealed class CoordinatorMachine : StateMachine
 
     private void BeginKeyAgreement(RunningJob job)
     {
-        job.WantsKeys = false;
+        job.NeedsNewKeys = false;
         _opening = new KeyAgreementRelay(_state.Next, job, _hub, Effects);
         _opening.Begin(job.ListCandidates(_state, _refusals), Now);
         AdvanceKeyAgreement(job, _opening);
@@ -276,13 +276,13 @@ internal sealed class CoordinatorMachine : StateMachine
         if (!opening.IsOver)
             return;
         _opening = null;
-        job.Outside.Clear();
+        job.ExcludedHospitals.Clear();
         foreach (var dropout in opening.Outside)
             NoteOutside(job, dropout);
         if (opening.Generation is not { } generation)
         {
             var quorum = job.Signed.Quorum;
-            var dropped = _state.Roster.Select(one => ExplainAbsence(job, one)).Where(drop => drop.Detail.Length > 0);
+            var dropped = _state.Roster.Select(hospital => ExplainAbsence(job, hospital)).Where(drop => drop.Detail.Length > 0);
             OnAttemptFailed(job, QuorumCheck.Explain(_state.Next, [], quorum, _state.Roster.Length, [.. dropped]));
             return;
         }
@@ -330,14 +330,14 @@ internal sealed class CoordinatorMachine : StateMachine
         Record(new FederationEvent.OfferMade(Now, offer));
         Supervise(job, offer);
         var candidates = job.ListCandidates(_state, _refusals);
-        foreach (var outsider in job.ChooseProbed(candidates, _state.Generation!, Now))
+        foreach (var outsider in job.TakeHospitalsToProbe(candidates, _state.Generation!, Now))
             Effects.Tell(outsider, KeyAgreementRelay.CreateQuestion(offer.Id, Now.UtcTicks, job, outsider));
     }
 
     private void Supervise(RunningJob job, RoundOffer offer)
     {
         var previous = _state.Rounds.IsEmpty ? null : _state.Rounds[^1];
-        var offered = new RoundProtocol.Offered(offer, job.TakeStage())
+        var offered = new RoundProtocol.Offered(offer, job.TakeOfferStage())
         {
             // The hospitals download a large sum separately.
             Previous = previous?.Sum.Vector.Words.IsLarge == false ? previous.Sum : null,
@@ -367,7 +367,7 @@ internal sealed class CoordinatorMachine : StateMachine
             return refusal;
         if (_hub.Hospitals.ExplainAbsence(hospital) is { } why)
             return Dropout.NotAsked(hospital, RoundPhase.Training, why);
-        return job.Outside.GetValueOrDefault(hospital)
+        return job.ExcludedHospitals.GetValueOrDefault(hospital)
             ?? Dropout.NotAsked(hospital, RoundPhase.Training, "it joins with the next keys");
     }
 
@@ -379,7 +379,7 @@ internal sealed class CoordinatorMachine : StateMachine
         if (HospitalSet.Holds(generation.Members, answer.Hospital))
             return;
         if (answer is KeyProtocol.AnnouncementSent)
-            job.WantsKeys = true;
+            job.NeedsNewKeys = true;
         else if (answer is RoundProtocol.Declined declined)
             NoteOutside(job, Dropout.Of(declined, RoundPhase.Keys));
     }
@@ -391,7 +391,7 @@ internal sealed class CoordinatorMachine : StateMachine
         if (dropout.Reason != DropReason.Silent && !isRepeated)
             Effects.Warn("Job {Job}: {Hospital} is out: {Reason}, {Detail}", _name, dropout.Hospital, dropout.Reason,
                 dropout.Detail);
-        job.Outside[dropout.Hospital] = dropout;
+        job.ExcludedHospitals[dropout.Hospital] = dropout;
         RememberRefusals([dropout]);
     }
 
@@ -444,14 +444,14 @@ internal sealed class CoordinatorMachine : StateMachine
     private void Commit(RunningJob job, SupervisionProtocol.RoundClosed ended)
     {
         var notes = ended.Sum.Contributions.Select(part => part.Note).OfType<SignedLedgerHead>();
-        var heads = job.Witness.NewsIn([.. notes], _hub.Identity.Roster);
+        var heads = job.Witness.SelectNewVerifiedHeads([.. notes], _hub.Identity.Roster);
         var followers = job.ListCandidates(_state, _refusals);
-        var committed = _state.Commit(ended, heads, followers, _hub.KeptSumBytes, Now);
+        var committed = _state.CreateCommitEvent(ended, heads, followers, _hub.KeptSumBytes, Now);
         Record(committed);
         SaveReports();
         job.Witness = job.Witness.Remember(heads);
         job.WantedDraw = null;
-        job.WantsKeys |= ended.Dropped.Any(drop => drop.Reason == DropReason.NeedsKeys);
+        job.NeedsNewKeys |= ended.Dropped.Any(drop => drop.Reason == DropReason.NeedsKeys);
         if (!_refusals.IsEmpty)
             _refusals = _refusals.RemoveRange(committed.Record.Included);
         RememberRefusals(ended.Dropped);
@@ -505,7 +505,7 @@ internal sealed class CoordinatorMachine : StateMachine
         Record(new FederationEvent.AttemptFailed(Now, failed.Id, failed.Number, failed.Reason, failed.Dropped));
         RememberRefusals(failed.Dropped);
         var fatal =
-            JobFailurePolicy.After(job.Signed, participants, failed, [.. _state.ListFailuresSince(job.SubmittedAt)]);
+            JobFailurePolicy.FindFatalFault(job.Signed, participants, failed, [.. _state.ListFailuresSince(job.SubmittedAt)]);
         if (job.Start.WantsNewestModel)
             fatal ??= new Fault(failed.Number, failed.Reason, "", "Export the job again.");
 
@@ -588,12 +588,12 @@ internal sealed class CoordinatorMachine : StateMachine
     // The scheduler starts the job again when it can continue.
     private void Wait(RunningJob job, string reason)
     {
-        Effects.Send(_submitter, new JobProtocol.JobWaits(_name, reason) { Required = job.ListFixed(_state) });
+        Effects.Send(_submitter, new JobProtocol.JobWaits(_name, reason) { Required = job.ListFixedHospitals(_state) });
         _job = null;
         _archive.Clear();
     }
 
-    private void Fail(FaultNumber number, string reason) => Fail(new Fault(number, reason, "", JobFailurePolicy.Again));
+    private void Fail(FaultNumber number, string reason) => Fail(new Fault(number, reason, "", JobFailurePolicy.ResubmitAdvice));
 
     private void Fail(Fault fault)
     {

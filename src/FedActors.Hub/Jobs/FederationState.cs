@@ -71,7 +71,7 @@ internal sealed record FederationState
 
     private ImmutableDictionary<int, int> FailedAttempts { get; init; } = [];
 
-    private ImmutableDictionary<HospitalId, int> Stored { get; init; } = [];
+    private ImmutableDictionary<HospitalId, int> StoredRoundByHospital { get; init; } = [];
 
     /// <summary>Accepts a job or continues the same job. Hospitals may have joined or left since.</summary>
     public Decision<FederationEvent> DecideJob(
@@ -108,7 +108,7 @@ internal sealed record FederationState
     /// <param name="ledgers">As <see cref="FederationEvent.RoundCommitted.Ledgers"/>.</param>
     /// <param name="followers">The hospitals that may still need sums.</param>
     /// <param name="maxBytes">As <see cref="HubContext.KeptSumBytes"/>.</param>
-    public FederationEvent.RoundCommitted Commit(
+    public FederationEvent.RoundCommitted CreateCommitEvent(
         SupervisionProtocol.RoundClosed ended, ImmutableArray<SignedLedgerHead> ledgers,
         IEnumerable<HospitalId> followers, long maxBytes, DateTimeOffset now)
     {
@@ -124,7 +124,7 @@ internal sealed record FederationState
         };
         var keptFrom = KeptFrom;
         if (words.IsLarge)
-            keptFrom = ChooseKeptFrom(AddStored(record, ended.Stored), followers, words.Length, maxBytes);
+            keptFrom = ChooseKeptFrom(MergeStoredRounds(record, ended.Stored), followers, words.Length, maxBytes);
         var committed = new FederationEvent.RoundCommitted(
             now, record, sum.With(BlobProtocol.Strip(words)), ended.Stored, keptFrom, ledgers);
         return committed with { Link = AuditChain.After(Link, committed) };
@@ -135,7 +135,7 @@ internal sealed record FederationState
     {
         FederationEvent.JobOpened e when Job is null =>
             this with { Job = e.Job, Signed = e.Signed, Roster = e.Roster, Link = AuditChain.Begin(e) },
-        _ when Job is null => throw CannotFollow(@event),
+        _ when Job is null => throw CreateUnexpectedEventException(@event),
         FederationEvent.RosterChanged e => this with { Roster = e.Roster, Link = AuditChain.After(Link, e) },
         FederationEvent.GenerationBegun e => this with { Generation = e.Generation, Serial = 0, Open = null },
         FederationEvent.OfferMade e when e.Offer.Id == Next && e.Offer.Generation == Generation?.Id
@@ -148,12 +148,12 @@ internal sealed record FederationState
             Open = null,
             Result = null,
             KeptFrom = e.KeptFrom,
-            Stored = AddStored(e.Record, e.Stored),
+            StoredRoundByHospital = MergeStoredRounds(e.Record, e.Stored),
             Witness = Witness.Remember(e.Ledgers),
         },
-        FederationEvent.AttemptFailed e when e.Id == Next => AddFailure(e),
+        FederationEvent.AttemptFailed e when e.Id == Next => WithFailure(e),
         // A failure of the attempt that was committed last takes that round back.
-        FederationEvent.AttemptFailed e when !Rounds.IsEmpty && e.Id == Rounds[^1].Record.Id => AddFailure(e) with
+        FederationEvent.AttemptFailed e when !Rounds.IsEmpty && e.Id == Rounds[^1].Record.Id => WithFailure(e) with
         {
             Link = AuditChain.After(Link, e),
             Rounds = Rounds.RemoveAt(Rounds.Count - 1),
@@ -165,21 +165,21 @@ internal sealed record FederationState
             Reported = Math.Max(Reported, e.Progress.Max(progress => progress.Round)),
         },
         FederationEvent.ResultReleased e => this with { Result = e, Open = null },
-        _ => throw CannotFollow(@event),
+        _ => throw CreateUnexpectedEventException(@event),
     };
 
-    private InvalidOperationException CannotFollow(FederationEvent @event) =>
+    private InvalidOperationException CreateUnexpectedEventException(FederationEvent @event) =>
         new($"After {Rounds.Count} rounds of '{Job}' there can be no {@event.GetType().Name}.");
 
-    private FederationState AddFailure(FederationEvent.AttemptFailed failure) => this with
+    private FederationState WithFailure(FederationEvent.AttemptFailed failure) => this with
     {
         Open = null,
         Failures = Failures.Add(failure),
         FailedAttempts = FailedAttempts.SetItem(failure.Id.Round, failure.Id.Attempt),
     };
 
-    private ImmutableDictionary<HospitalId, int> AddStored(CommittedSum record, ImmutableArray<int> stored) =>
-        Stored.SetItems(record.Included.Zip(stored, KeyValuePair.Create).Where(pair => pair.Value > 0));
+    private ImmutableDictionary<HospitalId, int> MergeStoredRounds(CommittedSum record, ImmutableArray<int> stored) =>
+        StoredRoundByHospital.SetItems(record.Included.Zip(stored, KeyValuePair.Create).Where(pair => pair.Value > 0));
 
     // A sum is kept until every follower has stored a later state, or until the newer sums fill the limit.
     private int ChooseKeptFrom(

@@ -44,7 +44,7 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
         var content = result.Result.Content.IsLarge ? result.Result.Content.Name() : result.Result.Content;
         Payload?[] needed = [content, state.Result?.Result.Result.Content, state.Result?.Result.Model];
         var owner = new BlobProtocol.OwnedBlobs(
-            $"result-{journal}", [.. needed.Select(one => one?.File).OfType<Digest>()]);
+            $"result-{journal}", [.. needed.Select(payload => payload?.File).OfType<Digest>()]);
         var journaled = result with
         {
             Result = result.Result with { Content = BlobProtocol.Strip(content) },
@@ -92,7 +92,7 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
         if (isAsking)
             return;
         _holders =
-            new(job.Holders.Where(one => generation.Members.Contains(one) && hospitals.ExplainAbsence(one) is null));
+            new(job.Holders.Where(hospital => generation.Members.Contains(hospital) && hospitals.ExplainAbsence(hospital) is null));
         AskNextHolder(wanted.Id, generation);
     }
 

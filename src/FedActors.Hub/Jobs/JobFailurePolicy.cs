@@ -13,10 +13,10 @@ namespace FedActors.Hub.Jobs;
 internal static class JobFailurePolicy
 {
     /// <summary>The fix for a fault whose cause lies outside the job.</summary>
-    public const string Again = "What was committed stays. When the cause is gone, submit the same job file again: the "
+    public const string ResubmitAdvice = "What was committed stays. When the cause is gone, submit the same job file again: the "
         + "job goes on from the last committed round.";
 
-    private const int Named = 5;
+    private const int MaxNamesShown = 5;
 
     // A restart or a pending approval does not count as a regular failed attempt. This separate limit stops a hospital
     // from blocking a job forever by claiming such a state.
@@ -25,7 +25,7 @@ internal static class JobFailurePolicy
     /// <summary>The fault that ends the job; null if another attempt may succeed.</summary>
     /// <param name="participants">Of the failed attempt.</param>
     /// <param name="failures">All attempts at this round since the job was submitted, with the failed one.</param>
-    public static Fault? After(
+    public static Fault? FindFatalFault(
         SignedJob job, ImmutableArray<HospitalId> participants, SupervisionProtocol.RoundFailed failed,
         ImmutableArray<FederationEvent.AttemptFailed> failures)
     {
@@ -34,36 +34,36 @@ internal static class JobFailurePolicy
         var prefix = $"Round {failed.Id.Round}, attempt {failed.Id.Attempt}:";
 
         var refused = failed.Dropped.RemoveAll(drop => !drop.IsRefusal || IsPending(drop));
-        if (AreNeeded(refused, quorum, participants.Length))
-            return Refuse(rules, refused, failed, prefix);
+        if (BreaksQuorum(refused, quorum, participants.Length))
+            return CreateRefusalFault(rules, refused, failed, prefix);
 
         // These hospitals have tried twice already.
         var crashed = failed.Dropped.RemoveAll(drop => drop is not { Reason: DropReason.Failed, Number: not null });
-        if (AreNeeded(crashed, quorum, participants.Length))
-            return Refuse(rules, crashed, failed, prefix);
+        if (BreaksQuorum(crashed, quorum, participants.Length))
+            return CreateRefusalFault(rules, crashed, failed, prefix);
 
         ImmutableArray<Dropout> ahead = [.. failed.Dropped.Where(drop => drop.Reason == DropReason.Ahead)];
-        if (AreNeeded(ahead, quorum, participants.Length))
+        if (BreaksQuorum(ahead, quorum, participants.Length))
             return new Fault(HubFaults.HubBehind,
-                $"{prefix} too few hospitals are left, since {Names(ahead)} took part in later rounds already: "
+                $"{prefix} too few hospitals are left, since {FormatNames(ahead)} took part in later rounds already: "
                     + "this hub's journal is older than what they remember.", "", "Submit the job under another name.");
 
         var countedFailures = failures.Where(failure => failure.Number != HubFaults.JobAborted).ToList();
-        var transientFailures = countedFailures.Count(one => IsTransientFailure(one, quorum, participants.Length));
+        var transientFailures = countedFailures.Count(attemptFailed => IsTransientFailure(attemptFailed, quorum, participants.Length));
         if (countedFailures.Count - transientFailures < rules.Attempts && transientFailures < MaxTransientFailures)
             return null;
         var isSealed = failed.Dropped.Any(drop => drop.Number == SumFaults.ReasonSealed);
         var number = isSealed ? SumFaults.ReasonSealed : failed.Number;
-        return new Fault(number, $"{prefix} {failed.Reason}", FindKey(failed.Number), Again);
+        return new Fault(number, $"{prefix} {failed.Reason}", GetSettingKey(failed.Number), ResubmitAdvice);
     }
 
     private static bool IsPending(Dropout dropout) => dropout.Reason == DropReason.ApprovalPending;
 
     private static bool IsTransientFailure(FederationEvent.AttemptFailed failure, Quorum quorum, int invited) =>
         failure.Number.IsAnyOf(SumFaults.SecaggSecretsLost, HubFaults.DirectAttemptLost)
-            || AreNeeded([.. failure.Dropped.Where(IsPending)], quorum, invited);
+            || BreaksQuorum([.. failure.Dropped.Where(IsPending)], quorum, invited);
 
-    private static string FindKey(FaultNumber number)
+    private static string GetSettingKey(FaultNumber number)
     {
         if (number == JobFaults.TooFewHospitals)
             return "job.participation.minimum";
@@ -71,7 +71,7 @@ internal static class JobFailurePolicy
     }
 
     // Whether the round can have no sum without these hospitals.
-    private static bool AreNeeded(ImmutableArray<Dropout> lost, Quorum quorum, int invited)
+    private static bool BreaksQuorum(ImmutableArray<Dropout> lost, Quorum quorum, int invited)
     {
         if (lost.IsEmpty)
             return false;
@@ -80,7 +80,7 @@ internal static class JobFailurePolicy
     }
 
     // Reports only one hospital's reason. A refusal by policy or ledger comes first, because it needs a person.
-    private static Fault Refuse(
+    private static Fault CreateRefusalFault(
         ParticipationRules rules, ImmutableArray<Dropout> refused, SupervisionProtocol.RoundFailed failed,
         string prefix)
     {
@@ -94,9 +94,9 @@ internal static class JobFailurePolicy
             DropReason.NotApproved => JobApprovals.WithoutThem,
             DropReason.WeightAboveCap => "Submit the job under another name, with secure-aggregation { ring-bits = 64, "
                 + "weight-cap = N }. N is at least the nominal-patients of the largest hospital.",
-            DropReason.Failed => $"If the script or the network must change, amend the study. {Again}",
+            DropReason.Failed => $"If the script or the network must change, amend the study. {ResubmitAdvice}",
             DropReason.CannotCatchUp => "See FA-5029 in docs/errors.md.",
-            _ => $"{Again} A corrected job file needs another job.name.",
+            _ => $"{ResubmitAdvice} A corrected job file needs another job.name.",
         };
         // The hospital chooses the fault number. Ignore numbers that would make the hub restart the job endlessly.
         var number = first.Number is { } reportedNumber
@@ -107,9 +107,9 @@ internal static class JobFailurePolicy
             ? "a hospital that the job requires is missing"
             : "too few hospitals are left";
         var verb = first.Reason == DropReason.Failed ? "failed" : "refused";
-        return new Fault(number, $"{prefix} {consequence}, since {Names(refused)} {verb}. {first.Detail}", "", fix);
+        return new Fault(number, $"{prefix} {consequence}, since {FormatNames(refused)} {verb}. {first.Detail}", "", fix);
     }
 
-    private static string Names(ImmutableArray<Dropout> dropped) =>
-        TruncatedList.Of(dropped.Select(drop => $"{drop.Hospital}"), Named);
+    private static string FormatNames(ImmutableArray<Dropout> dropped) =>
+        TruncatedList.Of(dropped.Select(drop => $"{drop.Hospital}"), MaxNamesShown);
 }

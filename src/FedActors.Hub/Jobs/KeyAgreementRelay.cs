@@ -21,8 +21,8 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
 
     private readonly SortedDictionary<HospitalId, KeyAnnouncement> _announcements = [];
     private readonly SortedDictionary<HospitalId, Keys> _keys = [];
-    private readonly SortedDictionary<HospitalId, Dropout> _outside = [];
-    private PendingHospitals _roll = null!;
+    private readonly SortedDictionary<HospitalId, Dropout> _excluded = [];
+    private PendingHospitals _pending = null!;
     private Digest? _generation;                                                     // once the members are sent
     private long _ticket;
     private int _tries;
@@ -40,13 +40,13 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
     public bool HasReviewer => _announcements.Values.Any(announcement => announcement.Reviews);
 
     /// <summary>The hospitals that are no members, with the reasons.</summary>
-    public ImmutableArray<Dropout> Outside => [.. _outside.Values];
+    public ImmutableArray<Dropout> Outside => [.. _excluded.Values];
 
     /// <summary>The question that begins a key generation for one hospital.</summary>
     public static AnnouncementRequested CreateQuestion(RoundId id, long ticket, RunningJob job, HospitalId hospital)
     {
         var signed = job.Signed;
-        var ledgers = signed.Outline.HasNoise ? job.Witness.Of(hospital) : [];
+        var ledgers = signed.Outline.HasNoise ? job.Witness.GetHeads(hospital) : [];
         return new(id, ticket, signed.Hash, job.Start.NominalPatients, [.. ledgers]) { Submission = signed.Signature };
     }
 
@@ -57,40 +57,40 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
     }
 
     public RoundStatus Describe(ImmutableArray<HospitalId> roster) =>
-        new(id, RoundPhase.Keys, OpenedAt, _roll.Deadline, roster, Ready: [], Outside);
+        new(id, RoundPhase.Keys, OpenedAt, _pending.Deadline, roster, Ready: [], Outside);
 
     /// <summary>Takes an answer of a hospital, or the message of a timer.</summary>
     public void Receive(object input, DateTimeOffset now)
     {
         switch (input)
         {
-            case AnnouncementSent sent when _generation is null && sent.Ticket == _ticket && _roll.Take(sent.Hospital):
-                Take(sent.Announcement);
+            case AnnouncementSent sent when _generation is null && sent.Ticket == _ticket && _pending.Take(sent.Hospital):
+                OnAnswer(sent.Announcement);
                 break;
-            case Keys keys when keys.Generation == _generation && _roll.Take(keys.Hospital):
+            case Keys keys when keys.Generation == _generation && _pending.Take(keys.Hospital):
                 Take(keys);
                 break;
             // Without a question about keys, this is a late answer to an earlier question.
             case RoundProtocol.Declined { Reason: DropReason.NeedsKeys } when _generation is null:
                 return;
-            case RoundProtocol.Declined declined when declined.Id == id && _roll.Awaited.Contains(declined.Hospital):
-                _hasNewHeads |= Witness(declined.Ledger);
-                _roll.Drop(_roll.Describe(declined));
+            case RoundProtocol.Declined declined when declined.Id == id && _pending.Awaited.Contains(declined.Hospital):
+                _hasNewHeads |= RecordLedgerHead(declined.Ledger);
+                _pending.Drop(_pending.Describe(declined));
                 break;
             case Signal.Undelivered { Message: AnnouncementRequested or Members } lost
-                when _roll.Awaited.Contains(lost.Hospital):
-                _roll.DropAbsent(lost.Hospital);
+                when _pending.Awaited.Contains(lost.Hospital):
+                _pending.DropAbsent(lost.Hospital);
                 break;
             case PendingHospitals.Due:
-            case PendingHospitals.Tick when _roll.AwaitsOnlyGone:
-                _roll.DropSilent();
+            case PendingHospitals.Tick when _pending.AwaitsOnlyGone:
+                _pending.DropSilent();
                 break;
         }
-        Settle(now);
+        AdvanceStep(now);
     }
 
     /// <summary>Stops the timers.</summary>
-    public void Cancel() => _roll.End();
+    public void Cancel() => _pending.End();
 
     private void AskForAnnouncements(IEnumerable<HospitalId> candidates, DateTimeOffset now)
     {
@@ -101,18 +101,18 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
         _hasNewHeads = false;
         _announcements.Clear();
         _keys.Clear();
-        _roll = new PendingHospitals(id.Job, job.Terms.PhaseDeadline, hub.Hospitals, effects);
-        _roll.Begin(RoundPhase.Keys, hospitals, job.Terms.PhaseDeadline, now);
+        _pending = new PendingHospitals(id.Job, job.Terms.PhaseDeadline, hub.Hospitals, effects);
+        _pending.Begin(RoundPhase.Keys, hospitals, job.Terms.PhaseDeadline, now);
         foreach (var hospital in hospitals)
             effects.Tell(hospital, CreateQuestion(id, _ticket, job, hospital));
-        Settle(now);
+        AdvanceStep(now);
     }
 
-    private void Take(KeyAnnouncement announcement)
+    private void OnAnswer(KeyAnnouncement announcement)
     {
         if (hub.HospitalsUseMasks
             && (announcement.Job != job.Signed.Hash || !announcement.HasValidSignature(hub.Identity.Roster)))
-            _roll.Drop(announcement.Hospital, SumFaults.SecaggBadSignature, "It has not signed its key for this job.");
+            _pending.Drop(announcement.Hospital, SumFaults.SecaggBadSignature, "It has not signed its key for this job.");
         else
             _announcements[announcement.Hospital] = announcement;
     }
@@ -124,19 +124,19 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
             && keys.Envelopes.All(keyEnvelope => keyEnvelope.From == keys.Hospital))
             _keys[keys.Hospital] = keys;
         else
-            _roll.Drop(keys.Hospital, SumFaults.SecaggMalformed, "It has not sent one parcel for each member.");
+            _pending.Drop(keys.Hospital, SumFaults.SecaggMalformed, "It has not sent one parcel for each member.");
     }
 
-    private bool Witness(SignedLedgerHead? head)
+    private bool RecordLedgerHead(SignedLedgerHead? head)
     {
-        var newHeads = job.Witness.NewsIn(head is null ? [] : [head], hub.Identity.Roster);
+        var newHeads = job.Witness.SelectNewVerifiedHeads(head is null ? [] : [head], hub.Identity.Roster);
         job.Witness = job.Witness.Remember(newHeads);
         return !newHeads.IsEmpty;
     }
 
-    private void Settle(DateTimeOffset now)
+    private void AdvanceStep(DateTimeOffset now)
     {
-        if (IsOver || _roll.Awaited.Count > 0)
+        if (IsOver || _pending.Awaited.Count > 0)
             return;
         if (_generation is null)
             SendMembers(now);
@@ -148,19 +148,19 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
 
     private void SendMembers(DateTimeOffset now)
     {
-        foreach (var dropout in _roll.Dropped)
-            _outside[dropout.Hospital] = dropout;
+        foreach (var dropout in _pending.Dropped)
+            _excluded[dropout.Hospital] = dropout;
         ImmutableArray<KeyAnnouncement> announcements = [.. _announcements.Values];
         if (announcements.IsEmpty)
             End(generation: null);
         else if (!hub.HospitalsUseMasks)
-            End(Name(id: default, keyId: default));
+            End(CreateGenerationName(id: default, keyId: default));
         else if (announcements.All(announcement => announcement.LastRound < id.Round - 1))
-            LeaveOutAll(announcements);
+            ExcludeAll(announcements);
         else
         {
             _generation = KeyAnnouncement.NameGeneration(announcements);
-            _roll.Begin(RoundPhase.Keys, _announcements.Keys, job.Terms.PhaseDeadline, now);
+            _pending.Begin(RoundPhase.Keys, _announcements.Keys, job.Terms.PhaseDeadline, now);
             var members = new Members(id, announcements);
             foreach (var member in _announcements.Keys)
                 effects.Tell(member, members);
@@ -169,10 +169,10 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
 
     // None of these hospitals took part in the last sum. A key generation among them would permanently expire the job's
     // keys before that sum, and no hospital could catch up afterwards.
-    private void LeaveOutAll(ImmutableArray<KeyAnnouncement> announcements)
+    private void ExcludeAll(ImmutableArray<KeyAnnouncement> announcements)
     {
         foreach (var hospital in announcements.Select(announcement => announcement.Hospital))
-            _outside[hospital] = Dropout.NotAsked(hospital, RoundPhase.Keys, "it needs a hospital of the last sum");
+            _excluded[hospital] = Dropout.NotAsked(hospital, RoundPhase.Keys, "it needs a hospital of the last sum");
         End(generation: null);
     }
 
@@ -181,20 +181,20 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
         var envelopes = _keys.Values.SelectMany(keys => keys.Envelopes).ToLookup(envelope => envelope.To);
         foreach (var member in _announcements.Keys)
             effects.Tell(member, new AllKeys(id, _generation!.Value, [.. envelopes[member]]));
-        End(Name(_generation!.Value, _keys.Values.First().KeyId));
+        End(CreateGenerationName(_generation!.Value, _keys.Values.First().KeyId));
     }
 
     // A hospital that has restarted gets another question. So do all, if one has shown that a ledger is behind.
     private void TryAgain(DateTimeOffset now)
     {
-        var failed = _roll.Dropped.Where(dropout => _announcements.ContainsKey(dropout.Hospital)).ToList();
+        var failed = _pending.Dropped.Where(dropout => _announcements.ContainsKey(dropout.Hospital)).ToList();
         var isLast = _tries >= MaxTries;
         foreach (var dropout in failed.Where(dropout => isLast || !MayTryAgain(dropout)))
-            _outside[dropout.Hospital] = dropout;
+            _excluded[dropout.Hospital] = dropout;
         if (isLast)
             End(generation: null);
         else
-            AskForAnnouncements(_announcements.Keys.Except(_outside.Keys), now);
+            AskForAnnouncements(_announcements.Keys.Except(_excluded.Keys), now);
     }
 
     private bool MayTryAgain(Dropout dropout) =>
@@ -202,7 +202,7 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
         || dropout.Number == SumFaults.SecaggOwnKeyAltered
         || (_hasNewHeads && dropout.Number == SumFaults.SecaggLedgerBehind);
 
-    private GenerationName Name(Digest id, Digest keyId)
+    private GenerationName CreateGenerationName(Digest id, Digest keyId)
     {
         ImmutableArray<HospitalId> members = [.. _announcements.Keys];
         return new GenerationName(id, keyId, members, hub.Identity.Roster.HashKeys(members));
@@ -212,6 +212,6 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
     {
         Generation = generation;
         IsOver = true;
-        _roll.End();
+        _pending.End();
     }
 }

@@ -31,24 +31,24 @@ internal sealed class ResultAgreement(
     // A hospital may have to catch up before it signs. That takes longer than a phase of a round.
     private static readonly TimeSpan MinWait = TimeSpan.FromMinutes(2);
 
-    private static readonly TimeSpan OfficerInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan OfficerPollInterval = TimeSpan.FromSeconds(5);
 
-    private readonly TimeSpan _wait = phaseDeadline > MinWait ? phaseDeadline : MinWait;
+    private readonly TimeSpan _stepTimeout = phaseDeadline > MinWait ? phaseDeadline : MinWait;
     private readonly Queue<HospitalId> _proposers = new(signers.Where(generation.Members.Contains));
     private readonly SortedDictionary<HospitalId, SealedVerdict> _verdicts = [];
-    private readonly SortedDictionary<HospitalId, ImmutableArray<WrappedKey>> _boxes = [];
-    private readonly SortedDictionary<HospitalId, Dropout> _lost = [];
+    private readonly SortedDictionary<HospitalId, ImmutableArray<WrappedKey>> _wrappedKeys = [];
+    private readonly SortedDictionary<HospitalId, Dropout> _dropouts = [];
 
     // The hospitals that hold the result for their officer's review, and when each last said so.
     private readonly Dictionary<HospitalId, DateTimeOffset> _held = [];
 
     // The hospitals whose officer has decided since the hub last asked them.
     private readonly HashSet<HospitalId> _decided = [];
-    private PendingHospitals _roll = null!;
+    private PendingHospitals _pending = null!;
     private Step _step;
     private SealedResult? _result;
-    private Digest _name;
-    private HospitalId _modelGiver;
+    private Digest _resultHash;
+    private HospitalId _modelSender;
     private Payload? _model;
     private bool _wasDisputed;
 
@@ -65,7 +65,7 @@ internal sealed class ResultAgreement(
     /// <summary>Whether a hospital could sign after a new key generation.</summary>
     public bool WantsKeys { get; private set; }
 
-    private IEnumerable<HospitalId> Agreeing => _verdicts.Values.Where(one => one.Agrees).Select(one => one.Hospital);
+    private IEnumerable<HospitalId> Agreeing => _verdicts.Values.Where(verdict => verdict.Agrees).Select(verdict => verdict.Hospital);
 
     public void Begin(DateTimeOffset now)
     {
@@ -74,23 +74,23 @@ internal sealed class ResultAgreement(
     }
 
     public RoundStatus Describe() => new(
-        id, RoundPhase.Signing, OpenedAt, _roll.Deadline, signers, [.. _verdicts.Keys], [.. _lost.Values]);
+        id, RoundPhase.Signing, OpenedAt, _pending.Deadline, signers, [.. _verdicts.Keys], [.. _dropouts.Values]);
 
     /// <summary>Takes an answer of a hospital, or the message of a timer.</summary>
     public void Receive(object input, DateTimeOffset now)
     {
         switch (input)
         {
-            case IRoundAnswer answer when answer.Id == id && _roll.Awaited.Contains(answer.Hospital):
-                Take(answer, now);
+            case IRoundAnswer answer when answer.Id == id && _pending.Awaited.Contains(answer.Hospital):
+                OnAnswer(answer, now);
                 break;
             case Signal.Undelivered { Message: ResultRequested or ResultOffered or ReleaseRequested } lost
-                when _roll.Awaited.Contains(lost.Hospital):
-                _roll.DropAbsent(lost.Hospital);
+                when _pending.Awaited.Contains(lost.Hospital):
+                _pending.DropAbsent(lost.Hospital);
                 break;
-            case PendingHospitals.Tick when _roll.AwaitsOnlyGone:
-            case PendingHospitals.Due when !_roll.TryExtend(now):
-                _roll.DropSilent();
+            case PendingHospitals.Tick when _pending.AwaitsOnlyGone:
+            case PendingHospitals.Due when !_pending.TryExtend(now):
+                _pending.DropSilent();
                 break;
             case PendingHospitals.Tick:
                 AskOfficersAgain(now);
@@ -99,44 +99,44 @@ internal sealed class ResultAgreement(
                 OnOfficerDecided(decided.Hospital);
                 break;
         }
-        if (_roll.Awaited.Count == 0)
-            Settle(now);
+        if (_pending.Awaited.Count == 0)
+            AdvanceStep(now);
     }
 
     /// <summary>Stops the timers.</summary>
-    public void Cancel() => _roll?.End();
+    public void Cancel() => _pending?.End();
 
-    private void Take(IRoundAnswer answer, DateTimeOffset now)
+    private void OnAnswer(IRoundAnswer answer, DateTimeOffset now)
     {
         var hospital = answer.Hospital;
         switch (answer)
         {
             case ResultProposed { Result: var result } when _step == Step.Proposing && result.Content.IsInMemory:
                 _result = result;
-                _name = result.Name();
-                _roll.Take(hospital);
+                _resultHash = result.Name();
+                _pending.Take(hospital);
                 break;
-            case ResultAnswered { Verdict: var verdict } when _step == Step.Signing && verdict.Result == _name
+            case ResultAnswered { Verdict: var verdict } when _step == Step.Signing && verdict.Result == _resultHash
                 && verdict.Answer.Length <= SealedVerdict.MaxBytes:
                 _verdicts[hospital] = verdict;
-                _roll.Take(hospital);
+                _pending.Take(hospital);
                 break;
-            case Released released when _step == Step.Releasing && released.Result == _name && released.Model.IsInMemory
+            case Released released when _step == Step.Releasing && released.Result == _resultHash && released.Model.IsInMemory
                 && released.Boxes.Sum(wrappedKey => wrappedKey.CountBytes()) <= EncryptedProgress.MaxBytes:
-                _boxes[hospital] = released.Boxes;
-                _model = hospital == _modelGiver ? released.Model : _model;
-                _roll.Take(hospital);
+                _wrappedKeys[hospital] = released.Boxes;
+                _model = hospital == _modelSender ? released.Model : _model;
+                _pending.Take(hospital);
                 break;
             // An officer may take days.
             case RoundProtocol.Declined { Reason: DropReason.Held } when _step == Step.Signing:
                 _held[hospital] = now;
-                _roll.Restart(_wait, now);
+                _pending.Restart(_stepTimeout, now);
                 if (_decided.Remove(hospital))
                     AskAgain(hospital);
                 break;
             case RoundProtocol.Declined declined:
                 WantsKeys |= declined.Reason == DropReason.NeedsKeys;
-                _roll.Drop(_roll.Describe(declined));
+                _pending.Drop(_pending.Describe(declined));
                 break;
         }
     }
@@ -153,21 +153,21 @@ internal sealed class ResultAgreement(
     // Poll the hospitals, because the notice of a decision can get lost.
     private void AskOfficersAgain(DateTimeOffset now)
     {
-        foreach (var (hospital, _) in _held.Where(asked => now - asked.Value >= OfficerInterval).ToArray())
+        foreach (var (hospital, _) in _held.Where(asked => now - asked.Value >= OfficerPollInterval).ToArray())
             AskAgain(hospital);
     }
 
     private void AskAgain(HospitalId hospital)
     {
         _held.Remove(hospital);
-        if (_step == Step.Signing && _roll.Awaited.Contains(hospital))
+        if (_step == Step.Signing && _pending.Awaited.Contains(hospital))
             effects.Tell(hospital, new ResultOffered(id, generation.Id, _result!));
     }
 
-    private void Settle(DateTimeOffset now)
+    private void AdvanceStep(DateTimeOffset now)
     {
-        foreach (var dropout in _roll.Dropped)
-            _lost[dropout.Hospital] = dropout;
+        foreach (var dropout in _pending.Dropped)
+            _dropouts[dropout.Hospital] = dropout;
         if (_result is null)
             AskNextProposer(now);
         else if (_step == Step.Proposing)
@@ -177,15 +177,15 @@ internal sealed class ResultAgreement(
         else if (_model is not null)
             Finish(_result, _model);
         else
-            AskForRelease([.. _boxes.Keys.Take(1)], now);
+            AskForRelease([.. _wrappedKeys.Keys.Take(1)], now);
     }
 
     private void Ask(
         Step step, IReadOnlyList<HospitalId> hospitals, Func<HospitalId, IRoundMessage> question, DateTimeOffset now)
     {
         _step = step;
-        _roll = new PendingHospitals(id.Job, _wait, hub.Hospitals, effects);
-        _roll.Begin(RoundPhase.Signing, hospitals, _wait, now);
+        _pending = new PendingHospitals(id.Job, _stepTimeout, hub.Hospitals, effects);
+        _pending.Begin(RoundPhase.Signing, hospitals, _stepTimeout, now);
         foreach (var hospital in hospitals)
             effects.Tell(hospital, question(hospital));
     }
@@ -231,23 +231,23 @@ internal sealed class ResultAgreement(
             return;
         }
 
-        _modelGiver = hospitals[0];
-        _boxes.Remove(_modelGiver);
-        var request = new ReleaseRequested(id, _name, [.. _verdicts.Values], WithModel: false);
-        Ask(Step.Releasing, hospitals, hospital => request with { WithModel = hospital == _modelGiver }, now);
+        _modelSender = hospitals[0];
+        _wrappedKeys.Remove(_modelSender);
+        var request = new ReleaseRequested(id, _resultHash, [.. _verdicts.Values], WithModel: false);
+        Ask(Step.Releasing, hospitals, hospital => request with { WithModel = hospital == _modelSender }, now);
     }
 
     private void Finish(SealedResult result, Payload model)
     {
         Cancel();
         Released = new ReleasedResult(
-            result, signers, [.. _verdicts.Values], [.. _boxes.Values.SelectMany(boxes => boxes)], model);
+            result, signers, [.. _verdicts.Values], [.. _wrappedKeys.Values.SelectMany(boxes => boxes)], model);
     }
 
     private void Fail(FaultNumber number, string reason)
     {
         Cancel();
-        ImmutableArray<Dropout> lost = [.. _lost.Values];
+        ImmutableArray<Dropout> lost = [.. _dropouts.Values];
         Failure = new SupervisionProtocol.RoundFailed(id, number, QuorumCheck.AddReasons(reason, lost), lost);
     }
 }

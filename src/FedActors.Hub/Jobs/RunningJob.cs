@@ -17,7 +17,7 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
     // For a round longer than this, the three extra round trips of a guarded attempt cost little.
     private static readonly TimeSpan LongRound = TimeSpan.FromSeconds(5);
 
-    private readonly Dictionary<HospitalId, DateTimeOffset> _probed = [];
+    private readonly Dictionary<HospitalId, DateTimeOffset> _lastProbedAt = [];
     private bool _hasOffered;
 
     public JobProtocol.StartJob Start => start;
@@ -33,10 +33,10 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
     public LedgerWitness Witness { get; set; } = LedgerWitness.Empty.Remember(start.Ledgers);
 
     /// <summary>Why each hospital is outside the key generation.</summary>
-    public Dictionary<HospitalId, Dropout> Outside { get; } = [];
+    public Dictionary<HospitalId, Dropout> ExcludedHospitals { get; } = [];
 
     /// <summary>Whether the next attempt needs a new key generation. So does the first one of each start.</summary>
-    public bool WantsKeys { get; set; } = true;
+    public bool NeedsNewKeys { get; set; } = true;
 
     /// <inheritdoc cref="JobProtocol.RoundReported.HasReviewer"/>
     public bool? HasReviewer { get; set; }
@@ -54,33 +54,33 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
     public string? AbortReason { get; set; }
 
     /// <summary>The hospitals of an exact job that has a sum; else empty.</summary>
-    public ImmutableArray<HospitalId> ListFixed(FederationState state) =>
+    public ImmutableArray<HospitalId> ListFixedHospitals(FederationState state) =>
         Signed.Outline.IsExact && !state.Rounds.IsEmpty ? state.Rounds[0].Record.Included : [];
 
     /// <summary>The hospitals that may be members of a key generation.</summary>
     public ImmutableArray<HospitalId> ListCandidates(
         FederationState state, IReadOnlyDictionary<HospitalId, Dropout> refusals)
     {
-        var hospitals = ListFixed(state) is [_, ..] fixedHospitals ? fixedHospitals : state.Roster;
+        var hospitals = ListFixedHospitals(state) is [_, ..] fixedHospitals ? fixedHospitals : state.Roster;
         // A hospital whose budget is spent can still sign the result.
         return hospitals.RemoveAll(hospital => refusals.GetValueOrDefault(hospital) is { IsLasting: true } refusal
             && (!IsConcluding || refusal.Reason is DropReason.NotApproved or DropReason.CannotCatchUp));
     }
 
     /// <summary>The hospitals outside the key generation that shall be asked now whether they want to join.</summary>
-    public List<HospitalId> ChooseProbed(
+    public List<HospitalId> TakeHospitalsToProbe(
         ImmutableArray<HospitalId> candidates, GenerationName generation, DateTimeOffset at)
     {
         var due = new List<HospitalId>();
         foreach (var hospital in candidates.Where(hospital => !HospitalSet.Holds(generation.Members, hospital)))
         {
             if (hub.Hospitals.ExplainAbsence(hospital) is not null)
-                _probed.Remove(hospital);
-            else if (!_probed.TryGetValue(hospital, out var last) || at - last >= ProbeInterval)
+                _lastProbedAt.Remove(hospital);
+            else if (!_lastProbedAt.TryGetValue(hospital, out var last) || at - last >= ProbeInterval)
                 due.Add(hospital);
         }
         foreach (var hospital in due)
-            _probed[hospital] = at;
+            _lastProbedAt[hospital] = at;
         return due;
     }
 
@@ -90,12 +90,12 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
     {
         var candidates = new EligibleHospitals(state.Roster, start.Approvals, hub.Hospitals.Suspended, ExplainAbsence);
         var draw = ChooseDraw(state);
-        var invitation = candidates.Invite(Signed, draw, ListFixed(state));
+        var invitation = candidates.Invite(Signed, draw, ListFixedHospitals(state));
         if (draw == 0 || generation is null || invitation is Invitation.Blocked)
             return invitation;
         // Prefer a draw among the members of the key generation. Any non-null reason marks a hospital as absent.
         var members =
-            candidates with { Absence = one => ExplainAbsence(one) ?? (generation.Members.Contains(one) ? null : "") };
+            candidates with { Absence = hospital => ExplainAbsence(hospital) ?? (generation.Members.Contains(hospital) ? null : "") };
         return members.Invite(Signed, draw, []) as Invitation.Complete ?? invitation;
     }
 
@@ -116,7 +116,7 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
 
     /// <summary>The hospitals say that they are ready before the first attempt of each start. So a job that cannot
     /// run costs no privacy budget.</summary>
-    public OfferStage TakeStage()
+    public OfferStage TakeOfferStage()
     {
         var stage = _hasOffered ? OfferStage.Usual : OfferStage.Asks;
         _hasOffered = true;

@@ -27,7 +27,7 @@ internal sealed class DropoutRecovery(
     private UnmaskRequest? _request;
     private AggregationProtocol.SumRefused? _refusal;
     private TimeSpan _deadline;
-    private int _tried;
+    private int _responsesInLastRequest;
     private bool _isUnmasking;
 
     /// <summary>The survivors that have answered the current phase.</summary>
@@ -51,7 +51,7 @@ internal sealed class DropoutRecovery(
             Take(response);
     }
 
-    public void NoteRefusal(AggregationProtocol.SumRefused refusal)
+    public void RecordRefusal(AggregationProtocol.SumRefused refusal)
     {
         _refusal = refusal;
         _isUnmasking = false;
@@ -63,11 +63,11 @@ internal sealed class DropoutRecovery(
     {
         var isDue = _refusal is null
             ? _responses.Count >= quorum
-            : pending.Awaited.Count == 0 && _responses.Count > _tried;
+            : pending.Awaited.Count == 0 && _responses.Count > _responsesInLastRequest;
         if (_isUnmasking || !isDue)
             return null;
         _isUnmasking = true;
-        _tried = _responses.Count;
+        _responsesInLastRequest = _responses.Count;
         var masks = new UnmaskingKeys(
             masked.Offer.Invited, [.. deals.Select(deal => deal.Dealer)], _survivors, quorum, [.. _responses.Values]);
         return new AggregationProtocol.UnmaskRequested(Id, masked.Vector, masks);

@@ -34,7 +34,7 @@ public static class NodeMetrics
         });
 
     // How many rounds are in each phase. A round can still be closing while the next one begins.
-    private static readonly ConcurrentDictionary<RoundPhase, int> Open = new();
+    private static readonly ConcurrentDictionary<RoundPhase, int> OpenRoundsByPhase = new();
 
     // A hospital has no rounds of its own, so it does not show this gauge.
     static NodeMetrics() =>
@@ -50,7 +50,7 @@ public static class NodeMetrics
     }
 
     /// <summary>A round was committed.</summary>
-    public static void Count(CommittedSum committed)
+    public static void RecordCommit(CommittedSum committed)
     {
         Rounds.Add(1, Label("result", "committed"));
         Traffic.Add(committed.BytesUp, Label("direction", "up"));
@@ -58,25 +58,25 @@ public static class NodeMetrics
     }
 
     /// <summary>An attempt at a round ended without a sum.</summary>
-    public static void CountFailure() => Rounds.Add(1, Label("result", "failed"));
+    public static void RecordFailure() => Rounds.Add(1, Label("result", "failed"));
 
     /// <summary>A round changed its phase.</summary>
     /// <param name="ended">The phase before, which took <paramref name="duration"/>.</param>
-    public static void Enter(RoundPhase phase, RoundPhase ended, TimeSpan duration)
+    public static void RecordPhaseChange(RoundPhase phase, RoundPhase ended, TimeSpan duration)
     {
-        Open.AddOrUpdate(phase, 1, (_, count) => count + 1);
+        OpenRoundsByPhase.AddOrUpdate(phase, 1, (_, count) => count + 1);
         if (ended == RoundPhase.NotOpened)
             return;
-        Open.AddOrUpdate(ended, -1, (_, count) => count - 1);
+        OpenRoundsByPhase.AddOrUpdate(ended, -1, (_, count) => count - 1);
         if (Phases.Contains(ended))
             PhaseDuration.Record(duration.TotalSeconds, Label("phase", ended));
     }
 
     private static IEnumerable<Measurement<int>> MeasureOpenRounds()
     {
-        if (Open.Values.All(count => count == 0))
+        if (OpenRoundsByPhase.Values.All(count => count == 0))
             return [];
-        return Phases.Select(phase => new Measurement<int>(Open.GetValueOrDefault(phase), Label("phase", phase)));
+        return Phases.Select(phase => new Measurement<int>(OpenRoundsByPhase.GetValueOrDefault(phase), Label("phase", phase)));
     }
 
     private static KeyValuePair<string, object?> Label(string name, RoundPhase phase) =>

@@ -61,5 +61,5 @@ internal static class QuorumCheck
         return (HubFaults.DirectAttemptLost, "A direct attempt needs every invited hospital. The next one is guarded.");
     }
 
-    private static string NameSome(HospitalId[] hospitals) => TruncatedList.Of(hospitals.Select(one => $"{one}"));
+    private static string NameSome(HospitalId[] hospitals) => TruncatedList.Of(hospitals.Select(hospital => $"{hospital}"));
 }

@@ -37,7 +37,7 @@ internal sealed class RoundSupervisor : JournalingActor
         ? Akka.Actor.Props.Create<RoundSupervisor>(offer, isMeasured, hub)
         : Akka.Actor.Props.Create<Transient>(new SupervisorMachine(hub.Context), isMeasured, hub);
 
-    protected override SupervisorStrategy SupervisorStrategy() => Host.StopAndTell();
+    protected override SupervisorStrategy SupervisorStrategy() => Host.CreateStopAndNotifyStrategy();
 
     protected override void OnCommand(object message)
     {
@@ -87,7 +87,7 @@ internal sealed class RoundSupervisor : JournalingActor
             if (phase == _phase || !isMeasured)
                 return;
             var now = clock.GetUtcNow();
-            NodeMetrics.Enter(phase, _phase, now - _began);
+            NodeMetrics.RecordPhaseChange(phase, _phase, now - _began);
             _phase = phase;
             _began = now;
         }

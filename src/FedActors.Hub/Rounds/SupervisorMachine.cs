@@ -126,7 +126,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
                 OnAdded(added.Sum);
                 break;
             case AggregationProtocol.SumRefused refused when Aggregator.Is(sender):
-                _recovery!.NoteRefusal(refused);
+                _recovery!.RecordRefusal(refused);
                 AdvancePhase();
                 break;
             case AggregationProtocol.AggregatorLost lost when Aggregator.Is(sender):

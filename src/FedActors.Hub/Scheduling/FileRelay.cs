@@ -43,7 +43,7 @@ internal sealed class FileRelay(SchedulerMachine scheduler)
     }
 
     private bool IsInStudy(FileRequest request) => State.ListVersions(request.Study) is [.., { Plan: var plan }]
-        && plan.People.Concat(plan.NameHospitals()).Contains(request.Member);
+        && plan.People.Concat(plan.ListHospitalNames()).Contains(request.Member);
 
     private bool IsNamed(KeepFile keep) => State.ListNeededFiles(keep.Study, scheduler.Now)
         .Any(file => file.Sha256 == keep.Sha256 && file.Bytes == keep.Bytes);

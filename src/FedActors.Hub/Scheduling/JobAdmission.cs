@@ -17,13 +17,13 @@ internal static class JobAdmission
     {
         var plan = study.Plan;
         if (!study.HasValidSignature(roster))
-            throw FindSignatureFault(study.Author);
+            throw CreateSignatureException(study.Author);
         if (StudyRules.FindFaults(study).ToList() is [_, ..] faults)
             throw new FaultException(faults);
         // A member who has left must not keep the others from ending their study.
         if (plan.IsRetracted && plan.Version > 1)
             return;
-        RefuseEnded(plan, now);
+        ThrowIfEnded(plan, now);
         if (plan.Hospitals.RemoveAll(roster.Contains) is [var unknownHospital, ..])
             throw new FaultException(new Fault(JobFaults.UnknownHospital, $"There is no hospital '{unknownHospital}'.",
                 "study.hospitals", $"The hospitals are: {string.Join(", ", roster.Hospitals)}."));
@@ -38,7 +38,7 @@ internal static class JobAdmission
     public static Fault? CheckNew(SignedStudy study, SchedulerState state, DateTimeOffset now)
     {
         if (StudyRules.CheckCase(
-            study.Plan.Name, state.Studies.Select(one => one.Plan.Name), "study.name") is { } caseConflict)
+            study.Plan.Name, state.Studies.Select(signedStudy => signedStudy.Plan.Name), "study.name") is { } caseConflict)
             return caseConflict;
         var knownVersions = state.ListVersions(study.Plan.Name);
         if (knownVersions.Count > 0 && StudyVersions.Check(knownVersions, study, now) is { } mismatch)
@@ -55,12 +55,12 @@ internal static class JobAdmission
     {
         var signed = submit.Job;
         if (!signed.HasValidSignature(roster))
-            throw FindSignatureFault(signed.Author);
+            throw CreateSignatureException(signed.Author);
         if (state.FindStudy(signed.Study) is not { Plan: var study } || !study.People.Contains(signed.Author)
-            || !state.FindNewest(signed).Plan.People.Contains(signed.Author))
+            || !state.GetNewestStudyVersion(signed).Plan.People.Contains(signed.Author))
             throw new FaultException(new Fault(JobFaults.NotInStudy, $"{signed.Author} has no such study.",
                 "--study", "'fedactors study list' shows your studies."));
-        RefuseEnded(state.FindNewest(signed).Plan, now);
+        ThrowIfEnded(state.GetNewestStudyVersion(signed).Plan, now);
         if (FindFaults(submit, study, roster, state).ToList() is [_, ..] faults)
             throw new FaultException(faults.Select(fault => fault with { Where = $"{submit.Where}: {fault.Where}" }));
 
@@ -78,7 +78,7 @@ internal static class JobAdmission
     }
 
     /// <summary>Why a job cannot start from this one; null if it can, now or once that job is done.</summary>
-    public static Fault? CheckEarlier(string name, ScheduledJob? earlier)
+    public static Fault? CheckWarmStartSource(string name, ScheduledJob? earlier)
     {
         if (earlier is null)
             return new Fault(JobFaults.NoModelToStartFrom, $"This hub has no job '{name}' to start from.",
@@ -105,20 +105,20 @@ internal static class JobAdmission
             return [new Fault(
                 JobFaults.JobBeyondStudy, "The job was not made for this study, or it is too long.", "job",
                 "Submit it with 'fedactors job run'.")];
-        if (state.Find(terms.FullName) is null && state.FindNewest(signed).Plan.CheckName(signed.Job) is { } reserved)
+        if (state.Find(terms.FullName) is null && state.GetNewestStudyVersion(signed).Plan.CheckName(signed.Job) is { } reserved)
             return [reserved];
         if (StudyRules.CheckCase(terms.FullName, state.Jobs.Select(job => job.Name), "job.name") is { } caseConflict)
             return [caseConflict];
-        if (terms.EarlierJob is { } name && CheckEarlier(name, state.Find(name)) is { } mismatch)
+        if (terms.EarlierJob is { } name && CheckWarmStartSource(name, state.Find(name)) is { } mismatch)
             return [mismatch];
         return terms.Participation.FindFaults([.. study.Hospitals.Where(roster.Contains)]);
     }
 
-    private static FaultException FindSignatureFault(string author) => new(new Fault(
+    private static FaultException CreateSignatureException(string author) => new(new Fault(
         JobFaults.SignerUnknown, $"The signature is not that of a researcher '{UntrustedText.Safe(author)}'.", "",
         "Only a researcher who is a member now can sign. Use that person's identity."));
 
-    private static void RefuseEnded(StudyPlan study, DateTimeOffset now)
+    private static void ThrowIfEnded(StudyPlan study, DateTimeOffset now)
     {
         if (study.HasEnded(now))
             throw new FaultException(new Fault(StudyFaults.StudyEnded, study.DescribeEnd(), "study.ends",

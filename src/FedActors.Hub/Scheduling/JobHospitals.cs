@@ -30,7 +30,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
 
     /// <summary>The study's hospitals that are still members.</summary>
     public ImmutableArray<HospitalId> Members =>
-        Study.Plan.Hospitals.RemoveAll(one => !HospitalSet.Holds(View.Members, one));
+        Study.Plan.Hospitals.RemoveAll(hospital => !HospitalSet.Holds(View.Members, hospital));
 
     private ScheduledJob Job => scheduler.State.Find(name)!;
 
@@ -49,14 +49,14 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
     public List<HospitalId> ListReceiving()
     {
         var answers = Approvals.Answers;
-        return [.. ListAttached().Where(one => answers.GetValueOrDefault(one)?.Number == JobFaults.FilesInTransit)];
+        return [.. ListAttached().Where(hospital => answers.GetValueOrDefault(hospital)?.Number == JobFaults.FilesInTransit)];
     }
 
     /// <summary>Why no round can open now; null if one can.</summary>
     public Invitation.Blocked? FindObstacle()
     {
         var approvals = Approvals;
-        return InviteWithout(one => View.ExplainAbsence(one) ?? approvals.ExplainAbsence(one)) as Invitation.Blocked;
+        return InviteWithout(hospital => View.ExplainAbsence(hospital) ?? approvals.ExplainAbsence(hospital)) as Invitation.Blocked;
     }
 
     /// <summary>Why the job can never begin, even if all absent hospitals return and all pending ones approve it. Null
@@ -71,12 +71,12 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
             || InviteWithout(hospital => lostHospitals.Contains(hospital) ? "" : null) is Invitation.Complete)
             return null;
         var reasons = lostHospitals.Order()
-            .GroupBy(one => approvals.Answers.GetValueOrDefault(one)?.Reason ?? "It is revoked.",
+            .GroupBy(id => approvals.Answers.GetValueOrDefault(id)?.Reason ?? "It is revoked.",
             (reason, hospitals) => $"{string.Join(", ", hospitals)}: {reason}");
         var rule = Job.Signed.NeedsAll ? "Every sum without noise must hold all hospitals of the study."
             : "The job needs them.";
-        var number = approvals.Refusing.Select(one => approvals.Answers[one].Number)
-            .FirstOrDefault(one => one?.IsRefusal() == true);
+        var number = approvals.Refusing.Select(id => approvals.Answers[id].Number)
+            .FirstOrDefault(faultNumber => faultNumber?.IsRefusal() == true);
         var fix = lostHospitals.Count < approvals.Hospitals.Length ? JobApprovals.WithoutThem
             : "Ask for less in a job of another name, or ask the data officers.";
         if (number == JobFaults.CannotRunNetwork)
@@ -92,7 +92,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
     {
         var approvals = Approvals;
         var unapproved = approvals.Refusing.Union(approvals.Pending).Order()
-            .Select(one => $"{one} ({approvals.ExplainAbsence(one)})");
+            .Select(hospital => $"{hospital} ({approvals.ExplainAbsence(hospital)})");
         return unapproved.Any() ? $"It begins without {string.Join(", ", unapproved)}." : null;
     }
 

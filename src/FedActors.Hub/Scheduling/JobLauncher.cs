@@ -27,25 +27,25 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private enum Phase { Idle, Asking, Running }
 
     // A hospital may go away before it answers.
-    private static readonly TimeSpan LedgersDue = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LedgerAnswerTimeout = TimeSpan.FromSeconds(10);
 
     // A slow hospital gets this long to say whether it has approved the job. The submitter waits less long.
-    private static readonly TimeSpan ConsentDue = TimeSpan.FromSeconds(15);
-    private static readonly TimeSpan NoticeDue = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan ApprovalAnswerTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan SubmitterNoticeTimeout = TimeSpan.FromSeconds(4);
 
-    private static readonly TimeSpan UploadDue = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan FilesDue = TimeSpan.FromHours(1);
-    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan UploadAdviceDelay = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan FileTransferTimeout = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(15);
 
     private readonly HashSet<HospitalId> _awaited = [];
     private DateTimeOffset _askedAt;
     private Phase _phase;
     private Peer? _coordinator;
     private Peer _submitter = Peer.Nobody;                                      // waits for its acknowledgement
-    private string? _delay;                                                     // why the job waits
+    private string? _waitReason;                                                     // why the job waits
     private DateTimeOffset? _blockedSince;                                      // for lack of hospitals
-    private DateTimeOffset _restUntil;
-    private TimeSpan _pause = scheduler.Hub.FirstPause;
+    private DateTimeOffset _retryAt;
+    private TimeSpan _retryDelay = scheduler.Hub.FirstPause;
     private JobProgress? _progress;
     private bool _hasAttempted;                                                 // since the job last began
     private bool _wasSentBack;                                                  // by its coordinator
@@ -70,7 +70,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
 
     private JobHospitals Hospitals => field ??= new(scheduler, name) { Required = isNew ? [] : null };
 
-    private ScheduledJob? Earlier => Terms.EarlierJob is { } earlier ? scheduler.State.Find(earlier) : null;
+    private ScheduledJob? WarmStartSource => Terms.EarlierJob is { } earlier ? scheduler.State.Find(earlier) : null;
 
     private ReactionBuilder Effects => scheduler.Effects;
 
@@ -83,7 +83,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     {
         var job = view.Job;
         if (job.Reason.Length == 0 && !IsActive)
-            job = job with { Reason = _delay ?? "" };
+            job = job with { Reason = _waitReason ?? "" };
         var stage = IsActive ? JobStage.Running : job.Stage;
         return view with { Job = job, Stage = job.IsPaused ? JobStage.Paused : stage, Progress = _progress };
     }
@@ -109,7 +109,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     }
 
     /// <summary>Whether the job can begin now. Ends a job that can never begin.</summary>
-    public bool IsDue(bool isHubFull)
+    public bool CheckReadyToBegin(bool isHubFull)
     {
         if (Job.IsToEnd)
         {
@@ -122,11 +122,11 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             return false;
         }
         var isAnswered = Hospitals.HaveAnswered();
-        if (!isAnswered && Now - _askedAt < NoticeDue)
+        if (!isAnswered && Now - _askedAt < SubmitterNoticeTimeout)
             return false;
         // The hospitals themselves decide whether enough of them are left to release a model.
         if (Job.WantsNewestModel)
-            return !isHubFull && Now >= _restUntil;
+            return !isHubFull && Now >= _retryAt;
         if ((FindMismatch() ?? Hospitals.FindRefusal()) is { } refusal)
         {
             Fail(refusal);
@@ -136,21 +136,21 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             return false;
         var obstacle = Hospitals.FindObstacle();
         AnswerSubmitter(obstacle?.Reason ?? Hospitals.DescribeUnapproved());
-        if (!isAnswered && Now - _askedAt < ConsentDue)
+        if (!isAnswered && Now - _askedAt < ApprovalAnswerTimeout)
             return false;
         // An officer may take weeks. Only an absent hospital counts towards the job's timeout.
         if (obstacle is not null && Hospitals.Approvals.Pending.IsEmpty)
             _blockedSince ??= Now;
         else
             _blockedSince = null;
-        if (Earlier is { Stage: JobStage.Waiting })
+        if (WarmStartSource is { Stage: JobStage.Waiting })
             Wait($"It starts from the model of job {Terms.EarlierJob}, which has not ended yet.");
         else if (obstacle is not null)
             WaitFor(obstacle);
         else if (isHubFull)
             Wait($"{SchedulerMachine.MaxRunning} jobs are running. This job begins when one of them ends or pauses.");
         else
-            return Now >= _restUntil;
+            return Now >= _retryAt;
         return false;
     }
 
@@ -166,7 +166,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         {
             scheduler.AskForLedgers();
             _awaited.UnionWith(Hospitals.ListAttached());
-            Effects.StartTimer(new AnswersDue(name), LedgersDue);
+            Effects.StartTimer(new AnswersDue(name), LedgerAnswerTimeout);
         }
         ContinueIfAnswered();
     }
@@ -245,7 +245,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             case var _ when sender == _coordinator && _phase == Phase.Running:
                 Effects.Send(scheduler.Follower, report);
                 OnProgress(report);
-                NoteAttempt(report);
+                RecordAttempt(report);
                 break;
         }
     }
@@ -253,10 +253,10 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     /// <summary>Begins the job again after a pause.</summary>
     public void TryAgain(string reason)
     {
-        Effects.Warn("Job {Job} pauses for {Pause}: {Reason}", name, _pause, reason);
+        Effects.Warn("Job {Job} pauses for {Pause}: {Reason}", name, _retryDelay, reason);
         Effects.Send(scheduler.Follower, new SchedulerProtocol.Stalled(name, reason));
-        Rest();
-        _delay = reason;
+        BackOff();
+        _waitReason = reason;
         _phase = Phase.Idle;
     }
 
@@ -272,7 +272,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 if (!started.Committed.IsEmpty)
                     Effects.Info("Job {Job} goes on after round {Round}, with FedActors {Version} at the hub",
                         name, started.Committed.Length, SoftwareVersion.Text);
-                _delay = null;
+                _waitReason = null;
                 Hospitals.Required = null;
                 break;
             case JobProtocol.RoundReported reported:
@@ -302,7 +302,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     }
 
     // The next job with differential privacy may begin now, and so may a job that has waited for this one's place.
-    private void NoteAttempt(JobProtocol.IJobMessage report)
+    private void RecordAttempt(JobProtocol.IJobMessage report)
     {
         var isFirst = IsBeginning && report is JobProtocol.RoundReported or JobProtocol.AttemptReported;
         _hasAttempted |= isFirst;
@@ -313,7 +313,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private void OnCommitted(JobProtocol.RoundReported reported)
     {
         var record = reported.Record;
-        _pause = scheduler.Hub.FirstPause;
+        _retryDelay = scheduler.Hub.FirstPause;
         _progress = _progress?.After(record, Now);
         // The hospital's answer about the study says so too, but it can get lost.
         if (reported.HasReviewer == true && !Job.IsReviewed)
@@ -324,7 +324,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
 
     private void OnAttemptFailed(JobProtocol.AttemptReported attempt)
     {
-        Rest();
+        BackOff();
         // An operator who pauses or aborts a job must not cause an alert.
         if (attempt.Number != HubFaults.JobAborted)
             Effects.Add(new SchedulerMachine.CountAttempt(Committed: null));
@@ -341,7 +341,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         else if (fault.Number == HubFaults.JobAborted)
             _phase = Phase.Idle;
         else if (Job.WantsNewestModel && fault.Number != FileFaults.JournalFailed)
-            EndAsBefore(signers: []);
+            EndWithPreviousOutcome(signers: []);
         else if (fault.Number == FileFaults.JournalFailed)
             TryAgain($"{fault.Code}: {fault.What} The job continues automatically when the database accepts writes "
                 + "again.");
@@ -353,7 +353,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     {
         var signers = result.List(agrees: true);
         if (Job.WantsNewestModel)
-            EndAsBefore(signers);
+            EndWithPreviousOutcome(signers);
         else if (result.Result.HasFailed)
         {
             var fault = new Fault(
@@ -373,7 +373,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             End(JobStage.Done, "its result is released", signers: signers);
     }
 
-    private void EndAsBefore(ImmutableArray<HospitalId> signers)
+    private void EndWithPreviousOutcome(ImmutableArray<HospitalId> signers)
     {
         _progress ??= Job.Progress;
         End(Job.Fault is null ? JobStage.Aborted : JobStage.Failed, Job.Reason, Job.Fault, signers);
@@ -383,7 +383,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private Fault? FindMismatch()
     {
         if (Terms.Participation.FindFaults(Hospitals.Members).FirstOrDefault() is not { } fault)
-            return Terms.EarlierJob is { } earlier ? JobAdmission.CheckEarlier(earlier, Earlier) : null;
+            return Terms.EarlierJob is { } earlier ? JobAdmission.CheckWarmStartSource(earlier, WarmStartSource) : null;
         return fault with
         {
             Fix = $"{fault.Fix} A hospital of the study was revoked since the job was submitted. To continue from the "
@@ -395,12 +395,12 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     // Otherwise the job would begin with the hospitals that have the fastest connections.
     private bool AwaitsFiles()
     {
-        if (Terms.Files.IsEmpty || Now - Job.SubmittedAt > FilesDue
+        if (Terms.Files.IsEmpty || Now - Job.SubmittedAt > FileTransferTimeout
             || Hospitals.ListReceiving() is not [_, ..] receivingHospitals)
             return false;
         AnswerSubmitter(notice: null);
         _blockedSince = null;
-        var advice = Now - Job.SubmittedAt > UploadDue ? " If the upload was interrupted, submit the job again." : "";
+        var advice = Now - Job.SubmittedAt > UploadAdviceDelay ? " If the upload was interrupted, submit the job again." : "";
         Wait($"Its files are on their way to {string.Join(", ", receivingHospitals)}.{advice}");
         return true;
     }
@@ -409,23 +409,23 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     {
         Wait(obstacle.Reason);
         if (Hospitals.IsExact && Now - _blockedSince > Terms.Participation.Timeout)
-            Fail(new Fault(obstacle.Number, obstacle.Reason, "job.participation.timeout", JobFailurePolicy.Again));
+            Fail(new Fault(obstacle.Number, obstacle.Reason, "job.participation.timeout", JobFailurePolicy.ResubmitAdvice));
     }
 
     // The log reports only the first reason. The list of jobs shows the current reason.
     private void Wait(string reason)
     {
-        if (_delay is null)
+        if (_waitReason is null)
             Effects.Info("Job {Job} waits: {Reason}", name, reason);
-        _delay = reason;
+        _waitReason = reason;
         _phase = Phase.Idle;
     }
 
     // Each pause is longer than the one before, until a round is committed.
-    private void Rest()
+    private void BackOff()
     {
-        _restUntil = Now + _pause;
-        _pause = _pause * 2 < MaxPause ? _pause * 2 : MaxPause;
+        _retryAt = Now + _retryDelay;
+        _retryDelay = _retryDelay * 2 < MaxRetryDelay ? _retryDelay * 2 : MaxRetryDelay;
     }
 
     private void ContinueIfAnswered()
@@ -465,7 +465,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         }
         // A dishonest hospital must not make the total overflow.
         var total = invited.Except(silentHospitals)
-            .Sum(one => Math.Clamp(scheduler.NominalPatients[one], 0, int.MaxValue));
+            .Sum(id => Math.Clamp(scheduler.NominalPatients[id], 0, int.MaxValue));
         if (total == 0)
         {
             Fail(new Fault(JobFaults.JobNotForFederation,
@@ -490,7 +490,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         Effects.Send(Coordinator, new JobProtocol.StartJob(Job.Signed, Hospitals.Members, Hospitals.Approvals)
         {
             NominalPatients = Job.NominalPatients,
-            Holders = Earlier?.Signers ?? [],
+            Holders = WarmStartSource?.Signers ?? [],
             WantsNewestModel = Job.WantsNewestModel,
             Ledgers = HasNoise ? scheduler.State.Witness.Of(Hospitals.Members) : [],
             SubmittedAt = Job.SubmittedAt,

@@ -135,7 +135,7 @@ internal sealed class JobQueue(SchedulerMachine scheduler)
                 continue;
             if (!launcher.TakeTick(isEarly))
                 continue;
-            if (!launcher.IsDue(isHubFull: running >= SchedulerMachine.MaxRunning))
+            if (!launcher.CheckReadyToBegin(isHubFull: running >= SchedulerMachine.MaxRunning))
                 continue;
             if (launcher.HasNoise && hasPrivateJobBegun)
                 continue;

@@ -43,10 +43,10 @@ public sealed class JobScheduler : JournalingActor
                 _hub.Hospitals.Suspend(suspended.Hospitals);
                 break;
             case SchedulerMachine.CountAttempt { Committed: { } record }:
-                NodeMetrics.Count(record);
+                NodeMetrics.RecordCommit(record);
                 break;
             case SchedulerMachine.CountAttempt:
-                NodeMetrics.CountFailure();
+                NodeMetrics.RecordFailure();
                 break;
             default:
                 base.CarryOut(effect);

@@ -31,7 +31,7 @@ internal sealed class ReleaseRelay(ReactionBuilder effects)
     /// <summary>Takes a hospital's answer, or learns that it cannot be asked.</summary>
     public void Take(string job, HospitalId hospital, ImmutableArray<WrappedKey> boxes)
     {
-        foreach (var waiting in _waiting.Where(one => one.Wanted.Job == job && one.Awaited.Remove(hospital)).ToArray())
+        foreach (var waiting in _waiting.Where(item => item.Wanted.Job == job && item.Awaited.Remove(hospital)).ToArray())
         {
             waiting.Boxes.AddRange(boxes.Where(wrappedKey => wrappedKey.Reader == waiting.Wanted.Reader).Take(1));
             if (waiting.Awaited.Count == 0)
@@ -41,7 +41,7 @@ internal sealed class ReleaseRelay(ReactionBuilder effects)
 
     public void Answer(Peer asker)
     {
-        if (_waiting.Find(one => one.Asker == asker) is not { } waiting)
+        if (_waiting.Find(item => item.Asker == asker) is not { } waiting)
             return;
         _waiting.Remove(waiting);
         effects.CancelTimer(new Due(asker));

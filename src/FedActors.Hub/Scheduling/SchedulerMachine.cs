@@ -165,7 +165,7 @@ internal sealed class SchedulerMachine(HubContext hub) : StateMachine
         var roster = hub.Identity.Roster.Hospitals;
         _owingLedgers.UnionWith(roster);
         foreach (var hospital in roster)
-            Effects.Tell(hospital, new WitnessProtocol.LedgersAsked(LedgerWitness.Watched(hospital, roster)));
+            Effects.Tell(hospital, new WitnessProtocol.LedgersAsked(LedgerWitness.ListWatchedHospitals(hospital, roster)));
     }
 
     private void OnLedgersRemembered(WitnessProtocol.LedgersRemembered answer)
@@ -175,14 +175,14 @@ internal sealed class SchedulerMachine(HubContext hub) : StateMachine
             return;
         NominalPatients[answer.Hospital] = answer.NominalPatients;
         var heads = answer.Heads.Take(LedgerWitness.MaxWatched * LedgerWitness.MaxScopes);
-        var news = State.Witness.NewsIn([.. heads], hub.Identity.Roster);
+        var news = State.Witness.SelectNewVerifiedHeads([.. heads], hub.Identity.Roster);
         Witness(news);
         foreach (var launcher in Queue.Unfinished.ToArray())
             launcher.OnLedgersRemembered(answer.Hospital, news);
     }
 
     /// <summary>Remembers heads whose signatures are checked, for all later jobs.</summary>
-    internal void Witness(ImmutableArray<SignedLedgerHead> heads) => Record(State.DecideWitness(heads, Now));
+    internal void Witness(ImmutableArray<SignedLedgerHead> heads) => Record(State.DecideLedgerHeads(heads, Now));
 
     internal Peer.Child NameChild(string kind) => new($"{kind}-{++_children}");
 
@@ -200,5 +200,5 @@ internal sealed class SchedulerMachine(HubContext hub) : StateMachine
 
     // A job that has failed or was aborted can be submitted again, or can release its newest model.
     private bool MayContinue(ScheduledJob job) =>
-        job.Stage != JobStage.Done && !State.FindNewest(job.Signed).Plan.HasEnded(Now);
+        job.Stage != JobStage.Done && !State.GetNewestStudyVersion(job.Signed).Plan.HasEnded(Now);
 }

@@ -96,9 +96,9 @@ internal sealed record SchedulerState
 
     private string? LastEndedName { get; init; }
 
-    private ImmutableDictionary<string, int> Positions { get; init; } = [];
+    private ImmutableDictionary<string, int> JobIndexes { get; init; } = [];
 
-    public ScheduledJob? Find(string name) => Positions.TryGetValue(name, out var position) ? Jobs[position] : null;
+    public ScheduledJob? Find(string name) => JobIndexes.TryGetValue(name, out var position) ? Jobs[position] : null;
 
     public SignedStudy? FindStudy(Digest hash) => Studies.FirstOrDefault(study => study.Hash == hash);
 
@@ -115,7 +115,7 @@ internal sealed record SchedulerState
     }
 
     /// <summary>The newest version of a job's study.</summary>
-    public SignedStudy FindNewest(SignedJob job) => ListVersions(FindStudy(job.Study)!.Plan.Name)[^1];
+    public SignedStudy GetNewestStudyVersion(SignedJob job) => ListVersions(FindStudy(job.Study)!.Plan.Name)[^1];
 
     /// <summary>
     /// Accepts a new job. Resubmitting a failed or aborted job continues it. Resubmitting changes nothing if the job
@@ -127,7 +127,7 @@ internal sealed record SchedulerState
         var (_, job, signed) = submitted;
         if (Find(job) is not { } existing)
             return Decision<SchedulerEvent>.Accept(submitted);
-        if (!existing.Signed.ToHeader().IsSameAs(signed.ToHeader()))
+        if (!existing.Signed.ToHeader().IsSameIgnoringAuthor(signed.ToHeader()))
             return Decision<SchedulerEvent>.Reject($"There is a job '{job}' already, with other settings.");
         if (existing.Stage is not (JobStage.Failed or JobStage.Aborted) || knownEnds < existing.CountEnds())
             return Decision<SchedulerEvent>.Accept();
@@ -149,7 +149,7 @@ internal sealed record SchedulerState
         Digest study, Digest key, IEnumerable<StudyProtocol.RequestVerdict?> answers, DateTimeOffset now)
     {
         // Check the cheap condition first, because this method runs for every answer of every hospital.
-        if (!Jobs.Exists(job => IsClosed(job, study, key)))
+        if (!Jobs.Exists(job => LacksReader(job, study, key)))
             return [];
         if (!answers.Any(HasApproved) || !answers.All(answer => HasApproved(answer) || HasNeverApproved(answer)))
             return [];
@@ -219,9 +219,9 @@ internal sealed record SchedulerState
     /// The event that records those ledger heads that are newer than the known heads; empty if none is newer.
     /// </summary>
     /// <param name="heads">Their signatures are checked.</param>
-    public ImmutableArray<SchedulerEvent> DecideWitness(ImmutableArray<SignedLedgerHead> heads, DateTimeOffset now)
+    public ImmutableArray<SchedulerEvent> DecideLedgerHeads(ImmutableArray<SignedLedgerHead> heads, DateTimeOffset now)
     {
-        var newerHeads = heads.RemoveAll(head => !Witness.IsAhead(head));
+        var newerHeads = heads.RemoveAll(head => !Witness.IsNewer(head));
         return newerHeads.IsEmpty ? [] : [new SchedulerEvent.LedgersWitnessed(now, newerHeads)];
     }
 
@@ -244,7 +244,7 @@ internal sealed record SchedulerState
     public SchedulerState Apply(SchedulerEvent @event) => @event switch
     {
         SchedulerEvent.JobSubmitted e when Find(e.Job) is { } existing && existing.Stage != JobStage.Waiting =>
-            Change(existing with
+            WithJob(existing with
             {
                 Signed = e.Signed,
                 SubmittedAt = e.At,
@@ -258,28 +258,28 @@ internal sealed record SchedulerState
                 Repeats = existing.Repeats + 1,
             }),
         SchedulerEvent.JobSubmitted e when Find(e.Job) is null =>
-            Add(new ScheduledJob(e.Job, e.Signed, e.At, JobStage.Waiting, "", false) { Readers = e.Readers }),
+            WithNewJob(new ScheduledJob(e.Job, e.Signed, e.At, JobStage.Waiting, "", false) { Readers = e.Readers }),
         SchedulerEvent.ReaderApproved e => this with { Jobs = Jobs.ConvertAll(job => AddReader(job, e)) },
         SchedulerEvent.StudyProposed e => this with { Proposals = Proposals.Add(e) },
         SchedulerEvent.AbortAsked e when Find(e.Job) is { Stage: JobStage.Waiting } existing =>
-            Change(existing with { Reason = e.Reason, IsToEnd = true }),
+            WithJob(existing with { Reason = e.Reason, IsToEnd = true }),
         SchedulerEvent.JobPaused e when Find(e.Job) is { Stage: JobStage.Waiting } existing =>
-            Change(existing with { Reason = e.Reason, IsPaused = true }),
+            WithJob(existing with { Reason = e.Reason, IsPaused = true }),
         SchedulerEvent.JobResumed e when Find(e.Job) is { Stage: JobStage.Waiting, IsPaused: true } existing =>
-            Change(existing with { Reason = "", IsPaused = false }),
+            WithJob(existing with { Reason = "", IsPaused = false }),
         SchedulerEvent.NewestModelAsked e when Find(e.Job) is { Stage: JobStage.Failed or JobStage.Aborted } existing =>
-            Change(existing with { Stage = JobStage.Waiting, WantsNewestModel = true }),
+            WithJob(existing with { Stage = JobStage.Waiting, WantsNewestModel = true }),
         SchedulerEvent.PatientsAdded e when Find(e.Job) is { } existing =>
-            Change(existing with { NominalPatients = e.NominalPatients }),
+            WithJob(existing with { NominalPatients = e.NominalPatients }),
         SchedulerEvent.HospitalSuspended e => this with { Suspended = Suspended.SetItem(e.Hospital, e.Reason) },
         SchedulerEvent.HospitalResumed e => this with { Suspended = Suspended.Remove(e.Hospital) },
         SchedulerEvent.JobEnded e when Find(e.Job) is { Stage: JobStage.Waiting } existing
             && e.Stage is (JobStage.Done or JobStage.Failed or JobStage.Aborted) =>
-            End(existing, e),
+            WithEndedJob(existing, e),
         SchedulerEvent.LedgersWitnessed e => this with { Witness = Witness.Remember(e.Ledgers) },
         SchedulerEvent.RecordsWitnessed e => this with { Records = Records.Remember(e.Heads) },
         SchedulerEvent.ReviewAnnounced e when Find(e.Job) is { } existing =>
-            Change(existing with { IsReviewed = true }),
+            WithJob(existing with { IsReviewed = true }),
         SchedulerEvent.SchedulerSnapshot e when Jobs.IsEmpty => Restore(e),
         _ => throw new InvalidOperationException(
             $"The scheduler's journal holds a {@event.GetType().Name} that cannot follow."),
@@ -289,23 +289,23 @@ internal sealed record SchedulerState
     {
         Jobs = [.. snapshot.Jobs],
         Proposals = [.. snapshot.Studies],
-        Positions = snapshot.Jobs.Index().ToImmutableDictionary(job => job.Item.Name, job => job.Index),
-        Suspended = snapshot.Suspended.ToImmutableSortedDictionary(one => one.Hospital, one => one.Reason),
+        JobIndexes = snapshot.Jobs.Index().ToImmutableDictionary(job => job.Item.Name, job => job.Index),
+        Suspended = snapshot.Suspended.ToImmutableSortedDictionary(suspended => suspended.Hospital, suspended => suspended.Reason),
         Witness = LedgerWitness.Empty.Remember(snapshot.Ledgers),
         Records = RecordWitness.Empty.Remember(snapshot.Records),
         LastEndedName = snapshot.LastEnded,
     };
 
-    private bool IsClosed(ScheduledJob job, Digest study, Digest key) =>
+    private bool LacksReader(ScheduledJob job, Digest study, Digest key) =>
         !job.Readers.Contains(key) && job.Signed.Job.Terms.Study == FindStudy(study)?.Plan.Name;
 
     private ScheduledJob AddReader(ScheduledJob job, SchedulerEvent.ReaderApproved approved) =>
-        IsClosed(job, approved.Study, approved.Key) ? job with { Readers = job.Readers.Add(approved.Key) } : job;
+        LacksReader(job, approved.Study, approved.Key) ? job with { Readers = job.Readers.Add(approved.Key) } : job;
 
-    private SchedulerState Add(ScheduledJob job) =>
-        this with { Jobs = Jobs.Add(job), Positions = Positions.Add(job.Name, Jobs.Count) };
+    private SchedulerState WithNewJob(ScheduledJob job) =>
+        this with { Jobs = Jobs.Add(job), JobIndexes = JobIndexes.Add(job.Name, Jobs.Count) };
 
-    private SchedulerState End(ScheduledJob job, SchedulerEvent.JobEnded end)
+    private SchedulerState WithEndedJob(ScheduledJob job, SchedulerEvent.JobEnded end)
     {
         var ended = job with
         {
@@ -318,8 +318,8 @@ internal sealed record SchedulerState
             IsToEnd = false,
             IsPaused = false,
         };
-        return Change(ended) with { LastEndedName = job.Name };
+        return WithJob(ended) with { LastEndedName = job.Name };
     }
 
-    private SchedulerState Change(ScheduledJob job) => this with { Jobs = Jobs.SetItem(Positions[job.Name], job) };
+    private SchedulerState WithJob(ScheduledJob job) => this with { Jobs = Jobs.SetItem(JobIndexes[job.Name], job) };
 }

@@ -37,19 +37,19 @@ internal sealed class WitnessRelay(SchedulerMachine scheduler)
     {
         scheduler.Effects.Repeat(new Tick(), PollInterval);
         foreach (var hospital in Hospitals.Members)
-            Show(hospital);
+            SendHeads(hospital);
     }
 
     // Each head costs a signature check and a write. So at most one answer of a hospital is processed for each poll.
     public void OnRemembered(HeadsRemembered answer)
     {
-        var partner = FindPartner(answer.Hospital);
+        var partner = GetOrAddPartner(answer.Hospital);
         partner.Unread = answer;
-        NoteDecisions(partner, answer);
+        DetectNewDecisions(partner, answer);
         if (partner.ReadAt == _polls)
             return;
-        Read(partner, answer);
-        ShowIfDue(answer.Hospital);
+        ProcessAnswer(partner, answer);
+        SendHeadsIfDue(answer.Hospital);
     }
 
     public void OnPoll()
@@ -58,15 +58,15 @@ internal sealed class WitnessRelay(SchedulerMachine scheduler)
         foreach (var partner in _partners.Values.ToArray())
         {
             if (partner.Unread is { } answer)
-                Read(partner, answer);
+                ProcessAnswer(partner, answer);
         }
         foreach (var hospital in Hospitals.Members)
-            ShowIfDue(hospital);
+            SendHeadsIfDue(hospital);
     }
 
     // The number only causes a question to the hospital itself. So it needs no signature, and is handled without
     // waiting for a poll.
-    private void NoteDecisions(Partner partner, HeadsRemembered answer)
+    private void DetectNewDecisions(Partner partner, HeadsRemembered answer)
     {
         var ownHead = answer.Heads.FirstOrDefault(head => head.Hospital == answer.Hospital);
         if (ownHead is null || ownHead.Decisions == partner.Decisions)
@@ -75,7 +75,7 @@ internal sealed class WitnessRelay(SchedulerMachine scheduler)
         scheduler.OnOfficerDecided(answer.Hospital);
     }
 
-    private void Read(Partner partner, HeadsRemembered answer)
+    private void ProcessAnswer(Partner partner, HeadsRemembered answer)
     {
         partner.Unread = null;
         partner.ReadAt = _polls;
@@ -88,10 +88,10 @@ internal sealed class WitnessRelay(SchedulerMachine scheduler)
         }
         partner.IsWaiting = answer.Waiting != default;
 
-        var rulesAt = Witness.Of(answer.Hospital).FirstOrDefault()?.RulesAt;
-        Remember(Witness.NewsIn(answer.Heads, scheduler.Hub.Identity.Roster));
+        var rulesAt = Witness.GetHeads(answer.Hospital).FirstOrDefault()?.RulesAt;
+        Remember(Witness.SelectNewVerifiedHeads(answer.Heads, scheduler.Hub.Identity.Roster));
         // The hospital may have lost studies, or may review results from now on.
-        if (hasStarted || rulesAt != Witness.Of(answer.Hospital).FirstOrDefault()?.RulesAt)
+        if (hasStarted || rulesAt != Witness.GetHeads(answer.Hospital).FirstOrDefault()?.RulesAt)
             scheduler.Relay.AskAgain(answer.Hospital);
     }
 
@@ -101,47 +101,47 @@ internal sealed class WitnessRelay(SchedulerMachine scheduler)
             return;
         scheduler.Record(new SchedulerEvent.RecordsWitnessed(scheduler.Now, newHeads));
         var owners = newHeads.Select(head => head.Hospital).ToHashSet();
-        foreach (var hospital in Hospitals.Members.Where(hospital => ListShown(hospital).Any(owners.Contains)))
-            FindPartner(hospital).LacksNews = true;
+        foreach (var hospital in Hospitals.Members.Where(hospital => ListRelevantHospitals(hospital).Any(owners.Contains)))
+            GetOrAddPartner(hospital).LacksNews = true;
     }
 
-    private void ShowIfDue(HospitalId hospital)
+    private void SendHeadsIfDue(HospitalId hospital)
     {
-        var partner = FindPartner(hospital);
+        var partner = GetOrAddPartner(hospital);
         var isOverdue = _polls - partner.ShownAt >= (partner.IsAsked ? PollsForAnswer : PollsBetweenRequests);
         if (!IsAttached(hospital))
             return;
-        if (isOverdue || partner.LacksNews || MayGoOn(partner))
-            Show(hospital);
+        if (isOverdue || partner.LacksNews || HasAllWitnessAnswers(partner))
+            SendHeads(hospital);
     }
 
-    private void Show(HospitalId hospital)
+    private void SendHeads(HospitalId hospital)
     {
-        var partner = FindPartner(hospital);
-        var isComplete = MayGoOn(partner);
+        var partner = GetOrAddPartner(hospital);
+        var isComplete = HasAllWitnessAnswers(partner);
         partner.IsWaiting &= !isComplete;
         partner.IsAsked = true;
         partner.LacksNews = false;
         partner.ShownAt = _polls;
-        var heads = ListShown(hospital).SelectMany(Witness.Of);
+        var heads = ListRelevantHospitals(hospital).SelectMany(Witness.GetHeads);
         scheduler.Effects.Tell(hospital, new HeadsShown(isComplete ? partner.Run : default, [.. heads]));
     }
 
     // A hub with a new database has the heads only from the other hospitals.
-    private bool MayGoOn(Partner partner)
+    private bool HasAllWitnessAnswers(Partner partner)
     {
         if (!partner.IsWaiting)
             return false;
-        var haveAllAnswered = Hospitals.Members.Where(IsAttached).All(other => FindPartner(other).ReadAt is not null);
+        var haveAllAnswered = Hospitals.Members.Where(IsAttached).All(other => GetOrAddPartner(other).ReadAt is not null);
         return haveAllAnswered || _polls - partner.StartedAt >= PollsForAnswer;
     }
 
-    private IEnumerable<HospitalId> ListShown(HospitalId hospital) =>
-        LedgerWitness.Watched(hospital, Hospitals.Members).Prepend(hospital);
+    private IEnumerable<HospitalId> ListRelevantHospitals(HospitalId hospital) =>
+        LedgerWitness.ListWatchedHospitals(hospital, Hospitals.Members).Prepend(hospital);
 
     private bool IsAttached(HospitalId hospital) => Hospitals.ExplainAbsence(hospital) is null;
 
-    private Partner FindPartner(HospitalId hospital) =>
+    private Partner GetOrAddPartner(HospitalId hospital) =>
         _partners.GetValueOrDefault(hospital) ?? (_partners[hospital] = new Partner());
 
     /// <summary>The exchange with one hospital. Its times are numbers of polls.</summary>

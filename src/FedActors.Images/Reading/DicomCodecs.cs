@@ -8,7 +8,7 @@ using JpegDecoder = Sdcb.SimdCodecs.Jpeg.JpegDecoder;
 namespace FedActors.Images.Reading;
 
 /// <summary>The stored sample values of one frame. The samples of a pixel are interleaved.</summary>
-internal sealed record StoredFrame(int Width, int Height, int Samples, ushort[] Numbers);
+internal sealed record StoredFrame(int Width, int Height, int SamplesPerPixel, ushort[] Values);
 
 /// <summary>Decompresses the frames of DICOM files.</summary>
 internal static class DicomCodecs
@@ -22,7 +22,7 @@ internal static class DicomCodecs
     /// <param name="size">The bytes of the frame.</param>
     /// <param name="width">The bytes of a number. Each byte of it has its own segment, the highest one first.</param>
     /// <returns>Planes of numbers, the lowest byte first.</returns>
-    public static byte[] RunLength(ReadOnlySpan<byte> packed, int size, int width)
+    public static byte[] DecodeRunLength(ReadOnlySpan<byte> packed, int size, int width)
     {
         var bytes = new byte[size];
         var segments = BinaryPrimitives.ReadInt32LittleEndian(packed);
@@ -49,19 +49,19 @@ internal static class DicomCodecs
     }
 
     /// <summary>Whether the stream is lossy 8-bit JPEG.</summary>
-    public static bool IsBaseline(ReadOnlySpan<byte> jpeg) => HeadersOf(jpeg) is { Process: not Lossless, Bits: <= 8 };
+    public static bool IsBaseline(ReadOnlySpan<byte> jpeg) => ReadHeaders(jpeg) is { Process: not Lossless, Bits: <= 8 };
 
     /// <summary>Decodes lossy or lossless JPEG with 8 to 16 bits.</summary>
     /// <param name="isYbr">Whether the file declares YCbCr colours. They are converted to RGB only if
     /// <see cref="IsBaseline"/>.</param>
-    public static StoredFrame Jpeg(ReadOnlyMemory<byte> jpeg, int samples, bool isYbr)
+    public static StoredFrame DecodeJpeg(ReadOnlyMemory<byte> jpeg, int samples, bool isYbr)
     {
-        CheckEnd(jpeg.Span);
-        var headers = HeadersOf(jpeg.Span);
+        RequireEndMarker(jpeg.Span);
+        var headers = ReadHeaders(jpeg.Span);
         if (headers.Process == Lossless)
-            return WithoutLoss(jpeg.ToArray(), headers);
+            return DecodeLosslessJpeg(jpeg.ToArray(), headers);
         if (headers.Bits > 8)
-            return Jpeg12(jpeg);
+            return Decode12BitJpeg(jpeg);
         var info = JpegDecoder.ReadInfo(jpeg.Span);
         var bytes = new byte[info.Width * info.Height * samples];
         var colours = isYbr ? JpegColorTransform.YCbCr : JpegColorTransform.None;
@@ -73,17 +73,17 @@ internal static class DicomCodecs
 
     /// <summary>Checks that a JPEG stream is not cut off. The decoder would invent the rest.</summary>
     /// <exception cref="InvalidDataException">The stream has no end marker.</exception>
-    public static void CheckEnd(ReadOnlySpan<byte> jpeg)
+    public static void RequireEndMarker(ReadOnlySpan<byte> jpeg)
     {
         // Skip the headers, because a preview in them has its own end marker.
-        var at = 2;
-        while (at + 4 < jpeg.Length && jpeg[at] == MarkerPrefix && jpeg[at + 1] != StartOfScan)
-            at += jpeg[at + 1] == MarkerPrefix ? 1 : 2 + (jpeg[at + 2] << 8 | jpeg[at + 3]);
-        if (at >= jpeg.Length || jpeg[at..].IndexOf((ReadOnlySpan<byte>)[MarkerPrefix, EndOfImage]) < 0)
+        var index = 2;
+        while (index + 4 < jpeg.Length && jpeg[index] == MarkerPrefix && jpeg[index + 1] != StartOfScan)
+            index += jpeg[index + 1] == MarkerPrefix ? 1 : 2 + (jpeg[index + 2] << 8 | jpeg[index + 3]);
+        if (index >= jpeg.Length || jpeg[index..].IndexOf((ReadOnlySpan<byte>)[MarkerPrefix, EndOfImage]) < 0)
             throw new InvalidDataException("The file ends too early.");
     }
 
-    public static StoredFrame Jpeg2000(ReadOnlyMemory<byte> codestream, bool isHighThroughput)
+    public static StoredFrame DecodeJpeg2000(ReadOnlyMemory<byte> codestream, bool isHighThroughput)
     {
         // The decoder supports only unsigned samples. Clearing the sign bit in the header shifts all samples up by half
         // their range (T.800, A.5.1 and G.1.2), which is subtracted afterwards.
@@ -95,9 +95,9 @@ internal static class DicomCodecs
         var isSigned = bytes[DepthOffset] >= 128;
         for (var i = 0; isSigned && i < BinaryPrimitives.ReadUInt16BigEndian(bytes.AsSpan(DepthOffset - 2)); i++)
             bytes[DepthOffset + 3 * i] &= 127;
-        var (frame, depth) = isHighThroughput ? InstalledCodecs.Jpeg2000(bytes) : DecodePart1();
+        var (frame, depth) = isHighThroughput ? InstalledCodecs.DecodeJpeg2000(bytes) : DecodePart1();
         var half = isSigned ? 1 << (depth - 1) : 0;
-        return frame with { Numbers = Array.ConvertAll(frame.Numbers, value => (ushort)(value - half)) };
+        return frame with { Values = Array.ConvertAll(frame.Values, value => (ushort)(value - half)) };
 
         (StoredFrame, int) DecodePart1()
         {
@@ -108,7 +108,7 @@ internal static class DicomCodecs
             }
             catch (NotSupportedException)
             {
-                return InstalledCodecs.Jpeg2000(bytes);
+                return InstalledCodecs.DecodeJpeg2000(bytes);
             }
         }
     }
@@ -116,7 +116,7 @@ internal static class DicomCodecs
     // Lossless JPEG stores each number's difference from a prediction. The decoder is right only for predictor 1, the
     // left neighbour. So it decodes with predictor 1, and this method adds the same differences to the true
     // predictions (T.81, H.1.2.1).
-    private static StoredFrame WithoutLoss(byte[] jpeg, JpegHeaders headers)
+    private static StoredFrame DecodeLosslessJpeg(byte[] jpeg, JpegHeaders headers)
     {
         var predictor = jpeg[headers.PredictorAt];
         var shift = jpeg[headers.PredictorAt + 2];
@@ -155,7 +155,7 @@ internal static class DicomCodecs
         _ => throw new InvalidDataException("The JPEG stream has an unknown predictor."),
     };
 
-    private static StoredFrame Jpeg12(ReadOnlyMemory<byte> jpeg)
+    private static StoredFrame Decode12BitJpeg(ReadOnlyMemory<byte> jpeg)
     {
         var decoder = new JpegLibrary.JpegDecoder();
         decoder.SetInput(jpeg);
@@ -170,21 +170,21 @@ internal static class DicomCodecs
     }
 
     // T.81, B.2.2 to B.2.4.
-    private static JpegHeaders HeadersOf(ReadOnlySpan<byte> jpeg)
+    private static JpegHeaders ReadHeaders(ReadOnlySpan<byte> jpeg)
     {
         var process = 0;
         var bits = 0;
         var hasRestarts = false;
-        for (var at = 2; at + 4 < jpeg.Length; at += 2 + BinaryPrimitives.ReadUInt16BigEndian(jpeg[(at + 2)..]))
+        for (var index = 2; index + 4 < jpeg.Length; index += 2 + BinaryPrimitives.ReadUInt16BigEndian(jpeg[(index + 2)..]))
         {
-            var marker = jpeg[at + 1];
+            var marker = jpeg[index + 1];
             // The start-of-frame markers SOF0 to SOF15. DHT, JPG and DAC lie in the same range.
             if (marker is >= 0xc0 and <= 0xcf and not (0xc4 or 0xc8 or 0xcc))
-                (process, bits) = (marker & 15, jpeg[at + 4]);
+                (process, bits) = (marker & 15, jpeg[index + 4]);
             else if (marker == DefineRestartInterval)
-                hasRestarts = BinaryPrimitives.ReadUInt16BigEndian(jpeg[(at + 4)..]) > 0;
+                hasRestarts = BinaryPrimitives.ReadUInt16BigEndian(jpeg[(index + 4)..]) > 0;
             else if (marker == StartOfScan)
-                return new JpegHeaders(process, bits, hasRestarts, at + 5 + 2 * jpeg[at + 4]);
+                return new JpegHeaders(process, bits, hasRestarts, index + 5 + 2 * jpeg[index + 4]);
         }
         throw new InvalidDataException("The JPEG stream has no image.");
     }
@@ -203,7 +203,7 @@ internal static class DicomCodecs
                 for (var column = 0; column < 8 && x + column < frame.Width; column++)
                 {
                     int number = Unsafe.Add(ref blockRef, 8 * row + column);
-                    frame.Numbers[((y + row) * frame.Width + x + column) * frame.Samples + componentIndex] =
+                    frame.Values[((y + row) * frame.Width + x + column) * frame.SamplesPerPixel + componentIndex] =
                         (ushort)Math.Clamp(number, 0, maxValue);
                 }
             }

@@ -43,24 +43,24 @@ internal sealed class DicomFile
 {
     private const uint Item = 0xfffe_e000, ItemEnd = 0xfffe_e00d, SequenceEnd = 0xfffe_e0dd, PixelData = 0x7fe0_0010;
     private const uint ModalityLut = 0x0028_3000, UnknownLength = uint.MaxValue;
-    private const int Start = 132, DeepestSequence = 32;
+    private const int PreambleLength = 132, MaxSequenceDepth = 32;
 
     // Limits against decompression bombs. Scans compress about 3:1, but masks far more, so a small output is always
     // allowed.
-    private const int LargestGrowth = 100, AlwaysUnpacked = 64 << 20;
+    private const int MaxCompressionRatio = 100, MinInflateLimit = 64 << 20;
 
     // Multi-frame files may store the window and the rescale values in sequences: Shared Functional Groups, Per-Frame
     // Functional Groups, and within them Frame VOI LUT and Pixel Value Transformation.
-    private static readonly uint[] OpenedSequences = [0x5200_9229, 0x5200_9230, 0x0028_9132, 0x0028_9145];
+    private static readonly uint[] InspectedSequences = [0x5200_9229, 0x5200_9230, 0x0028_9132, 0x0028_9145];
 
-    private static readonly string[] LongKinds =
+    private static readonly string[] VrsWithLongLength =
         ["OB", "OD", "OF", "OL", "OV", "OW", "SQ", "SV", "UC", "UN", "UR", "UT", "UV"];
 
     private readonly Dictionary<DicomTag, ReadOnlyMemory<byte>> _values = [];
     private readonly List<(DicomTag Tag, ReadOnlyMemory<byte> Value)> _nested = [];
     private readonly ReadOnlyMemory<byte> _data;
-    private int _at = Start;
-    private bool _hasKinds = true;
+    private int _position = PreambleLength;
+    private bool _isExplicitVr = true;
     private readonly bool _isBigEndian;
 
     /// <exception cref="InvalidDataException">The file is damaged.</exception>
@@ -68,14 +68,14 @@ internal sealed class DicomFile
     {
         _data = file;
         // Group 2 is the file meta information, which is always little-endian with explicit VR.
-        while (_at + 2 <= _data.Length && BinaryPrimitives.ReadUInt16LittleEndian(_data.Span[_at..]) == 2)
+        while (_position + 2 <= _data.Length && BinaryPrimitives.ReadUInt16LittleEndian(_data.Span[_position..]) == 2)
             ReadElement(0, storesValues: true);
-        Syntax = Text(DicomTag.TransferSyntax);
+        Syntax = GetString(DicomTag.TransferSyntax);
         if (Syntax == DicomSyntax.Deflated)
-            (_data, _at) = (Inflate(_data[_at..]), 0);
-        _hasKinds = Syntax != DicomSyntax.ImplicitLittleEndian;
+            (_data, _position) = (Inflate(_data[_position..]), 0);
+        _isExplicitVr = Syntax != DicomSyntax.ImplicitLittleEndian;
         _isBigEndian = Syntax == DicomSyntax.BigEndian;
-        while (Pixels.Count == 0 && _at < _data.Length)
+        while (Pixels.Count == 0 && _position < _data.Length)
             ReadElement(0, storesValues: true);
     }
 
@@ -89,42 +89,42 @@ internal sealed class DicomFile
     public bool HasModalityLut { get; private set; }
 
     public static bool IsDicom(ReadOnlySpan<byte> file) =>
-        file.Length > Start && file[128..Start].SequenceEqual("DICM"u8);
+        file.Length > PreambleLength && file[128..PreambleLength].SequenceEqual("DICM"u8);
 
     /// <summary>The value as text; empty if the file does not have it.</summary>
-    public string Text(DicomTag tag) => TextOf(_values.GetValueOrDefault(tag));
+    public string GetString(DicomTag tag) => DecodeString(_values.GetValueOrDefault(tag));
 
     /// <summary>A number that is stored as text; the first one of several. Null if it is missing, NaN if it is
     /// not a number.</summary>
-    public float? Number(DicomTag tag) => NumberOf(_values.GetValueOrDefault(tag));
+    public float? GetDecimal(DicomTag tag) => ParseDecimal(_values.GetValueOrDefault(tag));
 
     /// <summary>The number for each frame. PET often has another scale in each frame.</summary>
-    public Func<int, float?> Numbers(DicomTag tag, int frames)
+    public Func<int, float?> GetDecimalByFrame(DicomTag tag, int frames)
     {
-        var perFrame = _nested.FindAll(one => one.Tag == tag);
+        var perFrame = _nested.FindAll(item => item.Tag == tag);
         if (perFrame.Count == frames)
-            return frame => NumberOf(perFrame[frame].Value);
-        return _ => Number(tag);
+            return frame => ParseDecimal(perFrame[frame].Value);
+        return _ => GetDecimal(tag);
     }
 
     /// <summary>A number that is stored in two bytes.</summary>
-    public int Whole(DicomTag tag, int fallback) =>
-        _values.TryGetValue(tag, out var value) && value.Length >= 2 ? Words(tag)[0] : fallback;
+    public int GetUInt16(DicomTag tag, int fallback) =>
+        _values.TryGetValue(tag, out var value) && value.Length >= 2 ? GetUInt16Array(tag)[0] : fallback;
 
     /// <summary>All numbers of two bytes.</summary>
-    public ushort[] Words(DicomTag tag)
+    public ushort[] GetUInt16Array(DicomTag tag)
     {
         var value = _values.GetValueOrDefault(tag);
-        return [.. Enumerable.Range(0, value.Length / 2).Select(i => Word(value.Span[(2 * i)..]))];
+        return [.. Enumerable.Range(0, value.Length / 2).Select(i => ToUInt16(value.Span[(2 * i)..]))];
     }
 
-    private static string TextOf(ReadOnlyMemory<byte> value) =>
+    private static string DecodeString(ReadOnlyMemory<byte> value) =>
         Encoding.ASCII.GetString(value.Span).Split('\\')[0].Trim(' ', '\0');
 
     // Some devices write a decimal comma, although the standard forbids it.
-    private static float? NumberOf(ReadOnlyMemory<byte> value)
+    private static float? ParseDecimal(ReadOnlyMemory<byte> value)
     {
-        if (TextOf(value).Replace(',', '.') is not [_, ..] text)
+        if (DecodeString(value).Replace(',', '.') is not [_, ..] text)
             return null;
         if (float.TryParse(text, CultureInfo.InvariantCulture, out var number) && float.IsFinite(number))
             return number;
@@ -135,7 +135,7 @@ internal sealed class DicomFile
     private static byte[] Inflate(ReadOnlyMemory<byte> data)
     {
         var compressed = data.ToArray();
-        var limit = Math.Clamp((long)LargestGrowth * compressed.Length, AlwaysUnpacked, Array.MaxLength);
+        var limit = Math.Clamp((long)MaxCompressionRatio * compressed.Length, MinInflateLimit, Array.MaxLength);
         var inflated = new byte[CountInflated(compressed, limit)];
         using var deflate = new DeflateStream(new MemoryStream(compressed), CompressionMode.Decompress);
         deflate.ReadExactly(inflated);
@@ -162,54 +162,54 @@ internal sealed class DicomFile
         var tag = ReadTag();
         if (tag is ItemEnd or SequenceEnd)
         {
-            Take(4);
+            ReadBytes(4);
             return false;
         }
         var (vr, length) = ReadLength();
-        var start = _at;
+        var start = _position;
         if (tag == PixelData)
         {
-            var pixels = length == UnknownLength ? ReadFragments() : [Take(length)];
+            var pixels = length == UnknownLength ? ReadFragments() : [ReadBytes(length)];
             // A small preview in a sequence has pixels, too.
             if (depth == 0)
-                Pixels = _isBigEndian && vr == "OW" ? [.. pixels.Select(Swap)] : pixels;
+                Pixels = _isBigEndian && vr == "OW" ? [.. pixels.Select(SwapByteOrder)] : pixels;
         }
-        else if (length == UnknownLength || OpenedSequences.Contains(tag))
+        else if (length == UnknownLength || InspectedSequences.Contains(tag))
         {
             // PS3.5, 6.2.2: the value representation UN with an undefined length is a sequence with implicit VR.
-            (var wasExplicitVr, _hasKinds) = (_hasKinds, _hasKinds && vr != "UN");
-            ReadItems(length, depth + 1, storesValues && OpenedSequences.Contains(tag));
-            _hasKinds = wasExplicitVr;
+            (var wasExplicitVr, _isExplicitVr) = (_isExplicitVr, _isExplicitVr && vr != "UN");
+            ReadItems(length, depth + 1, storesValues && InspectedSequences.Contains(tag));
+            _isExplicitVr = wasExplicitVr;
         }
         else if (storesValues && Enum.IsDefined((DicomTag)tag))
         {
-            var value = Take(length);
+            var value = ReadBytes(length);
             _values.TryAdd((DicomTag)tag, value);
             if (depth > 0)
                 _nested.Add(((DicomTag)tag, value));
         }
         else
-            Take(length);
+            ReadBytes(length);
         // An empty sequence does not count. It has at most 8 bytes, which mark its end.
-        HasModalityLut |= tag == ModalityLut && depth == 0 && _at - start > 8;
+        HasModalityLut |= tag == ModalityLut && depth == 0 && _position - start > 8;
         return true;
     }
 
     private void ReadItems(uint length, int depth, bool storesValues)
     {
-        if (depth > DeepestSequence)
+        if (depth > MaxSequenceDepth)
             throw new InvalidDataException("Its sequences are nested too deeply.");
-        var end = length == UnknownLength ? _data.Length : _at + (long)length;
-        while (_at < end)
+        var end = length == UnknownLength ? _data.Length : _position + (long)length;
+        while (_position < end)
         {
             var tag = ReadTag();
-            var itemLength = Long();
+            var itemLength = ReadUInt32();
             if (tag == SequenceEnd)
                 return;
             if (tag != Item)
                 throw new InvalidDataException("A sequence has no items.");
-            var itemEnd = itemLength == UnknownLength ? _data.Length : _at + (long)itemLength;
-            while (_at < itemEnd && ReadElement(depth, storesValues)) { }
+            var itemEnd = itemLength == UnknownLength ? _data.Length : _position + (long)itemLength;
+            while (_position < itemEnd && ReadElement(depth, storesValues)) { }
         }
     }
 
@@ -217,44 +217,44 @@ internal sealed class DicomFile
     {
         var fragments = new List<ReadOnlyMemory<byte>>();
         while (ReadTag() == Item)
-            fragments.Add(Take(Long()));
-        Take(4);
+            fragments.Add(ReadBytes(ReadUInt32()));
+        ReadBytes(4);
         return fragments;
     }
 
-    private uint ReadTag() => (uint)Word(Take(2).Span) << 16 | Word(Take(2).Span);
+    private uint ReadTag() => (uint)ToUInt16(ReadBytes(2).Span) << 16 | ToUInt16(ReadBytes(2).Span);
 
     // With an explicit value representation (VR), most lengths have two bytes. A few VRs have two reserved bytes and
     // then a four-byte length.
     private (string Kind, uint Length) ReadLength()
     {
-        if (!_hasKinds)
-            return ("", Long());
-        var vr = Encoding.ASCII.GetString(Take(2).Span);
-        if (!LongKinds.Contains(vr))
-            return (vr, Word(Take(2).Span));
-        Take(2);
-        return (vr, Long());
+        if (!_isExplicitVr)
+            return ("", ReadUInt32());
+        var vr = Encoding.ASCII.GetString(ReadBytes(2).Span);
+        if (!VrsWithLongLength.Contains(vr))
+            return (vr, ToUInt16(ReadBytes(2).Span));
+        ReadBytes(2);
+        return (vr, ReadUInt32());
     }
 
-    private ushort Word(ReadOnlySpan<byte> bytes) => _isBigEndian
+    private ushort ToUInt16(ReadOnlySpan<byte> bytes) => _isBigEndian
         ? BinaryPrimitives.ReadUInt16BigEndian(bytes)
         : BinaryPrimitives.ReadUInt16LittleEndian(bytes);
 
-    private uint Long() => _isBigEndian
-        ? BinaryPrimitives.ReadUInt32BigEndian(Take(4).Span)
-        : BinaryPrimitives.ReadUInt32LittleEndian(Take(4).Span);
+    private uint ReadUInt32() => _isBigEndian
+        ? BinaryPrimitives.ReadUInt32BigEndian(ReadBytes(4).Span)
+        : BinaryPrimitives.ReadUInt32LittleEndian(ReadBytes(4).Span);
 
-    private ReadOnlyMemory<byte> Take(uint length)
+    private ReadOnlyMemory<byte> ReadBytes(uint length)
     {
-        if (length > _data.Length - _at)
+        if (length > _data.Length - _position)
             throw new InvalidDataException("The file ends too early.");
-        var taken = _data.Slice(_at, (int)length);
-        _at += (int)length;
+        var taken = _data.Slice(_position, (int)length);
+        _position += (int)length;
         return taken;
     }
 
-    private static ReadOnlyMemory<byte> Swap(ReadOnlyMemory<byte> words)
+    private static ReadOnlyMemory<byte> SwapByteOrder(ReadOnlyMemory<byte> words)
     {
         var swapped = words.ToArray();
         for (var i = 0; i + 1 < swapped.Length; i += 2)

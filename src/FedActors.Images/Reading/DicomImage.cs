@@ -13,13 +13,13 @@ internal sealed class DicomImage
 {
     // Only these known values may be quoted in a message. In a damaged file, a value can run into the next element,
     // which may identify the patient.
-    private static readonly string[] OtherColours =
+    private static readonly string[] UnsupportedInterpretations =
         ["HSV", "ARGB", "CMYK", "XYB", "YBR_PARTIAL_422", "YBR_PARTIAL_420"];
 
     private readonly DicomFile _file;
     private readonly PixelCoding _coding;
-    private readonly string _colours;
-    private readonly int _width, _height, _samples, _bytes, _bits;
+    private readonly string _photometricInterpretation;
+    private readonly int _width, _height, _samplesPerPixel, _bytesPerSample, _bitsStored;
     private readonly bool _isSigned;
 
     /// <exception cref="InvalidDataException">The file is damaged.</exception>
@@ -30,25 +30,25 @@ internal sealed class DicomImage
         _file = file;
         if (file.Pixels.Count == 0)
             throw new NotSupportedException("DICOM without an image");
-        _coding = DicomSyntax.CodingOf(file.Syntax);
-        _colours = file.Text(DicomTag.PhotometricInterpretation);
-        (_width, _height) = (file.Whole(DicomTag.Columns, 0), file.Whole(DicomTag.Rows, 0));
-        _samples = file.Whole(DicomTag.SamplesPerPixel, 1);
-        var allocated = file.Whole(DicomTag.BitsAllocated, 0);
-        (_bytes, _bits) =
-            (allocated / 8, _coding == PixelCoding.Video ? 8 : file.Whole(DicomTag.BitsStored, allocated));
-        _isSigned = file.Whole(DicomTag.PixelRepresentation, 0) == 1;
+        _coding = DicomSyntax.GetPixelCoding(file.Syntax);
+        _photometricInterpretation = file.GetString(DicomTag.PhotometricInterpretation);
+        (_width, _height) = (file.GetUInt16(DicomTag.Columns, 0), file.GetUInt16(DicomTag.Rows, 0));
+        _samplesPerPixel = file.GetUInt16(DicomTag.SamplesPerPixel, 1);
+        var allocated = file.GetUInt16(DicomTag.BitsAllocated, 0);
+        (_bytesPerSample, _bitsStored) =
+            (allocated / 8, _coding == PixelCoding.Video ? 8 : file.GetUInt16(DicomTag.BitsStored, allocated));
+        _isSigned = file.GetUInt16(DicomTag.PixelRepresentation, 0) == 1;
         if (allocated is not (8 or 16))
             throw new NotSupportedException($"DICOM with {allocated}-bit numbers");
-        if (_width == 0 || _height == 0 || _bits == 0 || _bits > allocated)
+        if (_width == 0 || _height == 0 || _bitsStored == 0 || _bitsStored > allocated)
             throw new InvalidDataException("The size of the image is missing or wrong.");
-        if ((long)_width * _height > ImageReader.MostPixels)
+        if ((long)_width * _height > ImageReader.MaxPixels)
             throw new NotSupportedException(ImageReader.TooLarge);
         if (!HasSupportedInterpretation)
-            throw new NotSupportedException(OtherColours.Contains(_colours)
-                ? $"DICOM with the photometric interpretation '{_colours}'"
+            throw new NotSupportedException(UnsupportedInterpretations.Contains(_photometricInterpretation)
+                ? $"DICOM with the photometric interpretation '{_photometricInterpretation}'"
                 : "DICOM with an unknown or unsuitable photometric interpretation");
-        Frames = file.Number(DicomTag.NumberOfFrames) is not float.NaN and var frames
+        Frames = file.GetDecimal(DicomTag.NumberOfFrames) is not float.NaN and var frames
             ? Math.Max(1, (int)(frames ?? 1))
             : throw new InvalidDataException("The number of frames is not a number.");
     }
@@ -56,41 +56,41 @@ internal sealed class DicomImage
     public int Frames { get; }
 
     public ImageFacts Facts =>
-        new($"{_width} x {_height} pixels", _bits, Frames > 1, _file.Text(DicomTag.BurnedInAnnotation) == "YES");
+        new($"{_width} x {_height} pixels", _bitsStored, Frames > 1, _file.GetString(DicomTag.BurnedInAnnotation) == "YES");
 
     /// <param name="window">Replaces the file's own window, unless the file has plain greys of 8 bits.</param>
     public IEnumerable<Picture> Read(GreyWindow? window)
     {
         var frames = _coding == PixelCoding.Video
-            ? InstalledCodecs.Video(
-                _file.Pixels.Skip(1).SelectMany(fragment => fragment.ToArray()).ToArray(), _samples, Frames)
-            : Enumerable.Range(0, Frames).Select(Stored);
-        var slopes = _file.Numbers(DicomTag.RescaleSlope, Frames);
-        var intercepts = _file.Numbers(DicomTag.RescaleIntercept, Frames);
-        return frames.Select((frame, k) => PictureOf(frame, slopes(k) ?? 1, intercepts(k) ?? 0, window));
+            ? InstalledCodecs.DecodeVideo(
+                _file.Pixels.Skip(1).SelectMany(fragment => fragment.ToArray()).ToArray(), _samplesPerPixel, Frames)
+            : Enumerable.Range(0, Frames).Select(DecodeFrame);
+        var slopes = _file.GetDecimalByFrame(DicomTag.RescaleSlope, Frames);
+        var intercepts = _file.GetDecimalByFrame(DicomTag.RescaleIntercept, Frames);
+        return frames.Select((frame, k) => ToPicture(frame, slopes(k) ?? 1, intercepts(k) ?? 0, window));
     }
 
-    private Picture PictureOf(StoredFrame frame, float slope, float intercept, GreyWindow? window)
+    private Picture ToPicture(StoredFrame frame, float slope, float intercept, GreyWindow? window)
     {
-        if (frame.Width != _width || frame.Height != _height || frame.Samples != _samples)
+        if (frame.Width != _width || frame.Height != _height || frame.SamplesPerPixel != _samplesPerPixel)
             throw new InvalidDataException("The compressed image has another size than the file says.");
-        var stored = frame.Numbers;
-        TensorPrimitives.BitwiseAnd(stored, (ushort)((1 << _bits) - 1), stored);
-        if (_colours == "PALETTE COLOR")
-            return new Picture(_width, _height, 3, LookUp(stored));
+        var stored = frame.Values;
+        TensorPrimitives.BitwiseAnd(stored, (ushort)((1 << _bitsStored) - 1), stored);
+        if (_photometricInterpretation == "PALETTE COLOR")
+            return new Picture(_width, _height, 3, ApplyPalette(stored));
         var values = new float[stored.Length];
-        var sign = _isSigned ? 1 << (_bits - 1) : 0;
+        var sign = _isSigned ? 1 << (_bitsStored - 1) : 0;
         for (var i = 0; i < values.Length; i++)
             values[i] = (stored[i] ^ sign) - sign;
-        if (_samples == 1)
+        if (_samplesPerPixel == 1)
             ToGrey(values, slope, intercept, window);
         else
         {
-            TensorPrimitives.Divide(values, (1 << _bits) - 1, values);
-            if (_colours.StartsWith("YBR_FULL", StringComparison.Ordinal) && !IsDecodedToRgb)
+            TensorPrimitives.Divide(values, (1 << _bitsStored) - 1, values);
+            if (_photometricInterpretation.StartsWith("YBR_FULL", StringComparison.Ordinal) && !IsDecodedToRgb)
                 ToRgb(values);
         }
-        return new Picture(_width, _height, _samples, values);
+        return new Picture(_width, _height, _samplesPerPixel, values);
     }
 
     private void ToGrey(Span<float> values, float slope, float intercept, GreyWindow? window)
@@ -100,38 +100,38 @@ internal sealed class DicomImage
         TensorPrimitives.Multiply(values, slope, values);
         TensorPrimitives.Add(values, intercept, values);
         // Greys of 8 bits without slope or intercept need no window, as in a PNG file.
-        var isPlain = _bits <= 8 && slope == 1 && intercept == 0;
-        window = (isPlain ? null : window) ?? OwnWindow();
+        var isPlain = _bitsStored <= 8 && slope == 1 && intercept == 0;
+        window = (isPlain ? null : window) ?? ReadFileWindow();
         if (window is not null && _file.HasModalityLut)
             throw new NotSupportedException("DICOM whose window needs a modality lookup table");
         if (window is not null)
             window.Apply(values);
-        else if (_bits <= 8)
+        else if (_bitsStored <= 8)
         {
             // Use a window that spans the full range of stored values.
-            var range = (1 << _bits) - 1;
-            var lowest = _isSigned ? -(1 << (_bits - 1)) : 0;
+            var range = (1 << _bitsStored) - 1;
+            var lowest = _isSigned ? -(1 << (_bitsStored - 1)) : 0;
             new GreyWindow(slope * (lowest + range / 2f) + intercept, slope * range, "LINEAR_EXACT").Apply(values);
         }
         else
         {
-            var padding = _file.Whole(DicomTag.PixelPaddingValue, -1);
+            var padding = _file.GetUInt16(DicomTag.PixelPaddingValue, -1);
             var paddingValue = Rescale(padding);
-            var paddingLimit = Rescale(_file.Whole(DicomTag.PixelPaddingRangeLimit, padding));
+            var paddingLimit = Rescale(_file.GetUInt16(DicomTag.PixelPaddingRangeLimit, padding));
             GreyWindow.Stretch(values, padding < 0
                 ? null : (Math.Min(paddingValue, paddingLimit), Math.Max(paddingValue, paddingLimit)));
         }
-        if (_colours == "MONOCHROME1")
+        if (_photometricInterpretation == "MONOCHROME1")
             TensorPrimitives.Subtract(1, values, values);
 
         float Rescale(int stored) => (_isSigned ? (short)stored : stored) * slope + intercept;
     }
 
-    private GreyWindow? OwnWindow()
+    private GreyWindow? ReadFileWindow()
     {
-        var shape = _file.Text(DicomTag.VoiLutFunction);
-        return _file.Number(DicomTag.WindowCenter) is { } centre && !float.IsNaN(centre)
-            && _file.Number(DicomTag.WindowWidth) is > 0 and var width
+        var shape = _file.GetString(DicomTag.VoiLutFunction);
+        return _file.GetDecimal(DicomTag.WindowCenter) is { } centre && !float.IsNaN(centre)
+            && _file.GetDecimal(DicomTag.WindowWidth) is > 0 and var width
             ? new GreyWindow(centre, width, shape.Length > 0 ? shape : "LINEAR")
             : null;
     }
@@ -150,15 +150,15 @@ internal sealed class DicomImage
         }
     }
 
-    private float[] LookUp(ushort[] stored)
+    private float[] ApplyPalette(ushort[] stored)
     {
-        if (_file.Words(DicomTag.RedPaletteDescriptor) is not [var count, var first, var bits])
+        if (_file.GetUInt16Array(DicomTag.RedPaletteDescriptor) is not [var count, var first, var bits])
             throw new InvalidDataException("The palette is missing.");
         var entries = count == 0 ? 65536 : count;
         float[][] palettes =
         [
             .. new[] { DicomTag.RedPalette, DicomTag.GreenPalette, DicomTag.BluePalette }
-                .Select(tag => Palette(_file.Words(tag), entries, bits)),
+                .Select(tag => ReadPalette(_file.GetUInt16Array(tag), entries, bits)),
         ];
         var colours = new float[3 * stored.Length];
         for (var i = 0; i < colours.Length; i++)
@@ -167,7 +167,7 @@ internal sealed class DicomImage
     }
 
     // Two 8-bit entries may be packed into each 16-bit word.
-    private static float[] Palette(ushort[] words, int entries, int bits)
+    private static float[] ReadPalette(ushort[] words, int entries, int bits)
     {
         if (bits == 8 && words.Length == (entries + 1) / 2 && entries > 1)
             words = [.. words.SelectMany(pair => new[] { (ushort)(pair & 255), (ushort)(pair >> 8) })];
@@ -176,39 +176,39 @@ internal sealed class DicomImage
         return [.. words.Select(word => word / (bits == 8 ? 255f : 65535f))];
     }
 
-    private StoredFrame Stored(int frame) => _coding switch
+    private StoredFrame DecodeFrame(int frame) => _coding switch
     {
-        PixelCoding.None => new StoredFrame(_width, _height, _samples, Unpack(Uncompressed(frame), IsPlanar)),
-        PixelCoding.RunLength => new StoredFrame(_width, _height, _samples, Unpack(
-            DicomCodecs.RunLength(Compressed(frame).Span, _width * _height * _samples * _bytes, _bytes),
+        PixelCoding.None => new StoredFrame(_width, _height, _samplesPerPixel, Unpack(GetUncompressedFrame(frame), IsPlanar)),
+        PixelCoding.RunLength => new StoredFrame(_width, _height, _samplesPerPixel, Unpack(
+            DicomCodecs.DecodeRunLength(GetCompressedFrame(frame).Span, _width * _height * _samplesPerPixel * _bytesPerSample, _bytesPerSample),
             isPlanar: true)),
         PixelCoding.Jpeg =>
-            DicomCodecs.Jpeg(Compressed(frame), _samples, _colours.StartsWith("YBR", StringComparison.Ordinal)),
-        PixelCoding.Jpeg2000 => DicomCodecs.Jpeg2000(Compressed(frame), isHighThroughput: false),
-        PixelCoding.HighThroughput => DicomCodecs.Jpeg2000(Compressed(frame), isHighThroughput: true),
-        PixelCoding.JpegLs => InstalledCodecs.JpegLs(Compressed(frame)),
-        PixelCoding.JpegXl => InstalledCodecs.JpegXl(Compressed(frame), _samples),
+            DicomCodecs.DecodeJpeg(GetCompressedFrame(frame), _samplesPerPixel, _photometricInterpretation.StartsWith("YBR", StringComparison.Ordinal)),
+        PixelCoding.Jpeg2000 => DicomCodecs.DecodeJpeg2000(GetCompressedFrame(frame), isHighThroughput: false),
+        PixelCoding.HighThroughput => DicomCodecs.DecodeJpeg2000(GetCompressedFrame(frame), isHighThroughput: true),
+        PixelCoding.JpegLs => InstalledCodecs.DecodeJpegLs(GetCompressedFrame(frame)),
+        PixelCoding.JpegXl => InstalledCodecs.DecodeJpegXl(GetCompressedFrame(frame), _samplesPerPixel),
         _ => throw new NotSupportedException($"single frames of {_coding}"),
     };
 
-    private bool HasSupportedInterpretation => (_samples, _colours, _coding)
+    private bool HasSupportedInterpretation => (_samplesPerPixel, _photometricInterpretation, _coding)
         is (1, "MONOCHROME1" or "MONOCHROME2" or "PALETTE COLOR", _)
         or (3, "RGB" or "YBR_FULL" or "YBR_FULL_422" or "YBR_RCT" or "YBR_ICT", _)
         or (3, "YBR_PARTIAL_420", PixelCoding.Video)
         or (3, "XYB", PixelCoding.JpegXl);
 
-    private bool IsPlanar => _file.Whole(DicomTag.PlanarConfiguration, 0) == 1;
+    private bool IsPlanar => _file.GetUInt16(DicomTag.PlanarConfiguration, 0) == 1;
 
     private bool IsDecodedToRgb => _coding is PixelCoding.JpegXl or PixelCoding.Video
-        || _coding == PixelCoding.Jpeg && DicomCodecs.IsBaseline(Compressed(0).Span);
+        || _coding == PixelCoding.Jpeg && DicomCodecs.IsBaseline(GetCompressedFrame(0).Span);
 
-    private bool HasSharedColours => _coding == PixelCoding.None && _colours == "YBR_FULL_422";
+    private bool IsChromaSubsampled => _coding == PixelCoding.None && _photometricInterpretation == "YBR_FULL_422";
 
-    private ReadOnlySpan<byte> Uncompressed(int frame)
+    private ReadOnlySpan<byte> GetUncompressedFrame(int frame)
     {
         // Two pixels of YBR_FULL_422 share their colour: Y, Y, blue, red.
-        var size = (long)_width * _height * (HasSharedColours ? 2 : _samples) * _bytes;
-        var pixels = _file.Syntax == DicomSyntax.EncapsulatedUncompressed ? Compressed(frame) : _file.Pixels[0];
+        var size = (long)_width * _height * (IsChromaSubsampled ? 2 : _samplesPerPixel) * _bytesPerSample;
+        var pixels = _file.Syntax == DicomSyntax.EncapsulatedUncompressed ? GetCompressedFrame(frame) : _file.Pixels[0];
         var start = _file.Syntax == DicomSyntax.EncapsulatedUncompressed ? 0 : frame * size;
         return start + size <= pixels.Length
             ? pixels.Span.Slice((int)start, (int)size)
@@ -217,24 +217,24 @@ internal sealed class DicomImage
 
     private ushort[] Unpack(ReadOnlySpan<byte> bytes, bool isPlanar)
     {
-        var shift = Math.Max(0, _file.Whole(DicomTag.HighBit, _bits - 1) + 1 - _bits);
-        var stored = new ushort[_width * _height * _samples];
+        var shift = Math.Max(0, _file.GetUInt16(DicomTag.HighBit, _bitsStored - 1) + 1 - _bitsStored);
+        var stored = new ushort[_width * _height * _samplesPerPixel];
         var plane = _width * _height;
         for (var i = 0; i < stored.Length; i++)
         {
             var from = i;
             // Six output samples (two pixels) come from four stored samples: Y, Y, Cb, Cr.
-            if (HasSharedColours)
+            if (IsChromaSubsampled)
                 from = i / 6 * 4 + (i % 6) switch { 0 => 0, 3 => 1, 1 or 4 => 2, _ => 3 };
             else if (isPlanar)
-                from = i % _samples * plane + i / _samples;
-            stored[i] = (ushort)((_bytes == 1 ? bytes[from] : bytes[2 * from] | bytes[2 * from + 1] << 8) >> shift);
+                from = i % _samplesPerPixel * plane + i / _samplesPerPixel;
+            stored[i] = (ushort)((_bytesPerSample == 1 ? bytes[from] : bytes[2 * from] | bytes[2 * from + 1] << 8) >> shift);
         }
         return stored;
     }
 
     // Joins the fragments of a frame. The first item of the pixel data is the Basic Offset Table, which may be empty.
-    private ReadOnlyMemory<byte> Compressed(int frame)
+    private ReadOnlyMemory<byte> GetCompressedFrame(int frame)
     {
         var offsetTable = _file.Pixels[0];
         var fragments = _file.Pixels.Skip(1).ToList();

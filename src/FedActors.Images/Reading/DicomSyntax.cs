@@ -11,43 +11,43 @@ internal static partial class DicomSyntax
     public const string Deflated = "1.2.840.10008.1.2.1.99";
     public const string BigEndian = "1.2.840.10008.1.2.2";
     public const string RunLength = "1.2.840.10008.1.2.5";
-    private const string Jpeg = "1.2.840.10008.1.2.4.";
+    private const string JpegPrefix = "1.2.840.10008.1.2.4.";
 
-    public static PixelCoding CodingOf(string syntax) => syntax switch
+    public static PixelCoding GetPixelCoding(string syntax) => syntax switch
     {
         ImplicitLittleEndian or ExplicitLittleEndian or EncapsulatedUncompressed or Deflated or BigEndian =>
             PixelCoding.None,
         RunLength => PixelCoding.RunLength,
-        Jpeg + "50" or Jpeg + "51" or Jpeg + "53" or Jpeg + "55" or Jpeg + "57" or Jpeg + "70" => PixelCoding.Jpeg,
-        Jpeg + "90" or Jpeg + "91" => PixelCoding.Jpeg2000,
-        Jpeg + "201" or Jpeg + "202" or Jpeg + "203" => PixelCoding.HighThroughput,
-        Jpeg + "80" or Jpeg + "81" => PixelCoding.JpegLs,
-        Jpeg + "110" or Jpeg + "111" or Jpeg + "112" => PixelCoding.JpegXl,
-        Jpeg + "100" or Jpeg + "100.1" or Jpeg + "101" or Jpeg + "101.1" or Jpeg + "102" or Jpeg + "102.1"
-            or Jpeg + "103" or Jpeg + "103.1" or Jpeg + "104" or Jpeg + "104.1" or Jpeg + "107" or Jpeg + "108" =>
+        JpegPrefix + "50" or JpegPrefix + "51" or JpegPrefix + "53" or JpegPrefix + "55" or JpegPrefix + "57" or JpegPrefix + "70" => PixelCoding.Jpeg,
+        JpegPrefix + "90" or JpegPrefix + "91" => PixelCoding.Jpeg2000,
+        JpegPrefix + "201" or JpegPrefix + "202" or JpegPrefix + "203" => PixelCoding.HighThroughput,
+        JpegPrefix + "80" or JpegPrefix + "81" => PixelCoding.JpegLs,
+        JpegPrefix + "110" or JpegPrefix + "111" or JpegPrefix + "112" => PixelCoding.JpegXl,
+        JpegPrefix + "100" or JpegPrefix + "100.1" or JpegPrefix + "101" or JpegPrefix + "101.1" or JpegPrefix + "102" or JpegPrefix + "102.1"
+            or JpegPrefix + "103" or JpegPrefix + "103.1" or JpegPrefix + "104" or JpegPrefix + "104.1" or JpegPrefix + "107" or JpegPrefix + "108" =>
             PixelCoding.Video,
         "" => throw new NotSupportedException("a file without a transfer syntax"),
         // In a damaged file, a value can run into the next element, which may identify the patient. So only a standard
         // UID may be quoted.
-        _ => throw new NotSupportedException(OfTheStandard().IsMatch(syntax)
-            ? $"{NameOf(syntax)} ({syntax})"
+        _ => throw new NotSupportedException(StandardUidPattern().IsMatch(syntax)
+            ? $"{DescribeUnsupported(syntax)} ({syntax})"
             : "a private or damaged transfer syntax"),
     };
 
-    private static string NameOf(string syntax) => syntax switch
+    private static string DescribeUnsupported(string syntax) => syntax switch
     {
-        Jpeg + "92" or Jpeg + "93" => "JPEG 2000 part 2",
-        Jpeg + "94" or Jpeg + "95" or Jpeg + "204" or Jpeg + "205" => "JPIP, pixels on a server",
-        Jpeg + "105" or Jpeg + "105.1" or Jpeg + "106" or Jpeg + "106.1" => "stereoscopic video",
-        Jpeg + "52" or Jpeg + "54" or Jpeg + "56" or Jpeg + "58" => "JPEG with arithmetic coding",
-        Jpeg + "59" or Jpeg + "60" or Jpeg + "61" or Jpeg + "62" or Jpeg + "63" or Jpeg + "64" or Jpeg + "65"
-            or Jpeg + "66" => "hierarchical JPEG",
+        JpegPrefix + "92" or JpegPrefix + "93" => "JPEG 2000 part 2",
+        JpegPrefix + "94" or JpegPrefix + "95" or JpegPrefix + "204" or JpegPrefix + "205" => "JPIP, pixels on a server",
+        JpegPrefix + "105" or JpegPrefix + "105.1" or JpegPrefix + "106" or JpegPrefix + "106.1" => "stereoscopic video",
+        JpegPrefix + "52" or JpegPrefix + "54" or JpegPrefix + "56" or JpegPrefix + "58" => "JPEG with arithmetic coding",
+        JpegPrefix + "59" or JpegPrefix + "60" or JpegPrefix + "61" or JpegPrefix + "62" or JpegPrefix + "63" or JpegPrefix + "64" or JpegPrefix + "65"
+            or JpegPrefix + "66" => "hierarchical JPEG",
         _ => "an unknown transfer syntax",
     };
 
     // A transfer syntax UID that the DICOM standard could define, such as 1.2.840.10008.1.2.4.92.
     [GeneratedRegex(@"^1\.2\.840\.10008\.1\.20?(\.[0-9]{1,3}){0,3}\z")]
-    private static partial Regex OfTheStandard();
+    private static partial Regex StandardUidPattern();
 }
 
 /// <summary>How pixels are compressed.</summary>

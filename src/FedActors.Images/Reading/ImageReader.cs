@@ -8,11 +8,11 @@ namespace FedActors.Images.Reading;
 /// <summary>Reads the pictures of a file in any of the accepted formats.</summary>
 internal static class ImageReader
 {
-    public const long MostPixels = 1L << 28;
+    public const long MaxPixels = 1L << 28;
     public const string TooLarge = "an image with more than 256 megapixels";
 
     // DICOM and JPEG have the same limit. One wrong byte in a TIFF can claim millions of rows, which take hours.
-    private const int LongestSide = ushort.MaxValue;
+    private const int MaxSide = ushort.MaxValue;
 
     /// <summary>One picture, or one for each frame or page. Null if the file is not an image.</summary>
     /// <param name="size">The size that the pictures are used in. Much larger ones may come out smaller, but never
@@ -36,7 +36,7 @@ internal static class ImageReader
         if (ImageCodecs.DetectFormat(file.Span) == ImageFormat.Unknown)
             return null;
         if (file.Span is [0xff, 0xd8, ..])
-            DicomCodecs.CheckEnd(file.Span);
+            DicomCodecs.RequireEndMarker(file.Span);
         using var pages = ImageDecoder.Open(file);
         var first = pages.GetFrame(0).Info;
         var bits = first.SampleFormat switch { SampleFormat.UInt8 => 8, SampleFormat.UInt16 => 16, _ => 32 };
@@ -57,9 +57,9 @@ internal static class ImageReader
             var page = images.GetFrame(i);
             var width = page.Info.Width;
             var height = page.Info.Height;
-            if ((long)width * height > MostPixels)
+            if ((long)width * height > MaxPixels)
                 throw new NotSupportedException(TooLarge);
-            if (Math.Max(width, height) > LongestSide)
+            if (Math.Max(width, height) > MaxSide)
                 throw new InvalidDataException("The size of the image is wrong.");
             // JPEG files are read several times faster at a half, a quarter or an eighth of their size.
             var part = 1;

@@ -19,10 +19,10 @@ internal static partial class InstalledCodecs
     private static readonly TimeSpan TimeLimit = TimeSpan.FromMinutes(10);
 
     /// <summary>Decodes lossless or near-lossless JPEG-LS.</summary>
-    public static StoredFrame JpegLs(ReadOnlyMemory<byte> stream)
+    public static StoredFrame DecodeJpegLs(ReadOnlyMemory<byte> stream)
     {
         if (!NativeLibrary.TryLoad(CharLs, out _))
-            throw Missing("JPEG-LS", "libcharls2");
+            throw CreateMissingPackageError("JPEG-LS", "libcharls2");
         // The decoder keeps the address of the stream between calls.
         using var pinned = stream.Pin();
         var decoder = CreateDecoder();
@@ -32,7 +32,7 @@ internal static partial class InstalledCodecs
             ThrowOnError(ReadHeader(decoder));
             ThrowOnError(GetFrame(decoder, out var frame));
             ThrowOnError(GetInterleaving(decoder, out var interleaving));
-            if ((long)frame.Width * frame.Height > ImageReader.MostPixels)
+            if ((long)frame.Width * frame.Height > ImageReader.MaxPixels)
                 throw new NotSupportedException(ImageReader.TooLarge);
             var plane = frame.Width * frame.Height;
             var bytesPerSample = frame.Bits > 8 ? 2 : 1;
@@ -60,15 +60,15 @@ internal static partial class InstalledCodecs
     }
 
     /// <summary>Decodes JPEG 2000 with unsigned samples, including High-Throughput JPEG 2000.</summary>
-    public static (StoredFrame Frame, int Bits) Jpeg2000(ReadOnlyMemory<byte> stream) =>
-        Run("this kind of JPEG 2000", "libopenjp2-tools", stream, "in.j2c", "opj_decompress -i in.j2c -o out.pnm")
+    public static (StoredFrame Frame, int Bits) DecodeJpeg2000(ReadOnlyMemory<byte> stream) =>
+        RunDecoder("this kind of JPEG 2000", "libopenjp2-tools", stream, "in.j2c", "opj_decompress -i in.j2c -o out.pnm")
             .Single();
 
     /// <summary>JPEG XL. Colours come as RGB.</summary>
-    public static StoredFrame JpegXl(ReadOnlyMemory<byte> stream, int samples)
+    public static StoredFrame DecodeJpegXl(ReadOnlyMemory<byte> stream, int samples)
     {
         var output = samples == 1 ? "out.pgm" : "out.ppm";
-        var (frame, bits) = Run("JPEG XL", "libjxl-tools", stream, "in.jxl", $"djxl in.jxl {output}").Single();
+        var (frame, bits) = RunDecoder("JPEG XL", "libjxl-tools", stream, "in.jxl", $"djxl in.jxl {output}").Single();
         // With libjxl 0.7, a 12-bit picture did not come back unchanged.
         return bits is 8 or 16 ? frame : throw new NotSupportedException($"JPEG XL with {bits} bits");
     }
@@ -76,21 +76,21 @@ internal static partial class InstalledCodecs
     /// <summary>The frames of an MPEG-2, H.264 or H.265 video, with 8 bits. Colours come as RGB.</summary>
     /// <param name="frames">The most frames to read.</param>
     // The list of formats keeps out playlists, which would make FFmpeg open other files.
-    public static IEnumerable<StoredFrame> Video(ReadOnlyMemory<byte> stream, int samples, int frames) =>
-        Run("video", "ffmpeg", stream, "in",
+    public static IEnumerable<StoredFrame> DecodeVideo(ReadOnlyMemory<byte> stream, int samples, int frames) =>
+        RunDecoder("video", "ffmpeg", stream, "in",
             "ffmpeg -nostdin -format_whitelist mov,mpeg,mpegts,mpegvideo,h264,hevc -i in -fps_mode passthrough "
                 + $"-frames:v {frames} -pix_fmt {(samples == 1 ? "gray out%09d.pgm" : "rgb24 out%09d.ppm")}")
-            .Select(one => one.Frame);
+            .Select(item => item.Frame);
 
     // Runs a command in a temporary folder that only this user can read. Returns the pictures that it wrote.
-    private static IEnumerable<(StoredFrame Frame, int Bits)> Run(
+    private static IEnumerable<(StoredFrame Frame, int Bits)> RunDecoder(
         string format, string package, ReadOnlyMemory<byte> stream, string input, string command)
     {
         var folder = Directory.CreateTempSubdirectory("fedactors-frames-").FullName;
         try
         {
             File.WriteAllBytes(Path.Combine(folder, input), stream.Span);
-            using var program = TryStart(command.Split(' '), folder) ?? throw Missing(format, package);
+            using var program = TryStart(command.Split(' '), folder) ?? throw CreateMissingPackageError(format, package);
             // Discard the program's messages. They can quote comments in the stream.
             program.BeginOutputReadLine();
             program.BeginErrorReadLine();
@@ -129,7 +129,7 @@ internal static partial class InstalledCodecs
     // Returns the numbers as they are stored, without scaling them to 8 or 16 bits.
     private static (StoredFrame Frame, int Bits) ReadNetpbm(byte[] file)
     {
-        var header = NetpbmHeader().Match(Encoding.Latin1.GetString(file, 0, Math.Min(file.Length, 200)));
+        var header = NetpbmHeaderPattern().Match(Encoding.Latin1.GetString(file, 0, Math.Min(file.Length, 200)));
         if (!header.Success)
             throw new InvalidDataException("The decoder wrote no grey or colour picture.");
         var samples = ParseGroup(1) == 5 ? 1 : 3;
@@ -145,12 +145,12 @@ internal static partial class InstalledCodecs
         int ParseGroup(int group) => int.Parse(header.Groups[group].Value, CultureInfo.InvariantCulture);
     }
 
-    private static NotSupportedException Missing(string format, string package) =>
+    private static NotSupportedException CreateMissingPackageError(string format, string package) =>
         new($"{format}, until you install the package {package}");
 
     // "P5 640 480 255 ": the format (5 is grey, 6 is colour), an optional comment, width, height and maximum value.
     [GeneratedRegex(@"^P([56])\s(?:#.*\n)?(\d+)\s(\d+)\s(\d+)\s")]
-    private static partial Regex NetpbmHeader();
+    private static partial Regex NetpbmHeaderPattern();
 
     [LibraryImport(CharLs, EntryPoint = "charls_jpegls_decoder_create")]
     private static partial nint CreateDecoder();

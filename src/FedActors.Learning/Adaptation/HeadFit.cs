@@ -20,9 +20,9 @@ namespace FedActors.Learning.Adaptation;
 
 /// <summary>A head that was fitted to a hospital's patients.</summary>
 /// <param name="Weights">In the layout of a built-in regression.</param>
-/// <param name="OwnShare">0 to 1: the weight of the candidates that learn from the features themselves. The others
+/// <param name="CorrectionWeight">0 to 1: the weight of the candidates that learn from the features themselves. The others
 /// only recalibrate.</param>
-internal sealed record FittedHead(double[] Weights, double OwnShare);
+internal sealed record FittedHead(double[] Weights, double CorrectionWeight);
 
 /// <summary>Fits heads to some rows. A point holds the parameters of a fit: block after block, each with its
 /// intercept first.</summary>
@@ -55,7 +55,7 @@ internal sealed class HeadFit(ModelPlan head)
     /// <param name="start">The weights of the federated head.</param>
     public FittedHead Adapt(PatientTable rows, int[] patients, double[] start)
     {
-        var point = _weights.ToPoint(start);
+        var point = _weights.ToFitParameters(start);
         return AverageCandidates(rows, patients, design =>
         {
             var recalibrated = Recalibrate(design, point);
@@ -65,17 +65,17 @@ internal sealed class HeadFit(ModelPlan head)
 
     /// <summary>Fits a head that knows only these rows.</summary>
     /// <inheritdoc cref="Adapt" path="/param"/>
-    public FittedHead FitAlone(PatientTable rows, int[] patients) =>
+    public FittedHead FitFromScratch(PatientTable rows, int[] patients) =>
         AverageCandidates(rows, patients, design => FitCorrectedHeads(design, new double[Blocks * design.Features]));
 
     /// <summary>The loss of some weights: minus the log-likelihood, or half the squared errors.</summary>
-    public double MeasureLoss(PatientTable rows, double[] weights) =>
-        _weights.Likelihood.Differentiate(_weights.Tabulate(rows), _weights.ToPoint(weights)).Loss;
+    public double ComputeLoss(PatientTable rows, double[] weights) =>
+        _weights.Likelihood.Differentiate(_weights.Tabulate(rows), _weights.ToFitParameters(weights)).Loss;
 
     /// <summary>Converts a loss over all these rows to a negative log-likelihood, up to a constant. The rows of a
     /// patient count as a single observation.</summary>
     /// <inheritdoc cref="Adapt" path="/param"/>
-    public double ToNats(double loss, int[] patients)
+    public double ToNegativeLogLikelihood(double loss, int[] patients)
     {
         var count = patients.Distinct().Count();
         if (head.Outcome == OutcomeKind.Real)
@@ -92,12 +92,12 @@ internal sealed class HeadFit(ModelPlan head)
         foreach (var fold in Folds.Deal(design.Outcomes, patients))
         {
             var test = design.Select(fold.Test);
-            foreach (var (at, point) in fitCandidates(design.Select(fold.Train)).Index())
-                losses[at] += _weights.Likelihood.Differentiate(test, point).Loss;
+            foreach (var (index, point) in fitCandidates(design.Select(fold.Train)).Index())
+                losses[index] += _weights.Likelihood.Differentiate(test, point).Loss;
         }
 
         // A patient far from all others can make a loss overflow.
-        var nats = Array.ConvertAll(losses, loss => double.MinNumber(ToNats(loss, patients), double.MaxValue));
+        var nats = Array.ConvertAll(losses, loss => double.MinNumber(ToNegativeLogLikelihood(loss, patients), double.MaxValue));
         var candidateWeights = Array.ConvertAll(nats, loss => Math.Exp((nats.Min() - loss) / Temperature));
         var recalibrations = candidateWeights.AsSpan(..^HeadPenalties.Length);
         TensorPrimitives.Multiply(recalibrations, RecalibrationPrior, recalibrations);
@@ -118,14 +118,14 @@ internal sealed class HeadFit(ModelPlan head)
         {
             values.AsSpan(row * columns, Intercepts).Fill(1);
             for (var k = 0; k < Blocks; k++)
-                values[row * columns + Intercepts + k] = design.Score(row, blocks[k]);
+                values[row * columns + Intercepts + k] = design.ComputeLinearPredictor(row, blocks[k]);
         }
         var linearPredictors = new PatientTable([.. Enumerable.Repeat("score", columns)], values, design.Outcomes);
 
         var identity = new double[Blocks * columns];
         for (var k = 0; k < Blocks; k++)
             identity[k * columns + Intercepts + k] = 1;
-        var centred = ComputeColumnScales(linearPredictors) with { Scales = ColumnScales.Keep(columns).Scales };
+        var centred = ComputeColumnScales(linearPredictors) with { Scales = ColumnScales.Identity(columns).Scales };
         // Squared errors have the unit of the outcome, so the penalty needs it too.
         var unit = head.Outcome == OutcomeKind.Real ? ComputeVariance(design.Labels.ToArray()) : 1;
         var fitted = Fit(linearPredictors, centred, identity, SlopePenalty * unit);
@@ -196,7 +196,7 @@ internal sealed class HeadFit(ModelPlan head)
     // A column with two values gets their distance as its scale. A rare value would otherwise have almost no penalty.
     private ColumnScales ComputeColumnScales(PatientTable design)
     {
-        var scales = ColumnScales.Keep(design.Features);
+        var scales = ColumnScales.Identity(design.Features);
         var values = new double[design.Rows];
         for (var column = Intercepts; column < design.Features; column++)
         {

@@ -27,7 +27,7 @@ internal sealed class LocalPatients
         int[] patientOf = [.. Enumerable.Range(0, table.Rows).Select(row => roles.PatientColumn?.Code(row) ?? row)];
         int[] rows = [.. Enumerable.Range(0, table.Rows).OrderBy(row => patientOf[row])];
         var leftOut = new SortedDictionary<string, int>(StringComparer.Ordinal);
-        _records = PatientRecords.Of(ReadAnswers(design.Target, table), rows, patientOf).Usable(design, leftOut);
+        _records = PatientRecords.Of(ReadAnswers(design.Target, table), rows, patientOf).KeepUsable(design, leftOut);
 
         Notes = [.. leftOut.Select(reason => $"Patients who are left out, with {reason.Key}: {reason.Value:#,0}.")];
         if (roles.PatientColumn is null)
@@ -56,8 +56,8 @@ internal sealed class LocalPatients
         if (target.Kind is not (OutcomeKind.Binary or OutcomeKind.Survival))
             return table;
         var outcome = table.Find(target.Name);
-        return table.WithTexts(column => column == outcome, column => column.With(WriteAnswer));
+        return table.WithTexts(column => column == outcome, column => column.MapValues(WriteAnswer));
 
-        static string WriteAnswer(string word) => Table.AnswerOf(word).ToString(CultureInfo.InvariantCulture);
+        static string WriteAnswer(string word) => Table.ParseBoolean(word).ToString(CultureInfo.InvariantCulture);
     }
 }

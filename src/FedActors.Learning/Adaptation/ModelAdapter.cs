@@ -48,7 +48,7 @@ public sealed class ModelAdapter
 
     /// <summary>The same model and table always give the same result.</summary>
     /// <param name="model">A model of FedActors.</param>
-    /// <param name="table">As <see cref="TrainedModel.Known"/> gives it, with the target.</param>
+    /// <param name="table">As <see cref="TrainedModel.NormalizeValues"/> gives it, with the target.</param>
     /// <exception cref="FaultException">FA-4074: there are too few patients. Or the target is missing or wrong.
     /// </exception>
     public static AdaptedModel Adapt(TrainedModel model, Table table)
@@ -89,7 +89,7 @@ public sealed class ModelAdapter
             Evaluate(federated, _model.Threshold ?? ChooseThreshold()),
             Evaluate(local, ChooseThreshold()),
             Evaluate(adapted, ChooseThreshold()),
-            Recommend(federated.Nats, adapted.Nats, local.Nats), head.OwnShare, [.. ListNotes()]);
+            Recommend(federated.NegativeLogLikelihood, adapted.NegativeLogLikelihood, local.NegativeLogLikelihood), head.CorrectionWeight, [.. ListNotes()]);
         var warning = $"{AdaptationSummary.HoldsPatients} {_model.Warning}".TrimEnd();
         return new AdaptedModel(adaptedModel with { Warning = warning }, localModel, summary);
     }
@@ -98,7 +98,7 @@ public sealed class ModelAdapter
         new HeadFit(_head.Plan).Adapt(rows, patients, _head.Weights);
 
     private double[] FitLocalModel(PatientTable rows, int[] patients) =>
-        new HeadFit(_localPlan).FitAlone(rows, patients).Weights;
+        new HeadFit(_localPlan).FitFromScratch(rows, patients).Weights;
 
     private CrossValidation CrossValidate(
         Fold[] folds, ModelPlan plan, PatientTable rows, Func<PatientTable, int[], double[]> fit)
@@ -110,10 +110,10 @@ public sealed class ModelAdapter
         var losses = new double[folds.Length];
         var fitted = folds.AsParallel().AsOrdered().Select(fold =>
             fit(rows.Select(fold.Train), Array.ConvertAll(fold.Train, row => _patients.PatientOfRow[row])));
-        foreach (var (at, weights) in fitted.Index())
+        foreach (var (position, weights) in fitted.Index())
         {
-            var fold = folds[at];
-            losses[at] = headFit.MeasureLoss(rows.Select(fold.Test), weights);
+            var fold = folds[position];
+            losses[position] = headFit.ComputeLoss(rows.Select(fold.Test), weights);
             var foldPredictions = regression.Predict(weights, rows).Answers.ToArray();
             // A relative hazard has no intercept. The folds need a common zero before their patients are compared.
             var meanLogHazard = Truth.Kind == OutcomeKind.Survival ? foldPredictions.Average() : 0;
@@ -121,13 +121,13 @@ public sealed class ModelAdapter
                 outOfFold[index] = foldPredictions[index] - meanLogHazard;
         }
         var loss = Truth.Kind is OutcomeKind.Binary or OutcomeKind.Class ? SumClippedLosses(outOfFold) : losses.Sum();
-        return new CrossValidation(outOfFold, headFit.ToNats(loss, _patients.PatientOfRow));
+        return new CrossValidation(outOfFold, headFit.ToNegativeLogLikelihood(loss, _patients.PatientOfRow));
     }
 
     private double SumClippedLosses(double[] probabilities)
     {
         var predictions = new Predictions(probabilities, Truth);
-        return Enumerable.Range(0, Truth.Rows).Sum(row => Math.Min(MaxLoss, predictions.MeasureLoss(row)));
+        return Enumerable.Range(0, Truth.Rows).Sum(row => Math.Min(MaxLoss, predictions.ComputeRowLoss(row)));
     }
 
     private EvaluatedMetrics Evaluate(CrossValidation model, double threshold)
@@ -177,7 +177,7 @@ public sealed class ModelAdapter
         if (_model.Baseline is not { Times: var times })
             return null;
         var rows = _patients.Tabulate(plan.Design);
-        double[] linearPredictors = [.. Enumerable.Range(0, rows.Rows).Select(row => rows.Score(row, weights))];
+        double[] linearPredictors = [.. Enumerable.Range(0, rows.Rows).Select(row => rows.ComputeLinearPredictor(row, weights))];
         var centre = linearPredictors.Average();
         return BaselineSums.Compute(rows,
             Array.ConvertAll(linearPredictors, linearPredictor => linearPredictor - centre), times, isBreslow: false)
@@ -215,6 +215,6 @@ public sealed class ModelAdapter
     }
 
     /// <param name="Answers">The out-of-fold prediction of each row.</param>
-    /// <param name="Nats">See <see cref="HeadFit.ToNats"/>.</param>
-    private sealed record CrossValidation(double[] Answers, double Nats);
+    /// <param name="NegativeLogLikelihood">See <see cref="HeadFit.ToNegativeLogLikelihood"/>.</param>
+    private sealed record CrossValidation(double[] Answers, double NegativeLogLikelihood);
 }

@@ -25,7 +25,7 @@ internal sealed class ModelHead
     public ModelPlan Plan { get; }
 
     /// <summary>The weights of the model's head, in the layout of <see cref="Plan"/>.</summary>
-    public double[] Weights => [.. Enumerable.Range(0, Plan.Layout.Length).Select(at => _parameters[Locate(at)])];
+    public double[] Weights => [.. Enumerable.Range(0, Plan.Layout.Length).Select(index => _parameters[Locate(index)])];
 
     private bool IsLayer => _model.Kind == ModelKind.Mlp;
 
@@ -45,8 +45,8 @@ internal sealed class ModelHead
     public double[] Replace(double[] weights)
     {
         double[] parameters = [.. _parameters];
-        foreach (var (at, weight) in weights.Index())
-            parameters[Locate(at)] = weight;
+        foreach (var (index, weight) in weights.Index())
+            parameters[Locate(index)] = weight;
         return parameters;
     }
 

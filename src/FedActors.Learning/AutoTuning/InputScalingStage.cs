@@ -15,7 +15,7 @@ namespace FedActors.Learning.AutoTuning;
 /// of a numeric target.</summary>
 internal sealed class InputScalingStage(TrainingJob job) : IAnalysis
 {
-    private const double Reach = DataIndependentDefaults.Reach;
+    private const double Reach = DataIndependentDefaults.MaxScaledValue;
 
     // For each kind of sum: the length of the noise that it aims at, and the largest share of the budget.
     private static readonly BudgetAllocation Mean = new(Precision: 0.3, TrainingBudget.MaxShare) { MinShare = 0.02 };
@@ -34,7 +34,7 @@ internal sealed class InputScalingStage(TrainingJob job) : IAnalysis
 
     /// <summary>Whether the job has a table to prepare. A network that continues an earlier one keeps its scales.
     /// </summary>
-    public static bool Suits(TrainingJob job) =>
+    public static bool AppliesTo(TrainingJob job) =>
         job.Model.Network is not { } network || !network.Terms.IsEmpty && job.Job.Terms.StartFrom is null;
 
     public AnalysisState Start(AnalysisState before)
@@ -44,7 +44,7 @@ internal sealed class InputScalingStage(TrainingJob job) : IAnalysis
         var canWiden = Spreads.IsAffordable(job, before, columns.Length) && columns.Length > 1 + design.Marked.Length;
         // A rare indicator has a small spread too. But widening it would only make its few patients' rows long.
         ImmutableArray<bool> mayWiden = [.. columns.Select(column => canWiden && !column.IsIndicator)];
-        var inputs = LocationScale.Begin(Math.Sqrt(DataIndependentDefaults.BoundSquaredLength(design)), mayWiden) with
+        var inputs = LocationScale.Begin(Math.Sqrt(DataIndependentDefaults.GetMaxSquaredNorm(design)), mayWiden) with
         {
             Known = [.. columns.Select(column => MissingValueCountStage.ReadKnown(before, column.Factors[0].Variable))],
         };
@@ -116,7 +116,7 @@ internal sealed class InputScalingStage(TrainingJob job) : IAnalysis
             var mean = patient.Scratch;
             foreach (var row in patient)
                 TensorPrimitives.MultiplyAdd(IsOfTarget ? [row.Outcome] : row.Terms, row.Weight, mean, mean);
-            Location.Describe(mean, vector);
+            Location.WriteContribution(mean, vector);
         }
     }
 }

@@ -71,7 +71,7 @@ internal sealed record LocationScale(
 
     /// <summary>Writes what a patient with this row adds to the next sum, before the clip.</summary>
     /// <param name="row">Overwritten.</param>
-    public void Describe(Span<double> row, Span<double> vector)
+    public void WriteContribution(Span<double> row, Span<double> vector)
     {
         TensorPrimitives.Subtract(row, Centre.AsSpan(), row);
         TensorPrimitives.Multiply(row, Gains.AsSpan(), row);

@@ -35,7 +35,7 @@ internal sealed class MissingValueCountStage(TrainingJob job) : IAnalysis
     /// <summary>The share of the patients with a value in this column.</summary>
     public static double ReadKnown(AnalysisState state, Variable input)
     {
-        var column = state.Find<MissingShares>()?.Columns.FirstOrDefault(one => one.Column == input.Value.Column?.Name);
+        var column = state.Find<MissingShares>()?.Columns.FirstOrDefault(share => share.Column == input.Value.Column?.Name);
         return Math.Max(MinKnown, 1 - (column?.Share ?? 0));
     }
 
@@ -43,15 +43,15 @@ internal sealed class MissingValueCountStage(TrainingJob job) : IAnalysis
     {
         if (state.Sums > 0 || state.Find<NoisyCounts>()!.WithMissing == 0 || Inputs.Length == 0)
             return null;
-        var question = job.CreateQuestion(state, Inputs.Length, () => new MissingQuery(Weight)).AboutFilledInputs();
+        var question = job.CreateQuestion(state, Inputs.Length, () => new MissingQuery(Weight)).ForImputedInputs();
         return job.Ask(state, "prepare", Allocation.ChooseParts(job, state, Inputs.Length), question);
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         var means = state.Find<NoisyCounts>()!.Divide(sum);
-        var clear = Inputs.Zip(means.Values).Where(one => one.Second > 2 * means.Noise);
-        var shares = clear.Select(one => new MissingShare(one.First.Value.Column!.Name, one.Second / Weight));
+        var clear = Inputs.Zip(means.Values).Where(item => item.Second > 2 * means.Noise);
+        var shares = clear.Select(item => new MissingShare(item.First.Value.Column!.Name, item.Second / Weight));
         return state.With(new MissingShares([.. shares]));
     }
 
@@ -62,7 +62,7 @@ internal sealed class MissingValueCountStage(TrainingJob job) : IAnalysis
         var counts = state.Find<NoisyCounts>()!;
         var named = shares.Columns.Select(column => $"'{column.Column}'").ToList();
         var columns = named.Count == 0 ? "" : $", above all in {TruncatedList.Of(named)}";
-        var filling = InputScalingStage.Suits(job)
+        var filling = InputScalingStage.AppliesTo(job)
             ? "The noisy mean of a column stands for its missing values."
             : "They are filled as in the model that the job started from.";
         return result.Warn(EvaluationFaults.ValuesFilledIn,

@@ -38,7 +38,7 @@ internal sealed class CustomMetricsStage(TrainingJob asSigned, Func<AnalysisStat
         var job = jobIn(state);
         if (state.Sums > 0 || ModelEvaluationStage.FindObstacle(job, state) is not null)
             return null;
-        return job.Ask("evaluate", new CustomMetricsQuestion(job, state.Weights));
+        return job.CreateSumStep("evaluate", new CustomMetricsQuestion(job, state.Weights));
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum) =>
@@ -54,7 +54,7 @@ internal sealed class CustomMetricsStage(TrainingJob asSigned, Func<AnalysisStat
                 "The hospitals did not compute the job's own metrics for the "
                 + $"final model. {obstacle ?? ModelEvaluationStage.FindObstacle(job, state)}");
         foreach (var sums in MetricSums.Read(job.Evaluation.Metrics, totals.Counts))
-            result = Publish(sums, job.MinTested, result);
+            result = Publish(sums, job.MinEvaluatedPatients, result);
         if (result.Metrics is not { Own.IsEmpty: false })
             return result;
         if (job.Model.IsNetwork)
@@ -95,7 +95,7 @@ internal sealed class CustomMetricsStage(TrainingJob asSigned, Func<AnalysisStat
             JobPatients patients, Memory<double> answer, CancellationToken cancellationToken)
         {
             // A job that only tests a finished model holds nobody out, and tests everybody.
-            if ((Job.OnlyEvaluates ? patients.Train : patients.Test).Usable(Job.Model.Design).Count == 0)
+            if ((Job.OnlyEvaluates ? patients.Train : patients.Test).KeepUsable(Job.Model.Design).Count == 0)
                 return;
             var predictions = await FinalPredictions.GetAsync(patients, Job, Weights, cancellationToken);
             answer.Span[Length - 1] = predictions is null ? 1 : 0;

@@ -40,10 +40,10 @@ internal sealed class FilledValueCounts(ModelPlan model)
             result = result.Warn(EvaluationFaults.ValuesFilledIn, $"{filled}. This can bias coefficients. {Drop}",
                 numbers.Select(Name)).Explain($"{filled} (single imputation).");
         }
-        foreach (var input in missing.Where(input => input.HasLevels && !_matrix.IsMarked(input)))
+        foreach (var input in missing.Where(input => input.HasLevels && !_matrix.HasMissingIndicator(input)))
             result = result.Warn(EvaluationFaults.ValuesFilledIn, $"Missing values of '{Name(input)}' count as the "
-                + $"reference '{_matrix.NameReference(input)}'. {Drop}", Name(input));
-        if (missing.FindAll(_matrix.IsMarked) is [_, ..] marked)
+                + $"reference '{_matrix.GetReferenceLevelName(input)}'. {Drop}", Name(input));
+        if (missing.FindAll(_matrix.HasMissingIndicator) is [_, ..] marked)
             result = result.Explain($"Further inputs mark the missing values of {Quote(marked)}.");
         return result;
     }

@@ -25,7 +25,7 @@ internal static class FinalPredictions
         return (patients, cancellationToken) =>
         {
             var tested = usesHeldOut ? patients.Test : patients.Train;
-            if (tested.Usable(job.Model.Design).Count == 0)
+            if (tested.KeepUsable(job.Model.Design).Count == 0)
                 return new ValueTask<Predictions?>(new Predictions(default, Outcomes.None(0)));
             return GetAsync(patients, job, weights, cancellationToken);
         };
@@ -59,8 +59,8 @@ internal static class FinalPredictions
     // The same rows as a TabularTrainer predicts. In a simulation, it has only their numbers.
     private static PatientRecords ListTested(JobPatients patients, TrainingJob job)
     {
-        var heldOut = patients.Test.Usable(job.Model.Design, onlyLearnable: true);
-        return heldOut.Count > 0 ? heldOut : patients.Train.Usable(job.Model.Design, onlyLearnable: true);
+        var heldOut = patients.Test.KeepUsable(job.Model.Design, onlyLearnable: true);
+        return heldOut.Count > 0 ? heldOut : patients.Train.KeepUsable(job.Model.Design, onlyLearnable: true);
     }
 
     private static async ValueTask<Predictions?> PredictAsync(

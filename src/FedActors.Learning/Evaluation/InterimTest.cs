@@ -20,7 +20,7 @@ internal sealed class InterimTest(TrainingJob job, GlobalModel weights) : ITable
     private readonly Evaluator? _evaluator =
         job.Model.Outcome == OutcomeKind.Nothing ? null : Evaluator.Create(job.Goal);
 
-    public int Length => TallyAt + (_evaluator?.CreateInterimTally().Length ?? 0);
+    public int Length => TallyAt + (_evaluator?.CreateInterimSumVector().Length ?? 0);
 
     private int TallyAt => OwnAt + MetricSums.Length * job.Evaluation.Metrics.Length;
 
@@ -56,10 +56,10 @@ internal sealed class InterimTest(TrainingJob job, GlobalModel weights) : ITable
     /// <exception cref="FaultException">An answer is not finite.</exception>
     public void Count(Predictions rows, Span<double> answer)
     {
-        answer[PatientsAt] = rows.PatientsOf(rows.Truth.Rows);
+        answer[PatientsAt] = rows.CountPatients(rows.Truth.Rows);
         MetricSums.Write(rows.Own, answer[OwnAt..]);
         if (rows.Truth.Rows > 0)
-            _evaluator?.MeasureInterim(rows).Write(answer[TallyAt..]);
+            _evaluator?.ComputeInterimSums(rows).Write(answer[TallyAt..]);
     }
 
     /// <summary>The metrics of all hospitals; null if one has failed, or if they have too few patients.</summary>
@@ -70,6 +70,6 @@ internal sealed class InterimTest(TrainingJob job, GlobalModel weights) : ITable
         Metrics? metrics = null;
         if (_evaluator is not null && totals[PatientsAt] >= job.Evaluation.MinimumPatients)
             metrics = _evaluator.ReadInterim(totals[TallyAt..]) with { Hospitals = hospitals };
-        return Metrics.AddOwn(metrics, MetricSums.Read(job.Evaluation.Metrics, totals[OwnAt..]), job.MinTested);
+        return Metrics.WithCustomMetrics(metrics, MetricSums.Read(job.Evaluation.Metrics, totals[OwnAt..]), job.MinEvaluatedPatients);
     }
 }

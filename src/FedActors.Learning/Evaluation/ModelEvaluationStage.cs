@@ -25,10 +25,10 @@ internal sealed class ModelEvaluationStage(TrainingJob asSigned, Func<AnalysisSt
         var evaluation = new PredictionEvaluationStage(asSigned.Job, CreateModel, FindObstacleToPredictions)
         {
             MaxVectorLengths =
-                asSigned.Evaluation.ByHospitals ? EvaluationQuestion.MeasureMaxLengths(asSigned.Goal.Target) : default,
+                asSigned.Evaluation.ByHospitals ? EvaluationQuestion.GetMaxVectorLengths(asSigned.Goal.Target) : default,
             Refusal = $"The hospitals did not test the final model{against}.",
             MorePatients = "Hold out more patients, or none.",
-            CountPatients = state => jobIn(state).Persons,
+            CountPatients = state => jobIn(state).PersonCount,
         };
         return new AnalysisSequence(evaluation, new PublicationStage(new AnalysisLimits(0), WarnOfModel));
     }
@@ -37,9 +37,9 @@ internal sealed class ModelEvaluationStage(TrainingJob asSigned, Func<AnalysisSt
     public SubgroupEvaluationStage ComposeSubgroups() =>
         new(asSigned.Job, asSigned.Subgroups, asSigned.Goal.Target, CreateModel)
         {
-            CountPatients = state => jobIn(state).Persons,
-            OwnMetrics = asSigned.Evaluation.Metrics,
-            OwnSumsIn = state => CustomMetricsStage.Read(asSigned, state),
+            CountPatients = state => jobIn(state).PersonCount,
+            CustomMetrics = asSigned.Evaluation.Metrics,
+            GetCustomSums = state => CustomMetricsStage.Read(asSigned, state),
         };
 
     /// <summary>Why the hospitals cannot test the final model in any way; null if they can.</summary>
@@ -79,7 +79,7 @@ internal sealed class ModelEvaluationStage(TrainingJob asSigned, Func<AnalysisSt
         if (job.Model.IsScript && (cohort.HeldOut == 0 || sums?.Patients == 0))
             return "No script sent predictions for held-out patients.";
         var patients = sums?.Patients ?? (cohort.HeldOut > 0 ? cohort.HeldOut : cohort.Used);
-        var min = job.MinTested;
+        var min = job.MinEvaluatedPatients;
         return patients < min ? $"They have fewer than {min:#,0} test patients." : null;
     }
 

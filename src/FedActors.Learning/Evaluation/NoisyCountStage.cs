@@ -112,7 +112,7 @@ internal sealed class NoisyCountStage(TrainingJob job) : IAnalysis
     private ModelQuestion CreateQuestion(AnalysisState state)
     {
         var query = new CountQuery(CountsMissing, Files.Length);
-        var question = job.CreateQuestion(state, Files.IsEmpty ? 2 : 3, () => query).AboutFilledInputs();
+        var question = job.CreateQuestion(state, Files.IsEmpty ? 2 : 3, () => query).ForImputedInputs();
         var columns = question.Columns with
         {
             Rules = question.Columns.Rules.RemoveAll(rule => rule.Keeps.Columns.Any(Files.Contains)),

@@ -63,7 +63,7 @@ internal sealed class NoisyEvaluationStage(TrainingJob job)
         if (!HeldOutTestDecision.Read(state))
             return null;
         var test = Plan(job, state);
-        var question = ModelQuestion.CreateTest(EstimatedFeatures.Complete(job, state), state.Weights, test);
+        var question = ModelQuestion.CreateEvaluation(EstimatedFeatures.Complete(job, state), state.Weights, test);
         return job.Ask(state, "evaluate", Budget.PartsPerEvaluation, question, PatientSets.HeldOut);
     }
 
@@ -111,7 +111,7 @@ internal sealed class NoisyEvaluationStage(TrainingJob job)
     {
         var counted = counts.Total;
         var tested = result.Metrics!.N;
-        var concern = Interval.Reach * (counts.NoiseOfTotal + noiseOfTested);
+        var concern = Interval.Z975 * (counts.NoiseOfTotal + noiseOfTested);
         if (tested > MostOfThem * counted - concern)
             return result;
         return result.Warn(AnalysisFaults.NoiseCaveat, $"The test holds only about {tested:#,0} of {counted:#,0} "

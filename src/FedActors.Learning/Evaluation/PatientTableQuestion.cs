@@ -75,8 +75,8 @@ internal sealed class PatientTableQuestion : ITableQuestion
     public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken cancellationToken)
     {
         var vector = CreateTally();
-        var used = patients.Train.Usable(_design);
-        var heldOut = patients.Test.Usable(_design);
+        var used = patients.Train.KeepUsable(_design);
+        var heldOut = patients.Test.KeepUsable(_design);
         vector.Counts[UsedAt] = used.Count;
         vector.Counts[HeldOutAt] = heldOut.Count;
         vector.Counts[RowsAt] = used.Rows.Length;

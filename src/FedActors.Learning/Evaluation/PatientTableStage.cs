@@ -24,7 +24,7 @@ internal sealed class PatientTableStage(TrainingJob job, Func<AnalysisState, Tra
 
     public MaxVectorLengths MaxVectorLengths => new(PatientTableQuestion.MeasureMaxLengths(job));
 
-    public Step? NextStep(AnalysisState state) => state.Sums > 0 ? null : jobIn(state).Ask("patients", Ask(state));
+    public Step? NextStep(AnalysisState state) => state.Sums > 0 ? null : jobIn(state).CreateSumStep("patients", Ask(state));
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
@@ -49,7 +49,7 @@ internal sealed class PatientTableStage(TrainingJob job, Func<AnalysisState, Tra
         if (!question.HasEvents)
             result = result with { Patients = patients with { Events = null } };
         // The job itself asks for its filter.
-        var reasons = patients.LeftOut.Select(one => one.Reason).Except(["where"]).ToList();
+        var reasons = patients.LeftOut.Select(leftOutPatients => leftOutPatients.Reason).Except(["where"]).ToList();
         if (reasons.Count > 0)
             result = result.Warn(
                 AnalysisFaults.InputsChanged, $"The training left out some patients: {string.Join("; ", reasons)}.");

@@ -95,7 +95,7 @@ public sealed record NetworkFile(NetworkDescription Description, ModelLayout Lay
         if (description.Images.Any(image => image is null) || !description.IsValid())
             throw new FormatException("The images of the network are too large, or its outputs do not fit its target.");
         var trained = header.Tensors.TakeLast(metadata.Trained.Length).ToList();
-        return new NetworkOutline(description, Safetensors.LineUp(trained, ElementType.Float32));
+        return new NetworkOutline(description, Safetensors.CreateLayout(trained, ElementType.Float32));
     }
 
     private static Metadata ReadMetadata(JsonElement metadataJson)

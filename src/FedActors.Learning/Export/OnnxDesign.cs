@@ -36,7 +36,7 @@ internal sealed class OnnxDesign(OnnxGraph graph, ModelDesign design)
     private string MaskUnknownLevels(string columns)
     {
         foreach (var category in _matrix.Asked.Variables.Where(variable => variable.HasLevels))
-            columns = _expressions.KeepMissing(columns, AddLevelIndex(category));
+            columns = _expressions.PropagateMissing(columns, AddLevelIndex(category));
         return columns;
     }
 
@@ -61,7 +61,7 @@ internal sealed class OnnxDesign(OnnxGraph graph, ModelDesign design)
     // 1 where the indicator's input is missing or has an unknown level, else 0.
     private string AddMissingIndicator(Variable indicator)
     {
-        var input = _matrix.Asked.Variables.First(variable => DesignMatrix.NameMarker(variable) == indicator.Name);
+        var input = _matrix.Asked.Variables.First(variable => DesignMatrix.GetMissingIndicatorName(variable) == indicator.Name);
         var value = input.HasLevels ? AddLevelIndex(input) : AddValue(input);
         return graph.ToDouble(graph.Add("IsNaN", value));
     }
@@ -71,5 +71,5 @@ internal sealed class OnnxDesign(OnnxGraph graph, ModelDesign design)
 
     // The index of a patient's level among the levels that the model was trained on; NaN for any other level.
     private string AddLevelIndex(Variable category) =>
-        _expressions.AddPlace(AddValue(category), _matrix.ListLevels(category).Select(double (level) => level));
+        _expressions.AddIndexOf(AddValue(category), _matrix.ListLevels(category).Select(double (level) => level));
 }

@@ -33,7 +33,7 @@ internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableA
     public string AddTerm(Syntax syntax)
     {
         var value = Add(syntax);
-        return KeepMissing(value, value);
+        return PropagateMissing(value, value);
     }
 
     private string Add(Syntax syntax)
@@ -50,16 +50,16 @@ internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableA
     public string AddIsEqual(string value, double number) => graph.ToDouble(Apply("Equal", value, number));
 
     /// <summary>The index of a value among some numbers; NaN if it equals none of them.</summary>
-    public string AddPlace(string value, IEnumerable<double> numbers)
+    public string AddIndexOf(string value, IEnumerable<double> numbers)
     {
-        var result = KeepMissing(Missing, value);
+        var result = PropagateMissing(Missing, value);
         foreach (var (index, number) in numbers.Index())
             result = graph.Add("Where", Apply("Equal", value, number), graph.Constant(index), result);
         return result;
     }
 
     /// <summary>Returns the result, or NaN wherever the value is not finite: it adds value - value.</summary>
-    public string KeepMissing(string result, string value) => graph.Add("Add", result, graph.Add("Sub", value, value));
+    public string PropagateMissing(string result, string value) => graph.Add("Add", result, graph.Add("Sub", value, value));
 
     /// <summary>One column of a spline: a cubic between two knots, and a straight line beyond the ends.</summary>
     public string AddSpline(string value, NaturalSpline spline, int column)
@@ -104,8 +104,8 @@ internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableA
     // Replaces the column's missing-value codes, such as 999, with NaN.
     private string AddNumberInput(DeclaredColumn column)
     {
-        var value = graph.Input(column.Name, OnnxGraph.Doubles);
-        foreach (var code in column.Missing.Select(Column.NumberOf).Where(double.IsFinite))
+        var value = graph.AddInput(column.Name, OnnxGraph.Doubles);
+        foreach (var code in column.Missing.Select(Column.ParseNumber).Where(double.IsFinite))
             value = graph.Add("Where", Apply("Equal", value, code), Missing, value);
         return value;
     }
@@ -113,7 +113,7 @@ internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableA
     // Multiplies the one-hot encoding by 1, 2, 3, ..., so that an undeclared value gives 0, which becomes NaN.
     private string AddCategoryInput(DeclaredColumn column)
     {
-        var oneHot = graph.HasWord(graph.Input(column.Name, OnnxGraph.Strings), column.Values);
+        var oneHot = graph.OneHotEncode(graph.AddInput(column.Name, OnnxGraph.Strings), column.Values);
         double[] numbers = [.. column.Values.Select((_, level) => level + 1.0)];
         var number = graph.Add("MatMul", oneHot, graph.Constant(numbers, numbers.Length, 1));
         return graph.Add("Where", Apply("Equal", number, 0), Missing, Apply("Sub", number, 1));
@@ -125,13 +125,13 @@ internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableA
         ("ns", [var input, ..]) => AddTerm(input),
         ("[", [var spline, var column]) =>
             AddSpline(Add(spline), binder.BindTerm(spline).Spline!, (int)binder.Bind(column).Range.Low - 1),
-        ("ifelse", _) => AddChoice(call, binder.Bind(call).Levels),
+        ("ifelse", _) => AddIfElse(call, binder.Bind(call).Levels),
         ("is.na", [var only]) => graph.ToDouble(graph.Add("IsNaN", Add(only))),
         ("!", [var only]) => graph.Add("Sub", graph.Constant(1), Add(only)),
         ("&", [var left, var right]) => AddLogic(Add(left), Add(right), decisive: 0),
         ("|", [var left, var right]) => AddLogic(Add(left), Add(right), decisive: 1),
         _ when binder.Bind(call).Kind == ValueKind.Number => AddArithmetic(call),
-        _ => AddSteps(call),
+        _ => AddStepFunction(call),
     };
 
     private string AddArithmetic(Syntax call)
@@ -167,15 +167,15 @@ internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableA
         return graph.Add("Where", Apply("Less", number, 0), ofNegative, ofPositive);
     }
 
-    private string AddChoice(Syntax syntax, ImmutableArray<string> levels)
+    private string AddIfElse(Syntax syntax, ImmutableArray<string> levels)
     {
         if (syntax.Token.Kind == TokenKind.Text)
             return graph.Constant(levels.IndexOf(syntax.Token.Text));
         if (!syntax.Calls("ifelse"))
             return Add(syntax);
         var condition = Add(syntax.Arguments[0]);
-        var branches = syntax.Arguments[1..].Select(branch => AddChoice(branch, levels));
-        return KeepMissing(graph.Add("Where", [Apply("Equal", condition, 1), .. branches]), condition);
+        var branches = syntax.Arguments[1..].Select(branch => AddIfElse(branch, levels));
+        return PropagateMissing(graph.Add("Where", [Apply("Equal", condition, 1), .. branches]), condition);
     }
 
     // Three-valued logic: an operand with the decisive value (0 for and, 1 for or) decides, even if the other is
@@ -183,10 +183,10 @@ internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableA
     private string AddLogic(string left, string right, double decisive)
     {
         var isDecided = graph.Add("Or", Apply("Equal", left, decisive), Apply("Equal", right, decisive));
-        return graph.Add("Where", isDecided, graph.Constant(decisive), KeepMissing(left, right));
+        return graph.Add("Where", isDecided, graph.Constant(decisive), PropagateMissing(left, right));
     }
 
-    private string AddSteps(Syntax call)
+    private string AddStepFunction(Syntax call)
     {
         var steps = new StepFunction(call, binder);
         var value = Add(steps.Input);

@@ -50,24 +50,24 @@ public static class Safetensors
             throw new ArgumentException(
                 $"A model of {layout.Length} numbers has {size * layout.Length} bytes, not {numbers.Length}.",
                 nameof(numbers));
-        file.Write(WriteHeader(layout, metadata));
+        file.Write(CreateHeader(layout, metadata));
         file.Write(numbers);
     }
 
     /// <summary>The bytes of a file before its numbers.</summary>
     /// <param name="metadata">Texts for people who open the file.</param>
-    public static byte[] WriteHeader(ModelLayout layout, params IEnumerable<(string Key, string Value)> metadata)
+    public static byte[] CreateHeader(ModelLayout layout, params IEnumerable<(string Key, string Value)> metadata)
     {
         var size = layout.Element.Size();
         var header = new JsonObject();
         var metadataJson =
-            new JsonObject([.. metadata.Select(one => KeyValuePair.Create(one.Key, (JsonNode?)one.Value))]);
+            new JsonObject([.. metadata.Select(item => KeyValuePair.Create(item.Key, (JsonNode?)item.Value))]);
         if (metadataJson.Count > 0)
             header[MetadataKey] = metadataJson;
         foreach (var tensor in layout.Tensors)
             header[tensor.Name] = new JsonObject
             {
-                ["dtype"] = TypeOf(layout.Element),
+                ["dtype"] = GetDtype(layout.Element),
                 ["shape"] = new JsonArray([.. tensor.Shape.Select(length => JsonValue.Create(length))]),
                 [OffsetsKey] = new JsonArray(size * tensor.Offset, size * (tensor.Offset + tensor.Length)),
             };
@@ -85,17 +85,17 @@ public static class Safetensors
     /// <param name="outcome">What the model predicts. The file does not tell.</param>
     /// <exception cref="FormatException">The file is damaged, or has tensors of other types. The message can contain
     /// the name of a tensor.</exception>
-    public static ModelLayout LayoutOf(Stream file, OutcomeKind outcome = OutcomeKind.Binary, int outputs = 1) =>
+    public static ModelLayout ReadLayout(Stream file, OutcomeKind outcome = OutcomeKind.Binary, int outputs = 1) =>
         Open(file).Layout is { Length: > 0 } layout
             ? layout with { Outcome = outcome, Outputs = outputs }
             : throw new FormatException("The file has no numbers.");
 
     /// <summary>Reads a model and takes its layout from the file.</summary>
     /// <returns>The layout, and all its numbers in its type.</returns>
-    /// <inheritdoc cref="LayoutOf"/>
+    /// <inheritdoc cref="ReadLayout"/>
     public static (ModelLayout Layout, byte[] Numbers) ReadAll(Stream file)
     {
-        var layout = LayoutOf(file);
+        var layout = ReadLayout(file);
         var numbers = new byte[layout.Element.Size() * layout.Length];
         Read(file, layout, numbers);
         return (layout, numbers);
@@ -105,12 +105,12 @@ public static class Safetensors
     /// stay at the hospitals. All others become binary32, or binary64 if one of them has this type.</summary>
     /// <returns>The layout, and all its numbers in its type.</returns>
     /// <exception cref="FormatException">The file is damaged, or has no real numbers.</exception>
-    public static (ModelLayout Layout, byte[] Numbers) ReadStart(Stream file)
+    public static (ModelLayout Layout, byte[] Numbers) ReadInitialWeights(Stream file)
     {
         var (start, tensors, _) = ReadHeader(file);
         tensors.RemoveAll(tensor => tensor.Type is not ("F64" or "F32" or "F16" or "BF16"));
         var element = tensors.Exists(tensor => tensor.Type == "F64") ? ElementType.Float64 : ElementType.Float32;
-        var layout = LineUp(tensors, element);
+        var layout = CreateLayout(tensors, element);
         if (layout.Length == 0 || (long)element.Size() * layout.Length > Array.MaxLength)
             throw new FormatException("The file has no real numbers, or more than 2 GB of them.");
         var numbers = new byte[element.Size() * layout.Length];
@@ -118,10 +118,10 @@ public static class Safetensors
         {
             var target = numbers.AsSpan(element.Locate(placed.Offset, placed.Length));
             file.Position = start + stored.Start;
-            if (stored.Type == TypeOf(element))
+            if (stored.Type == GetDtype(element))
                 file.ReadExactly(target);
             else
-                Widen(file, stored, element, target);
+                ReadWidened(file, stored, element, target);
         }
         return (layout, numbers);
     }
@@ -152,13 +152,13 @@ public static class Safetensors
     public static (long Start, ModelLayout Layout) Open(Stream file)
     {
         var (start, tensors, _) = ReadHeader(file);
-        var element = tensors.Count > 0 && tensors[0].Type == TypeOf(ElementType.Float32)
+        var element = tensors.Count > 0 && tensors[0].Type == GetDtype(ElementType.Float32)
             ? ElementType.Float32
             : ElementType.Float64;
-        if (tensors.Find(tensor => tensor.Type != TypeOf(element)) is { } other)
+        if (tensors.Find(tensor => tensor.Type != GetDtype(element)) is { } other)
             throw new FormatException(
                 $"The tensor '{other.Name}' has the type {other.Type}. All tensors must be F32, or all must be F64.");
-        return (start, LineUp(tensors, element));
+        return (start, CreateLayout(tensors, element));
     }
 
     /// <param name="allowsTruncation">Whether the caller checks the length of the file.</param>
@@ -194,8 +194,8 @@ public static class Safetensors
     {
         var tensors = header.EnumerateObject().Where(entry => entry.Name != MetadataKey)
             .Select(entry => (entry.Name, Type: entry.Value.GetProperty("dtype").GetString(),
-                Shape: Numbers<int>(entry.Value.GetProperty("shape"), size => size.GetInt32()),
-                Bytes: Numbers<long>(entry.Value.GetProperty(OffsetsKey), offset => offset.GetInt64())))
+                Shape: ReadArray<int>(entry.Value.GetProperty("shape"), size => size.GetInt32()),
+                Bytes: ReadArray<long>(entry.Value.GetProperty(OffsetsKey), offset => offset.GetInt64())))
             .OrderBy(tensor => tensor.Bytes[0]).ThenBy(tensor => tensor.Bytes[1]).ToList();
         var stored = new List<StoredTensor>();
         var offset = 0;
@@ -215,7 +215,7 @@ public static class Safetensors
         return (stored, offset);
     }
 
-    internal static ModelLayout LineUp(List<StoredTensor> tensors, ElementType element)
+    internal static ModelLayout CreateLayout(List<StoredTensor> tensors, ElementType element)
     {
         var layout = ImmutableArray.CreateBuilder<ModelTensor>();
         var offset = 0;
@@ -228,19 +228,19 @@ public static class Safetensors
     }
 
     // Reads a tensor of smaller numbers than the model's, one block at a time.
-    private static void Widen(Stream file, StoredTensor tensor, ElementType element, Span<byte> numbers)
+    private static void ReadWidened(Stream file, StoredTensor tensor, ElementType element, Span<byte> numbers)
     {
         const int Block = 1 << 13;
         var size = BytesPerElement[tensor.Type];
         var stored = new byte[size * Block];
         var widened = new double[Block];
-        for (var at = 0; at < tensor.Length; at += Block)
+        for (var index = 0; index < tensor.Length; index += Block)
         {
-            var length = Math.Min(Block, tensor.Length - at);
+            var length = Math.Min(Block, tensor.Length - index);
             file.ReadExactly(stored, 0, size * length);
             for (var i = 0; i < length; i++)
                 widened[i] = ReadNumber(tensor.Type, stored.AsSpan(size * i));
-            element.Write(widened.AsSpan(0, length), numbers[element.Locate(at, length)]);
+            element.Write(widened.AsSpan(0, length), numbers[element.Locate(index, length)]);
         }
     }
 
@@ -252,10 +252,10 @@ public static class Safetensors
         _ => BinaryPrimitives.ReadSingleLittleEndian(bytes),
     };
 
-    private static ImmutableArray<T> Numbers<T>(JsonElement list, Func<JsonElement, T> parse) =>
+    private static ImmutableArray<T> ReadArray<T>(JsonElement list, Func<JsonElement, T> parse) =>
         [.. list.EnumerateArray().Select(parse)];
 
-    private static string TypeOf(ElementType element) => element == ElementType.Float64 ? "F64" : "F32";
+    private static string GetDtype(ElementType element) => element == ElementType.Float64 ? "F64" : "F32";
 
     /// <param name="Start">Where the numbers begin.</param>
     /// <param name="Tensors">In the order of their numbers.</param>

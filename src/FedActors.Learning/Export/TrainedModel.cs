@@ -63,7 +63,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     /// <summary>Everything that a user of the model should read: the warning and the caveat.</summary>
     public IEnumerable<string> Notes => new[] { Warning, Caveat }.OfType<string>();
 
-    public ModelMetadata Facts => Model.ToFacts();
+    public ModelMetadata Facts => Model.ToMetadata();
 
     public ModelDesign Design => Model.Design;
 
@@ -130,7 +130,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         // A warning about the evaluation of a model says nothing about its predictions.
         string[] evaluationCodes = [AnalysisFaults.MetricsTooGood.Code(), AnalysisFaults.NotEvaluated.Code()];
         var model = Read(() => json, file: "", weights) with { Variables = StoredVariables.Of(result) };
-        var warnings = result.Warnings.RemoveAll(one => evaluationCodes.Contains(one.Code));
+        var warnings = result.Warnings.RemoveAll(warning => evaluationCodes.Contains(warning.Code));
         return warnings.IsEmpty ? model : model with { Warning = string.Join(' ', warnings) };
     }
 
@@ -146,7 +146,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
             if ((string?)json["schema"] != Schema)
                 throw new FormatException();
             var model = ModelJson.Read(json);
-            var saved = weights is null && !HasWeightsInJson(model) ? ReadWeightsBeside(file, model) : null;
+            var saved = weights is null && !HasWeightsInJson(model) ? ReadAdjacentWeightsFile(file, model) : null;
             if (saved is not null && !model.IsBuiltIn)
                 model = model with { Tensors = saved.Layout.Lines, Element = saved.Layout.Element };
             weights ??= saved?.Weights ?? ReadValues(json, model);
@@ -181,22 +181,22 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
 
     private static GlobalModel ReadValues(JsonNode json, ModelPlan model)
     {
-        double[] values = [.. json["tensors"]!.AsArray().SelectMany(tensor => Numbers<double>(tensor!["values"]))];
+        double[] values = [.. json["tensors"]!.AsArray().SelectMany(tensor => ReadArray<double>(tensor!["values"]))];
         return GlobalModel.Of(values, element: model.Layout.Element);
     }
 
-    private static SavedWeights ReadWeightsBeside(string file, ModelPlan model)
+    private static SavedWeights ReadAdjacentWeightsFile(string file, ModelPlan model)
     {
         using var stream = File.OpenRead(Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file))!, WeightsFile));
         return SavedWeights.Read(stream, model.Network);
     }
 
-    private static IEnumerable<T> Numbers<T>(JsonNode? array) =>
+    private static IEnumerable<T> ReadArray<T>(JsonNode? array) =>
         array?.AsArray().Select(value => value!.GetValue<T>()) ?? [];
 
     /// <summary>Returns the table with its values spelled as in training: m as M, 1.0 as 1, yes as 1. Declared
     /// missing-value codes become missing.</summary>
-    public Table Known(Table table)
+    public Table NormalizeValues(Table table)
     {
         var inputs = Design.Columns.ToDictionary(input => input.Name, StringComparer.OrdinalIgnoreCase);
         return table with { Columns = [.. table.Columns.Select(Translate)] };
@@ -206,7 +206,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
             if (!inputs.TryGetValue(column.Name, out var input))
                 return column;
             if (column.IsText)
-                return column.With(word => input.Missing.Contains(word) ? null : KnownWord(input, word));
+                return column.MapValues(word => input.Missing.Contains(word) ? null : NormalizeValue(input, word));
             var isMissingCode = MissingCodes.FindMissingValues(column, input.Missing);
             var numbers = Enumerable.Range(0, table.Rows)
                 .Select(row => isMissingCode(row) ? double.NaN : column.Number(row));
@@ -214,10 +214,10 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         }
     }
 
-    private static string KnownWord(DeclaredColumn input, string word)
+    private static string NormalizeValue(DeclaredColumn input, string word)
     {
         if (input.Type != ColumnType.Category)
-            return Table.AnswerOf(word) switch { 1 => "1", 0 => "0", _ => word };
+            return Table.ParseBoolean(word) switch { 1 => "1", 0 => "0", _ => word };
         if (input.Values.Contains(word))
             return word;
         string[] similar = [.. input.Values.Where(value => value.Equals(word, StringComparison.OrdinalIgnoreCase)
@@ -234,7 +234,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     /// <param name="network">Computes the predictions of a network for some records; null for any other model.</param>
     public double[] Predict(Table table, Func<PatientRecords, double[]>? network = null)
     {
-        var predictions = Apply(table, network ?? (records => Compute(ModelCatalog.Create(Model), records)));
+        var predictions = PredictCompleteRows(table, network ?? (records => ComputePredictions(ModelCatalog.Create(Model), records)));
         return Model.Outcome switch
         {
             OutcomeKind.Survival when Baseline is { } baseline => [.. predictions.SelectMany(baseline.PredictRisks)],
@@ -251,12 +251,12 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     {
         var withoutLink = Model.Outcome == OutcomeKind.Binary ? OutcomeKind.Real : Model.Outcome;
         var linearPredictors =
-            Apply(table, records => Compute(new LinearModel(withoutLink, Model.Features.Length), records));
+            PredictCompleteRows(table, records => ComputePredictions(new LinearModel(withoutLink, Model.Features.Length), records));
         var centre = Model.Outcome == OutcomeKind.Survival ? Design.PredictAtCentres(Parameters) : 0;
         return Array.ConvertAll(linearPredictors, linearPredictor => centre + linearPredictor);
     }
 
-    private double[] Compute(IModel model, PatientRecords records)
+    private double[] ComputePredictions(IModel model, PatientRecords records)
     {
         var predictions = new double[records.Rows.Length * Model.Layout.Outputs];
         model.Predict(Weights.Parameters, Design.TabulateInputs(records), predictions);
@@ -264,7 +264,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     }
 
     // A row that lacks a value of a formula gets NaN.
-    private double[] Apply(Table table, Func<PatientRecords, double[]> compute)
+    private double[] PredictCompleteRows(Table table, Func<PatientRecords, double[]> compute)
     {
         if (Model.Kind == ModelKind.Script)
             throw new FaultException(new Fault(
@@ -295,7 +295,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     // unknown levels are, would give an arbitrary baseline risk.
     private void RequireKnownHospitals(Table table, int[] rows)
     {
-        var input = Design.Columns.FirstOrDefault(one => StudyPlan.IsHospital(one.Name));
+        var input = Design.Columns.FirstOrDefault(column => StudyPlan.IsHospital(column.Name));
         if (!Design.FillsMissing || input is null)
             return;
         var known = Design.ListValues(input);

@@ -33,7 +33,7 @@ internal sealed class LinearModel : ModelBase
 
     /// <inheritdoc />
     public override string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs) =>
-        Output.Export(graph, graph.Linear(inputs, parameters, Features, Layout.Outputs));
+        Output.Export(graph, graph.AddLinear(inputs, parameters, Features, Layout.Outputs));
 
     private protected override void Forward(
         ReadOnlySpan<double> parameters, ReadOnlySpan<double> inputs, Span<double> scratch)

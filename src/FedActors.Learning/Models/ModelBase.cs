@@ -106,8 +106,8 @@ internal abstract class ModelBase : IModel
         var loss = 0.0;
         for (var i = 0; i < batch.Count; i++)
         {
-            var at = batch.RowAt(i);
-            var row = new PatientRow { Weight = 1, Terms = table.Row(at), Outcome = table.Labels[at] };
+            var index = batch.RowAt(i);
+            var row = new PatientRow { Weight = 1, Terms = table.Row(index), Outcome = table.Labels[index] };
             loss += AddGradient(parameters, row, gradient, scratch);
         }
         TensorPrimitives.Multiply(gradient, 1.0 / batch.Count, gradient);

@@ -77,7 +77,7 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
     /// dimensions has the sizes <c>scalar</c>.</param>
     /// <exception cref="FormatException">A line has another form.</exception>
     /// <exception cref="OverflowException">The model is too large.</exception>
-    public static ModelLayout Of(ImmutableArray<string> tensors, OutcomeKind outcome, int outputs)
+    public static ModelLayout Parse(ImmutableArray<string> tensors, OutcomeKind outcome, int outputs)
     {
         var parsedTensors = ImmutableArray.CreateBuilder<ModelTensor>(tensors.Length);
         var offset = 0;
@@ -94,13 +94,13 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
         return new ModelLayout(parsedTensors.ToImmutable(), outcome, outputs);
     }
 
-    /// <summary>The lines from which <see cref="Of"/> makes the same tensors.</summary>
+    /// <summary>The lines from which <see cref="Parse"/> makes the same tensors.</summary>
     public ImmutableArray<string> Lines =>
-        [.. Tensors.Select(tensor => $"{tensor.Name} {WriteShape(tensor.Shape)}")];
+        [.. Tensors.Select(tensor => $"{tensor.Name} {FormatShape(tensor.Shape)}")];
 
     /// <summary>The same layout, in which the tensors with matching names are running statistics.</summary>
     /// <param name="patterns">As <see cref="ModelPlan.Statistics"/>.</param>
-    public ModelLayout MarkStatistics(ImmutableArray<string> patterns)
+    public ModelLayout WithStatisticsMarked(ImmutableArray<string> patterns)
     {
         // A plan with more patterns is refused, but its layout may be needed before.
         var parsed = patterns.Take(NamePattern.MaxPatterns).Select(text => new NamePattern(text)).ToList();
@@ -110,7 +110,7 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
 
     /// <summary>The names of some tensors: the first ten with weights, and the first ten with running statistics.
     /// </summary>
-    public ImmutableArray<string> NameTensors(ImmutableArray<int> indexes)
+    public ImmutableArray<string> ListTensorNames(ImmutableArray<int> indexes)
     {
         const int MaxNamed = 10;
         var kinds = indexes.Select(index => Tensors[index]).GroupBy(tensor => tensor.IsStatistic);
@@ -120,7 +120,7 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
     /// <summary>The parameters at the start of training. They are uniform, because a normal draw needs a logarithm,
     /// whose last bits depend on the platform.</summary>
     /// <param name="seed">The job's seed.</param>
-    public ImmutableArray<double> Start(long seed)
+    public ImmutableArray<double> CreateInitialParameters(long seed)
     {
         var parameters = new double[Length];
         var source = new SplitMix64(unchecked((ulong)seed));
@@ -137,7 +137,7 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
         ? []
         : [.. sizes.Split('x').Select(size => int.Parse(size, NumberStyles.None, CultureInfo.InvariantCulture))];
 
-    private static string WriteShape(ImmutableArray<int> shape) => shape.IsEmpty ? Scalar : string.Join('x', shape);
+    private static string FormatShape(ImmutableArray<int> shape) => shape.IsEmpty ? Scalar : string.Join('x', shape);
 }
 
 /// <summary>A named part of a model's vector.</summary>

@@ -115,7 +115,7 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
             return null;
         if (Network is null)
             return ^Math.Max(1, Classes.Length)..;
-        var tensor = Layout.Tensors.FirstOrDefault(one => one.Name == Network.Intercepts);
+        var tensor = Layout.Tensors.FirstOrDefault(modelTensor => modelTensor.Name == Network.Intercepts);
         return tensor?.Length == Network.Outputs ? tensor.Offset..(tensor.Offset + tensor.Length) : null;
     }
 
@@ -139,14 +139,14 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
 
     private ModelLayout CreateLayout()
     {
-        var layout = OfKind() with { Element = Element };
-        return Kind == ModelKind.Script ? layout.MarkStatistics(Statistics) : layout;
+        var layout = CreateLayoutForKind() with { Element = Element };
+        return Kind == ModelKind.Script ? layout.WithStatisticsMarked(Statistics) : layout;
     }
 
-    private ModelLayout OfKind() => Kind switch
+    private ModelLayout CreateLayoutForKind() => Kind switch
     {
         ModelKind.Mlp => ModelLayout.Dense([Features.Length, .. Hidden, Math.Max(1, Classes.Length)], Outcome),
-        ModelKind.Script or ModelKind.Torch => ModelLayout.Of(Tensors, Outcome, Math.Max(1, Classes.Length)),
+        ModelKind.Script or ModelKind.Torch => ModelLayout.Parse(Tensors, Outcome, Math.Max(1, Classes.Length)),
         _ => ModelLayout.Linear(ModelTraits.Of(Kind).Outcomes.Single(), Features.Length, Classes.Length),
     };
 
@@ -157,7 +157,7 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
 
     /// <summary>What the other projects may know of this model.</summary>
     /// <inheritdoc cref="Layout" path="/exception"/>
-    public ModelMetadata ToFacts() => new(EnumText.Of(Kind), Design, Outcome, Layout)
+    public ModelMetadata ToMetadata() => new(EnumText.Of(Kind), Design, Outcome, Layout)
     {
         Script = IsScript ? new TrainingScript(Run, Settings) : null,
         Network = Network,
@@ -179,15 +179,15 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
     };
 
     /// <summary>Whether the weights of one model can be used in the other.</summary>
-    public bool HasWeightsOf(ModelPlan other) =>
+    public bool HasCompatibleWeights(ModelPlan other) =>
         (Kind, Outcome, Activation) == (other.Kind, other.Outcome, other.Activation)
         && Features.SequenceEqual(other.Features) && Classes.SequenceEqual(other.Classes)
         && Hidden.SequenceEqual(other.Hidden) && Design.IsSameAs(other.Design)
-        && Tensors.SequenceEqual(other.Tensors) && HasEncodersOf(other) && Network?.Sha256 == other.Network?.Sha256;
+        && Tensors.SequenceEqual(other.Tensors) && HasCompatibleEncoders(other) && Network?.Sha256 == other.Network?.Sha256;
 
     /// <summary>Whether each encoded column of this model has the same encoder in the other, if that reads it.
     /// </summary>
-    public bool HasEncodersOf(ModelPlan other)
+    public bool HasCompatibleEncoders(ModelPlan other)
     {
         if (Encoders.IsEmpty || other.Encoders.IsEmpty)
             return Encoders.IsEmpty;

@@ -89,7 +89,7 @@ internal sealed class MultilayerPerceptron : ModelBase
             var outputs = scratch[layer.Neurons];
             parameters[layer.Biases].CopyTo(outputs);
             for (var i = 0; i < layer.In; i++)
-                TensorPrimitives.MultiplyAdd(parameters[layer.LocateWeights(i)], inputs[i], outputs, outputs);
+                TensorPrimitives.MultiplyAdd(parameters[layer.GetWeightRange(i)], inputs[i], outputs, outputs);
             if (l < _layers.Length - 1)
                 Activate(outputs);
             Subnormals.Flush(outputs);
@@ -110,7 +110,7 @@ internal sealed class MultilayerPerceptron : ModelBase
             TensorPrimitives.Add(gradient[layer.Biases], deltas, gradient[layer.Biases]);
             for (var i = 0; i < layer.In; i++)
             {
-                var weights = layer.LocateWeights(i);
+                var weights = layer.GetWeightRange(i);
                 TensorPrimitives.MultiplyAdd(deltas, layerInputs[i], gradient[weights], gradient[weights]);
                 if (l > 0)
                     hidden[i] =
@@ -151,10 +151,10 @@ internal sealed class MultilayerPerceptron : ModelBase
     /// <param name="Neurons">Where its outputs lie in the scratch.</param>
     private sealed record Layer(int In, int Out, int Offset, Range Neurons)
     {
-        public Range Biases => LocateWeights(In);
+        public Range Biases => GetWeightRange(In);
 
         /// <summary>The weights from one input to all outputs.</summary>
-        public Range LocateWeights(int input)
+        public Range GetWeightRange(int input)
         {
             var start = Offset + input * Out;
             return start..(start + Out);

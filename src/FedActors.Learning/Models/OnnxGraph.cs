@@ -22,7 +22,7 @@ public sealed class OnnxGraph
     private int _names;
 
     /// <summary>Adds a graph input with one value for each patient, and returns its name.</summary>
-    public string Input(string name, int type)
+    public string AddInput(string name, int type)
     {
         _inputs.Add(CreateValueInfo(name, type, columns: 1));
         return name;
@@ -30,7 +30,7 @@ public sealed class OnnxGraph
 
     /// <summary>Adds the linear predictors of a linear model.</summary>
     /// <param name="parameters">Weights [outputs, features], then one bias for each output, or no biases.</param>
-    public string Linear(string inputs, ReadOnlySpan<double> parameters, int features, int outputs)
+    public string AddLinear(string inputs, ReadOnlySpan<double> parameters, int features, int outputs)
     {
         var weights = new double[features * outputs];
         for (var k = 0; k < outputs; k++)
@@ -61,7 +61,7 @@ public sealed class OnnxGraph
     public string ToDouble(string input) => Add("Cast", "", [input], [CreateIntAttribute("to", Doubles)]);
 
     /// <summary>One-hot encodes a column of strings: 1 where a patient has the level, else 0.</summary>
-    public string HasWord(string column, IReadOnlyList<string> levels)
+    public string OneHotEncode(string column, IReadOnlyList<string> levels)
     {
         var categories = new Message().Text(AttributeProto.Name, "cats_strings");
         foreach (var level in levels)

@@ -58,7 +58,7 @@ internal sealed class OutputLayer(OutcomeKind outcome)
         if (_distribution is null)
             throw new NotSupportedException("One row of a Cox model has no loss of its own.");
         var row = _distribution.Evaluate(label, scores[0]);
-        scores[0] = row.Residual;
+        scores[0] = row.Gradient;
         return row.Loss;
     }
 }

@@ -23,12 +23,12 @@ public static class NetworkInputs
     internal static ModelDesign Declare(ModelDesign design, DataDictionary dictionary)
     {
         var listed = new ListedColumns(design.Inputs, design.Target);
-        var files = listed.DeclareNamed(dictionary).Where(one => one.Type == ColumnType.File).Select(one => one.Name);
+        var files = listed.DeclareNamed(dictionary).Where(declaredColumn => declaredColumn.Type == ColumnType.File).Select(declaredColumn => declaredColumn.Name);
         var others = design.Inputs.Except(files, StringComparer.OrdinalIgnoreCase).ToList();
         var inputs = others.Count == 0 ? [] : (listed with { Inputs = [.. others] }).Declare(dictionary);
         design = design with { Inputs = [.. inputs.Select(column => column.Name)], Files = [.. files] };
-        return DataIndependentDefaults.MarkDeclaredMissing(
-            design.Declare(dictionary), dictionary) with { HasFixedTerms = true };
+        return DataIndependentDefaults.WithMissingIndicators(
+            design.WithDeclarations(dictionary), dictionary) with { HasFixedTerms = true };
     }
 
     /// <summary>Checks that a network was exported for the columns, the terms and the target of its design.</summary>

@@ -38,7 +38,7 @@ public sealed class NetworkModel(INetworkRunner runner, ModelMetadata model)
                     unreadable.Add(name);
             }
             if (unreadable.Count > 0)
-                table = table.WithTexts(one => one == column, one => one.Without(unreadable));
+                table = table.WithTexts(item => item == column, item => item.WithMissingValues(unreadable));
         }
         return table;
     }
@@ -140,7 +140,7 @@ public sealed class NetworkModel(INetworkRunner runner, ModelMetadata model)
         {
             Patients = records.Patients,
             TableRows = records.Rows,
-            Own = [MetricSums.AddValues(Metric.Dice, values)],
+            Own = [MetricSums.FromValues(Metric.Dice, values)],
             OwnValues = [values],
         };
     }

@@ -58,7 +58,7 @@ internal sealed class PrivateOutputs(QueryTable table, NetworkRows rows, float[]
         foreach (var row in own)
         {
             var overlap = await rows.CompareAsync(row, await _stream.NextAsync(cancellationToken), cancellationToken);
-            total = total.Add(table.IsStandIn(row) ? default : overlap);
+            total = total.Add(table.IsDummyRow(row) ? default : overlap);
         }
         return total.Dice;
     }
@@ -67,7 +67,7 @@ internal sealed class PrivateOutputs(QueryTable table, NetworkRows rows, float[]
     private async ValueTask<float[]> NextAsync(int row, CancellationToken cancellationToken)
     {
         var output = await _stream.NextAsync(cancellationToken);
-        Keep(MemoryMarshal.Cast<float, int>(output.AsSpan()), bits: table.IsStandIn(row) ? 0 : -1);
+        Keep(MemoryMarshal.Cast<float, int>(output.AsSpan()), bits: table.IsDummyRow(row) ? 0 : -1);
         return output;
 
         static void Keep(Span<int> values, int bits) => TensorPrimitives.BitwiseAnd(values, bits, values);

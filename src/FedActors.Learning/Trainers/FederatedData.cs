@@ -42,31 +42,31 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
     /// <exception cref="FaultException">FA-20nn: the patients cannot be trained on.</exception>
     public static FederatedData Of(Cohort cohort, ModelDesign design, string where)
     {
-        var leftOut = cohort.Hospitals.Where(one => one.Excluded > 0)
-            .Select(one => new PatientsLeftOut($"{one.Hospital}", one.Excluded, "where")).ToList();
+        var leftOut = cohort.Hospitals.Where(hospitalRecords => hospitalRecords.Excluded > 0)
+            .Select(hospitalRecords => new PatientsLeftOut($"{hospitalRecords.Hospital}", hospitalRecords.Excluded, "where")).ToList();
         // Hospitals that train come first, so that their test rows are easy to find.
-        var hospitals = cohort.Hospitals.Select(one => new HospitalRecords(
-                one.Hospital, Usable(one.Train, $"{one.Hospital}"), Usable(one.Test, $"{one.Hospital}"))
+        var hospitals = cohort.Hospitals.Select(hospitalRecords => new HospitalRecords(
+                hospitalRecords.Hospital, Usable(hospitalRecords.Train, $"{hospitalRecords.Hospital}"), Usable(hospitalRecords.Test, $"{hospitalRecords.Hospital}"))
         {
-            Validation = Usable(one.Validation, $"{one.Hospital}"),
-        }).OrderBy(one => one.Train.Rows.Length == 0).ToList();
-        ImmutableArray<PatientRecords> tested = [.. hospitals.Select(one => one.Test), Usable(cohort.OfNoHospital, "")];
-        var trains = design.Tabulate(hospitals.ConvertAll(one => one.Train), where);
+            Validation = Usable(hospitalRecords.Validation, $"{hospitalRecords.Hospital}"),
+        }).OrderBy(hospitalRecords => hospitalRecords.Train.Rows.Length == 0).ToList();
+        ImmutableArray<PatientRecords> tested = [.. hospitals.Select(hospitalRecords => hospitalRecords.Test), Usable(cohort.OfNoHospital, "")];
+        var trains = design.Tabulate(hospitals.ConvertAll(hospitalRecords => hospitalRecords.Train), where);
         var tests = design.Tabulate(tested, where);
-        var training = hospitals.Select((one, h) => new HospitalData(one.Hospital, trains[h], tests[h])
+        var training = hospitals.Select((hospitalRecords, h) => new HospitalData(hospitalRecords.Hospital, trains[h], tests[h])
         {
-            TrainRecords = one.Train,
-            TestRecords = one.Test,
-            ValidationRecords = one.Validation,
-        }).Where(one => one.Train.Rows > 0).ToImmutableArray();
+            TrainRecords = hospitalRecords.Train,
+            TestRecords = hospitalRecords.Test,
+            ValidationRecords = hospitalRecords.Validation,
+        }).Where(data => data.Train.Rows > 0).ToImmutableArray();
         if (training.IsEmpty)
             throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "No patient is left to train on.", where,
                 "The target, or an input that may not be missing, is missing for all patients."));
         if (tests.All(test => test.Rows == 0))
-            return new FederatedData(training, PatientTable.Concat([.. training.Select(one => one.Train)]))
+            return new FederatedData(training, PatientTable.Concat([.. training.Select(data => data.Train)]))
             {
                 LeftOut = [.. leftOut],
-                TestRecords = [.. training.Select(one => one.TrainRecords!)],
+                TestRecords = [.. training.Select(data => data.TrainRecords!)],
                 TestsOnTraining = true,
             };
         return new FederatedData(training, PatientTable.Concat([.. tests.Where(test => test.Rows > 0)]))
@@ -78,7 +78,7 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
         PatientRecords Usable(PatientRecords records, string hospital)
         {
             var reasons = new SortedDictionary<string, int>(StringComparer.Ordinal);
-            var usable = records.Usable(design, reasons);
+            var usable = records.KeepUsable(design, reasons);
             leftOut.AddRange(reasons.Select(pair => new PatientsLeftOut(hospital, pair.Value, pair.Key)));
             return usable;
         }

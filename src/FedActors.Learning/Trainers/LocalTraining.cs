@@ -128,8 +128,8 @@ internal static class LocalTraining
         var gradient = update;
         // LocalStep centres the 0/1 inputs of a logistic regression.
         var isCentred = model is LinearModel { Layout.Outcome: OutcomeKind.Binary };
-        var shares = isCentred ? patients.Shares.AsSpan() : [];
-        var prevalence = isCentred ? patients.OutcomeShare : null;
+        var shares = isCentred ? patients.BinaryFeatureProportions.AsSpan() : [];
+        var prevalence = isCentred ? patients.OutcomePrevalence : null;
         var speedUp = LocalStep.SpeedUp(plan, parameters, shares, prevalence);
         if (!batches.IsFull)
             incomingLoss = model.Loss(parameters, PatientBatch.All(patients));

@@ -38,7 +38,7 @@ public sealed record ModelPatients(PatientRecords Train, PatientRecords Test, IT
         IQuestion question, CancellationToken cancellationToken)
     {
         var asked = (PrivateQuestion)question;
-        if (asked is ModelQuestion { Tested: { } weights } test)
+        if (asked is ModelQuestion { EvaluatedModel: { } weights } test)
             Defer(() => EvaluateHere(test.Job, weights));
         var readable = await ReadFilesAsync(cancellationToken);
         var table = readable.Compute(asked.Columns);
@@ -77,7 +77,7 @@ public sealed record ModelPatients(PatientRecords Train, PatientRecords Test, IT
     {
         var design = job.Model.Design;
         var selected = RowFilter.Parse(job.Job).Apply(job.OnlyEvaluates ? Train : Test);
-        var table = design.Tabulate(selected.Usable(design, onlyLearnable: true), "the hospital's query");
+        var table = design.Tabulate(selected.KeepUsable(design, onlyLearnable: true), "the hospital's query");
         if (table.Rows > 0)
             OnEvaluated?.Invoke(job, weights, ModelCatalog.Create(job.Model).Predict(job.ReadWeights(weights), table));
     }

@@ -20,16 +20,16 @@ internal sealed record ModelQuestion(TrainingJob Job, int Length, Func<IPatientQ
     private static readonly ConditionalWeakTable<TrainingJob, QueryColumns> ColumnsCache = [];
 
     /// <summary>The final built-in model, if the question evaluates it.</summary>
-    public GlobalModel? Tested { get; init; }
+    public GlobalModel? EvaluatedModel { get; init; }
 
     /// <summary>Null unless the query reads the outputs of a network.</summary>
     public NetworkCall? Call { get; init; }
 
     /// <summary>Creates the query that evaluates these weights.</summary>
-    public static ModelQuestion CreateTest(TrainingJob job, GlobalModel weights, NoisyTest test)
+    public static ModelQuestion CreateEvaluation(TrainingJob job, GlobalModel weights, NoisyTest test)
     {
         var question = CreateForPredictions(job, weights, test.Length, test.CreateQuery);
-        return job.Model.IsNetwork ? question : question with { Tested = weights };
+        return job.Model.IsNetwork ? question : question with { EvaluatedModel = weights };
     }
 
     /// <summary>Asks a query that reads the predictions of these weights.</summary>
@@ -74,7 +74,7 @@ internal sealed record ModelQuestion(TrainingJob Job, int Length, Func<IPatientQ
 
     /// <summary>Returns the same question over the raw inputs that the model imputes, instead of its
     /// features.</summary>
-    public ModelQuestion AboutFilledInputs()
+    public ModelQuestion ForImputedInputs()
     {
         var filled = Job.Model.Design.Matrix.Filled.Select(input => input.Value);
         return this with { Columns = Columns with { Design = null, Features = [], Values = [.. filled] } };

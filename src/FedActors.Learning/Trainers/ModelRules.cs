@@ -34,7 +34,7 @@ internal static class ModelRules
     }
 
     /// <summary>The metrics that a job declares, and the Dice of a network's mask.</summary>
-    public static ImmutableArray<Metric> ListOwnMetrics(ModelPlan model, IEnumerable<Metric> declared) =>
+    public static ImmutableArray<Metric> ListCustomMetrics(ModelPlan model, IEnumerable<Metric> declared) =>
         [.. model.Network?.Mask is null ? declared : declared.Union([Metric.Dice])];
 
     private static Fault? CheckOutcome(ModelPlan model)
@@ -151,7 +151,7 @@ internal static class ModelRules
     {
         const string Key = "evaluation.metrics";
         var metrics = job.Evaluation.Metrics;
-        if (!metrics.SequenceEqual(ListOwnMetrics(job.Model, [])) && !job.Model.IsScript)
+        if (!metrics.SequenceEqual(ListCustomMetrics(job.Model, [])) && !job.Model.IsScript)
             yield return SettingFault.Describe(InputFaults.NotAllowedTogether, Key,
                 "Only a script computes its own metrics.", "Remove them, or set model.kind = script.");
 

@@ -85,7 +85,7 @@ public sealed class NetworkTrainer(INetworkRunner runner, ModelMetadata model, H
         var rows = new NetworkRows(
             runner, await runner.StartAsync(cancellationToken), decided, call.Pass, records, table.GetRow)
         {
-            IsStandIn = table.IsStandIn,
+            IsStandIn = table.IsDummyRow,
         };
         var weights = Array.ConvertAll(call.ReadWeights(), weight => (float)weight);
         return new PrivateOutputs(table, rows, weights, row => Draw(records.Table, records.Rows[row]));
@@ -101,6 +101,6 @@ public sealed class NetworkTrainer(INetworkRunner runner, ModelMetadata model, H
             int[] rows = [.. own.Train.Rows, .. own.Test.Rows, .. own.Validation.Rows];
             _readable = own.MoveTo(await Network.RemoveUnreadableAsync(own.Train.Table, rows, cancellationToken));
         }
-        return choose(_readable).Usable(_model.Design, onlyLearnable: true);
+        return choose(_readable).KeepUsable(_model.Design, onlyLearnable: true);
     }
 }

@@ -100,11 +100,11 @@ public sealed class TabularTrainer : ITrainer
     private IEnumerable<string> ListNotes(ModelDesign design) =>
         new[]
             {
-                ColumnChecks.WithoutTarget(design.Target, _records!.Table, mayQuote: false),
-                ColumnChecks.CensoredEvent(design.Target, _query!),
+                ColumnChecks.DescribeMissingTargets(design.Target, _records!.Table, mayQuote: false),
+                ColumnChecks.FindInvertedEventWarning(design.Target, _query!),
             }.OfType<string>()
-            .Concat(_leftOut.Select(one => $"Patients who are left out: {one.Value:#,0}. The reason: {one.Key}."))
-            .Concat(new InputNotes(design, _records!.Usable(design)).ListUnknownWords())
+            .Concat(_leftOut.Select(pair => $"Patients who are left out: {pair.Value:#,0}. The reason: {pair.Key}."))
+            .Concat(new InputNotes(design, _records!.KeepUsable(design)).ListUnknownWords())
             .Concat(ColumnChecks.ListSuspicions(design.Columns, design.Target, _records!));
 
     // Builds the training, held-out and validation tables for the model's design, unless they are cached. Returns the
@@ -125,7 +125,7 @@ public sealed class TabularTrainer : ITrainer
         if (CheckWidth(design, _records.Table.Rows) is { } tooWide)
             return tooWide;
         var leftOut = new SortedDictionary<string, int>(StringComparer.Ordinal);
-        var usable = _records.Usable(design, leftOut, onlyLearnable: true);
+        var usable = _records.KeepUsable(design, leftOut, onlyLearnable: true);
         // If this fails halfway, the tables belong to no job.
         _preparedFor = null;
         try
@@ -146,7 +146,7 @@ public sealed class TabularTrainer : ITrainer
     // Null if no record is usable.
     private static PatientTable? Tabulate(
         PatientRecords? records, ModelDesign design, IDictionary<string, int> leftOut) =>
-        records?.Usable(design, leftOut, onlyLearnable: true) is { Rows.Length: > 0 } usable
+        records?.KeepUsable(design, leftOut, onlyLearnable: true) is { Rows.Length: > 0 } usable
             ? design.Tabulate(usable, "the hospital's query")
             : null;
 

@@ -104,5 +104,5 @@ public sealed class TrainingBudget
 
     /// <summary>The standard deviation of each total if all <see cref="TrainingParts"/> paid for one sum. Times the
     /// root of the model's weights, it is the unit in which a training needs patients.</summary>
-    public double MeasureMinNoise(int hospitals) => PlanNoise(TrainingParts).ComputeDeviation(hospitals);
+    public double ComputeMinNoise(int hospitals) => PlanNoise(TrainingParts).ComputeDeviation(hospitals);
 }

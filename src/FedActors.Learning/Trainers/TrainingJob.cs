@@ -42,7 +42,7 @@ public sealed record TrainingJob(
     public long DistinctPatients { get; init; }
 
     /// <summary>The number of distinct training patients, which the hospitals check against their policies.</summary>
-    public long Persons => DistinctPatients > 0 ? DistinctPatients : Patients;
+    public long PersonCount => DistinctPatients > 0 ? DistinctPatients : Patients;
 
     /// <summary>The times until which a Cox model predicts risks.</summary>
     public ImmutableArray<double> Times { get; init; } = [];
@@ -90,7 +90,7 @@ public sealed record TrainingJob(
 
     /// <summary>Whether the patients who would evaluate intermediate models include a group below the minimum
     /// count.</summary>
-    public bool HasSmallRoundTest { get; init; }
+    public bool HasSmallEvaluationGroup { get; init; }
 
     /// <summary>The share of the patients who are not held out that become validation patients. Only a job that uses
     /// them has any: one that chooses its model, or one whose script gets a table to train on.</summary>
@@ -107,10 +107,10 @@ public sealed record TrainingJob(
 
     /// <summary>Whether hospitals evaluate models during training. Never with differential privacy, because these
     /// metrics would be exact.</summary>
-    public bool HospitalsEvaluate => Evaluation.ByHospitals && !HasNoise && !HasSmallRoundTest;
+    public bool HospitalsEvaluate => Evaluation.ByHospitals && !HasNoise && !HasSmallEvaluationGroup;
 
     /// <summary>The least number of patients behind a published metric.</summary>
-    public int MinTested => Math.Max(Job.MinimumCount, Evaluation.MinimumPatients);
+    public int MinEvaluatedPatients => Math.Max(Job.MinimumCount, Evaluation.MinimumPatients);
 
     /// <summary>The metric that the job names, or else its first one. <see cref="Metric.Auto"/> if it has none.
     /// </summary>
@@ -140,21 +140,21 @@ public sealed record TrainingJob(
             if (!Model.IsScript)
                 return reached;
             var scriptColumns = Job.Dictionary
-                .Where(one => one.Type == ColumnType.File || Model.Design.Listed.TakesAllColumns);
+                .Where(column => column.Type == ColumnType.File || Model.Design.Listed.TakesAllColumns);
             var columns =
-                reached.Columns.Union(scriptColumns.Select(one => one.Name), StringComparer.OrdinalIgnoreCase);
+                reached.Columns.Union(scriptColumns.Select(column => column.Name), StringComparer.OrdinalIgnoreCase);
             return reached with { Columns = [.. columns] };
         }
     }
 
     /// <summary>The subgroups of the final test. Each call binds them anew.</summary>
     /// <exception cref="FaultException">A subgroup has a fault.</exception>
-    public TestSubgroups Subgroups
+    public EvaluationSubgroups Subgroups
     {
         get
         {
             var target = Model.Design.Target;
-            var outcome = Job.Columns.AddSources(target.Columns);
+            var outcome = Job.Columns.WithSourceColumns(target.Columns);
             return new(Evaluation.Subgroups, OnlyEvaluates ? "subgroups" : "evaluation.subgroups", Job, outcome);
         }
     }
@@ -173,7 +173,7 @@ public sealed record TrainingJob(
     }
 
     /// <inheritdoc/>
-    public ModelMetadata Facts => Model.ToFacts();
+    public ModelMetadata Facts => Model.ToMetadata();
 
     /// <inheritdoc/>
     public ImmutableArray<Metric> OwnMetrics => Evaluation.Metrics;
@@ -198,7 +198,7 @@ public sealed record TrainingJob(
 
     /// <summary>Whether the model is evaluated after this round; 0 stands for the initial model. The initial and final
     /// models are evaluated here only if the job selects its best model.</summary>
-    public bool IsTestedAfter(int round)
+    public bool IsEvaluatedAfter(int round)
     {
         if (!HospitalsEvaluate || Model.Outcome == OutcomeKind.Nothing && OwnMetrics.IsEmpty)
             return false;
@@ -223,7 +223,7 @@ public sealed record TrainingJob(
 
     /// <summary>Returns the job with the largest design that it could end up with: a missing-value indicator for every
     /// input.</summary>
-    public TrainingJob Widen()
+    public TrainingJob WithWidestDesign()
     {
         if (IsDecided || Model.IsNetwork || Model.Design.Columns.IsEmpty)
             return this;
@@ -233,7 +233,7 @@ public sealed record TrainingJob(
 
     /// <summary>A copy of the weights of a state. Before the training, these are the job's first weights.</summary>
     public double[] ReadWeights(GlobalModel stored) =>
-        stored.IsEmpty ? [.. Model.Layout.Start(Job.Terms.Seed)] : [.. stored.As(Model.Layout).Parameters];
+        stored.IsEmpty ? [.. Model.Layout.CreateInitialParameters(Job.Terms.Seed)] : [.. stored.As(Model.Layout).Parameters];
 
     /// <summary>Explains why the final model cannot be evaluated with differential privacy; null if it can.</summary>
     public string? FindObstacleToNoisyEvaluation()
@@ -251,7 +251,7 @@ public sealed record TrainingJob(
         var target = Model.Design.Target;
         if (Job.Columns.Find(target.Column) is not { } declared)
             return null;
-        if (Expression.Read(declared).Range is not { IsBounded: true, Low: var low, High: var high })
+        if (Expression.FromColumn(declared).Range is not { IsBounded: true, Low: var low, High: var high })
             return null;
         var centre = target.Centre ?? 0;
         return ((low - centre) / Model.Unit, (high - centre) / Model.Unit);
@@ -267,7 +267,7 @@ public sealed record TrainingJob(
     }
 
     /// <summary>A step in which the hospitals answer a question about this model.</summary>
-    public SumStep Ask(string name, IQuestion question) => new(name, Job, question) { Patients = Persons };
+    public SumStep CreateSumStep(string name, IQuestion question) => new(name, Job, question) { Patients = PersonCount };
 
     /// <summary>What officers must know of the model and its training.</summary>
     public AnalysisLimits Disclose(int maxRounds) => new(maxRounds)
@@ -304,7 +304,7 @@ public sealed record TrainingJob(
     }
 
     /// <inheritdoc/>
-    public string? Inherit(JobResult earlier) => WarmStartMetadata.Write(InheritModel(earlier), earlier);
+    public string? Inherit(JobResult earlier) => WarmStartMetadata.Serialize(InheritModel(earlier), earlier);
 
     /// <summary>Whether the job can reuse the levels and scaling of an earlier model, which that model's weights
     /// require. With differential privacy the features must stay the same, because the signed job's noise is calibrated
@@ -314,8 +314,8 @@ public sealed record TrainingJob(
         if (!earlier.IsDecided || Model.IsScript)
             return false;
         if (!IsDecided)
-            return earlier.Completes(Model.Design);
-        return earlier.Completes(Model.Design.Reopen()) && Model.With(earlier).Features.SequenceEqual(Model.Features);
+            return earlier.IsCompletionOf(Model.Design);
+        return earlier.IsCompletionOf(Model.Design.WithoutEstimatedValues()) && Model.With(earlier).Features.SequenceEqual(Model.Features);
     }
 
     // Does not print all properties, because the layout of an untrusted job can be too large.
@@ -328,9 +328,9 @@ public sealed record TrainingJob(
         if (earlier is not { WeightsSha256: not null, Model: { } description })
             return null;
         var trained = ModelJson.Read(description);
-        if (IsDecided && trained.HasWeightsOf(Model))
+        if (IsDecided && trained.HasCompatibleWeights(Model))
             return "";
-        var isCompatible = CanAdopt(trained.Design) && trained.HasWeightsOf(Model.With(trained.Design));
+        var isCompatible = CanAdopt(trained.Design) && trained.HasCompatibleWeights(Model.With(trained.Design));
         return isCompatible ? ModelJson.Describe(trained).ToJsonString() : null;
     }
 

@@ -27,13 +27,13 @@ internal sealed record WarmStartMetadata(string Model, SelectedPatients? Patient
         }
         catch (JsonException)
         {
-            throw Refuse("The description of the earlier model cannot be read.");
+            throw CreateFault("The description of the earlier model cannot be read.");
         }
     }
 
     /// <summary>Serializes a model with the patient selection of the earlier result; null if there is no
     /// model.</summary>
-    public static string? Write(string? model, JobResult? earlier)
+    public static string? Serialize(string? model, JobResult? earlier)
     {
         if (model is null)
             return null;
@@ -41,6 +41,6 @@ internal sealed record WarmStartMetadata(string Model, SelectedPatients? Patient
         return JsonSerializer.Serialize(new WarmStartMetadata(model, patients));
     }
 
-    internal static FaultException Refuse(string what) => SettingFault.Refuse(JobFaults.OfferNotSigned, "start-from",
+    internal static FaultException CreateFault(string what) => SettingFault.Refuse(JobFaults.OfferNotSigned, "start-from",
         what, "Use the same version of FedActors everywhere. If the error stays, tell the federation's office.");
 }

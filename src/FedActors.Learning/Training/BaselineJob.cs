@@ -38,14 +38,14 @@ public sealed class BaselineJob
         _job = new TrainingJob(context, federated.Model, ChooseAlgorithm(federated), evaluation);
         _compiled = context.Compile();
         MayStopEarly = IsWide(federated);
-        HasOwnScales = federated.IsDpAuto && federated.Model.IsBuiltIn;
+        StandardizesInputs = federated.IsDpAuto && federated.Model.IsBuiltIn;
     }
 
     /// <summary>The model as a trainer gets it.</summary>
     public ITableModel Model => _job;
 
     /// <summary>Whether each baseline standardises its inputs. <c>dp-auto</c> has only their declared ranges.</summary>
-    public bool HasOwnScales { get; }
+    public bool StandardizesInputs { get; }
 
     /// <summary>Whether a fit counts although it has not converged.</summary>
     public bool MayStopEarly { get; }
@@ -74,7 +74,7 @@ public sealed class BaselineJob
             {
                 Validation = hospital.ValidationRecords!,
             });
-        if (!HasOwnScales)
+        if (!StandardizesInputs)
             return new TabularTrainer(hospital.Train, federation.Test);
         var (centres, scales) = ComputeColumnScales(sample);
         return new TabularTrainer(Standardise(hospital.Train), Standardise(federation.Test));
@@ -88,7 +88,7 @@ public sealed class BaselineJob
     {
         if (_job.IsExactFit || _job.Model.Outcome != OutcomeKind.Real)
             return rows;
-        double[] labels = [.. federation.Hospitals.SelectMany(one => one.Train.Labels.ToArray())];
+        double[] labels = [.. federation.Hospitals.SelectMany(data => data.Train.Labels.ToArray())];
         var centre = labels.Average();
         var scale = labels.Min() == labels.Max() ? 1 : TensorPrimitives.StdDev<double>(labels);
         var scaled = Array.ConvertAll(rows.Labels.ToArray(), label => (label - centre) / scale);
@@ -117,7 +117,7 @@ public sealed class BaselineJob
     // A constant input must become exactly 0. The fit would refuse the rounding error of its mean as too small.
     private static ColumnScales ComputeColumnScales(PatientTable rows)
     {
-        var columnScales = ColumnScales.Keep(rows.Features);
+        var columnScales = ColumnScales.Identity(rows.Features);
         foreach (var column in Enumerable.Range(0, rows.Features))
         {
             double[] values = [.. Enumerable.Range(0, rows.Rows).Select(row => rows.Row(row)[column])];

@@ -17,7 +17,7 @@ internal sealed class DpAutoTraining(TrainingJob job, GradientDescent descent) :
     public static IEnumerable<IAnalysis> ListParts(TrainingJob job)
     {
         yield return new MissingValueCountStage(job);
-        if (InputScalingStage.Suits(job))
+        if (InputScalingStage.AppliesTo(job))
             yield return new InputScalingStage(job);
         GradientDescent descent = job.Model.IsLinear ? new NesterovDescent(job) : new AdamDescent(job);
         yield return descent;
@@ -32,7 +32,7 @@ internal sealed class DpAutoTraining(TrainingJob job, GradientDescent descent) :
 
     public JobResult Finish(AnalysisState state, JobResult result)
     {
-        var preparation = InputScalingStage.Suits(job) ? "Noisy sums found the centres and scales of the inputs. " : "";
+        var preparation = InputScalingStage.AppliesTo(job) ? "Noisy sums found the centres and scales of the inputs. " : "";
         var steps =
             $"{preparation}It took {descent.CountSteps(state)} steps on the noisy mean of all patients' clipped "
             + "gradients. Their number and length follow from the budget. The model is the mean of the last ones.";

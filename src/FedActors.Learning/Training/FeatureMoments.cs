@@ -44,7 +44,7 @@ internal sealed class FeatureMoments(ModelDesign draft)
         var unscaled = draft.Target with { Centre = 0, Scale = 1 };
         ColumnSums.Add(unscaled.ReadOutcomes(records, "job.target").Labels, sums.AsSpan(width));
         var missingRecords =
-            _inputs.Select(one => records.Keep(Array.ConvertAll(one.Value.Evaluate(records), double.IsNaN)));
+            _inputs.Select(variable => records.Keep(Array.ConvertAll(variable.Value.Evaluate(records), double.IsNaN)));
         return [.. missingRecords.Select(missing => missing.Count), .. sums.SelectMany(column => column.ToNumbers())];
     }
 
@@ -52,11 +52,11 @@ internal sealed class FeatureMoments(ModelDesign draft)
     /// the features.</summary>
     /// <param name="notes">Receives one for each input that is left out.</param>
     /// <exception cref="FaultException">FA-2005, FA-2012: the target or all inputs have only one value.</exception>
-    public ModelDesign Decide(double[] totals, JobContext job, List<ChangeNote> notes)
+    public ModelDesign CompleteDesign(double[] totals, JobContext job, List<ChangeNote> notes)
     {
         var summaries = totals[_inputs.Length..].Chunk(ColumnSums.Length).Select(ColumnSums.Read).ToList();
-        var columns = _design.Columns.Zip(summaries).ToLookup(one => one.First.Term!.Name, one => one.Second);
-        var design = draft with { Target = DecideTarget(summaries[^1]) };
+        var columns = _design.Columns.Zip(summaries).ToLookup(item => item.First.Term!.Name, item => item.Second);
+        var design = draft with { Target = CompleteTarget(summaries[^1]) };
         foreach (var (input, missing) in _inputs.Zip(totals))
         {
             var name = input.Value.Column!.Name;
@@ -65,7 +65,7 @@ internal sealed class FeatureMoments(ModelDesign draft)
                 draft.Categories.Any(category => category.Name == input.Name && !category.Small.IsEmpty);
             if (!excludesPatients && columns[input.Name].All(column => column.IsConstant))
             {
-                var rows = summaries[^1].Known;
+                var rows = summaries[^1].Count;
                 // The advice depends on the value, which a small group must not reveal.
                 var advice = rows - missing < job.MinimumCount ? "" : $" {AdviseOnEmpty(input, columns[input.Name])}";
                 notes.Add(new ChangeNote(ExplainConstant(name, missing, rows, advice), [name]));
@@ -81,14 +81,14 @@ internal sealed class FeatureMoments(ModelDesign draft)
                 $"No column can be an input of the model. {notes[0].Text}", "job.inputs",
                 "Check the query. It needs columns with different values beside the target."));
 
-        design = design.Declare(job.Columns);
+        design = design.WithDeclarations(job.Columns);
         var features = design.Matrix.Design.Columns.GroupBy(column => column.Term!.Name).SelectMany(
-            term => term.Select((column, k) => Scale(column.Name, columns[term.Key].ElementAtOrDefault(k))));
+            term => term.Select((column, k) => CreateFeature(column.Name, columns[term.Key].ElementAtOrDefault(k))));
         return design with { Features = [.. features] };
     }
 
     // The summary is null for a missing-value indicator.
-    private static Feature Scale(string name, ColumnSummary? column) => column switch
+    private static Feature CreateFeature(string name, ColumnSummary? column) => column switch
     {
         null => new Feature(name),
         { IsBinary: true } => new Feature(name) { Fill = column.Mean, Share = Math.Round(column.Mean, 2) },
@@ -99,9 +99,9 @@ internal sealed class FeatureMoments(ModelDesign draft)
     private string AdviseOnEmpty(Variable constant, IEnumerable<ColumnSummary> columns)
     {
         var values = constant.HasLevels
-            ? [draft.Matrix.NameReference(constant)]
+            ? [draft.Matrix.GetReferenceLevelName(constant)]
             : columns.Select(column => FormattableString.Invariant($"{column.Mean}"));
-        return ColumnChecks.TickAdvice(constant.Value.Column!.Name, values);
+        return ColumnChecks.GetCheckboxAdvice(constant.Value.Column!.Name, values);
     }
 
     private static string ExplainConstant(string input, double missing, long rows, string advice)
@@ -116,7 +116,7 @@ internal sealed class FeatureMoments(ModelDesign draft)
         return $"'{input}' has the same value for all patients. It is not an input.";
     }
 
-    private TargetPlan DecideTarget(ColumnSummary labels)
+    private TargetPlan CompleteTarget(ColumnSummary labels)
     {
         var target = draft.Target;
         if (target.Kind == OutcomeKind.Nothing)
@@ -134,9 +134,9 @@ internal sealed class FeatureMoments(ModelDesign draft)
         };
     }
 
-    /// <param name="Known">The rows with a value.</param>
+    /// <param name="Count">The rows with a value.</param>
     /// <param name="IsBinary">Whether all values are 0 or 1.</param>
-    private sealed record ColumnSummary(long Known, bool IsBinary, double Mean, double Deviation)
+    private sealed record ColumnSummary(long Count, bool IsBinary, double Mean, double Deviation)
     {
         // Numbers that differ by less than this share of their size are the same number with rounding errors.
         public bool IsConstant => Deviation <= 1e-13 * Math.Abs(Mean);
@@ -157,12 +157,12 @@ internal sealed class FeatureMoments(ModelDesign draft)
         [MethodImpl(MethodImplOptions.AggressiveOptimization)]
         public static void Add(ReadOnlySpan<double> matrix, Span<ColumnSums> columns)
         {
-            for (var at = 0; at < matrix.Length; at++)
+            for (var index = 0; index < matrix.Length; index++)
             {
-                var value = matrix[at];
+                var value = matrix[index];
                 if (double.IsNaN(value))
                     continue;
-                ref var column = ref columns[at % columns.Length];
+                ref var column = ref columns[index % columns.Length];
                 column._count++;
                 column._notBinary += value is 0 or 1 ? 0 : 1;
                 column._sum.Add(value);

@@ -43,13 +43,13 @@ internal sealed class FeatureScalingStage(TrainingJob job, CohortCountStage coho
         var moments = GetMoments(state);
         var question =
             TableQuestion.AskForCounts(moments.Length, patients => moments.Sum(cohort.Selection.Apply(patients)));
-        return job.Ask("prepare", question);
+        return job.CreateSumStep("prepare", question);
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         var notes = new List<ChangeNote>();
-        var design = GetMoments(state).Decide([.. sum.Totals], job.Job, notes);
+        var design = GetMoments(state).CompleteDesign([.. sum.Totals], job.Job, notes);
         if (design.Matrix.HasNoTerms && design.Files.IsEmpty)
             notes.Add(new ChangeNote("No input is left, so the model predicts the same for all patients.", []));
         return state.With(state.Find<PreparedInputs>()! with { Design = design, Notes = [.. notes] });

@@ -13,7 +13,7 @@ namespace FedActors.Learning.Training;
 
 /// <summary>The first secure sums of a training without differential privacy. As in a regression, they count the
 /// patients, remove small groups from the formula, and check the data. Later stages get the completed job from
-/// <see cref="JobIn"/>.</summary>
+/// <see cref="GetCompletedJob"/>.</summary>
 internal sealed class InputPreparationStage(TrainingJob job)
 {
     private readonly ConditionalWeakTable<PreparedInputs, TrainingJob> _completed = [];
@@ -22,16 +22,16 @@ internal sealed class InputPreparationStage(TrainingJob job)
 
     /// <summary>Returns the job with its completed design. The result is cached for each set of prepared
     /// inputs.</summary>
-    public TrainingJob JobIn(AnalysisState state) => _completed.GetValue(state.Find<PreparedInputs>()!, Complete);
+    public TrainingJob GetCompletedJob(AnalysisState state) => _completed.GetValue(state.Find<PreparedInputs>()!, Complete);
 
     /// <param name="checksData">Whether the hospitals also compare their data.</param>
-    public IAnalysis Compose(bool checksData = true) => new SmallGroupReplanning(changes =>
+    public IAnalysis CreateAnalysis(bool checksData = true) => new SmallGroupReplanning(changes =>
     {
         var formula = BindTerms()?.Change(changes);
         var cohort = new CohortCountStage(job.Job, SelectRows(formula), ListCheckedColumns(), job.IsExactFit)
         {
             ImputesValues = RequestedDesign.FillsMissing,
-            FurtherColumns = job.Model.IsScript ? RequestedDesign.Target.Columns : [.. RequestedDesign.ListColumns()],
+            AdditionalColumns = job.Model.IsScript ? RequestedDesign.Target.Columns : [.. RequestedDesign.ListColumns()],
         };
         var scaling = new FeatureScalingStage(job, cohort, formula);
         return new CountedJob(cohort, checksData ? [new DataCheckStage(job.Job, cohort), scaling] : [scaling]);
@@ -61,20 +61,20 @@ internal sealed class InputPreparationStage(TrainingJob job)
         var selection = target.SelectRows(new Selection { MaxCells = int.MaxValue }, dictionary);
         foreach (var name in target.Time.Length > 0 ? [target.Event] : target.Columns)
         {
-            var outcome = new Variable(Expression.Read(dictionary.Find(name)!));
+            var outcome = new Variable(Expression.FromColumn(dictionary.Find(name)!));
             selection.Count(new Grouping("target", outcome) { Role = GroupRole.Outcome });
         }
         // A script may understand any value.
         if (!job.Model.IsScript && !target.Columns.IsEmpty)
         {
             var fault = InputValues.DescribeUnlearnable(target.Kind!.Value, target.Name, "");
-            selection.Refuse(
-                target.TestLearnable().Test(isLearnable => isLearnable == 0), "target", fault.What, fault.Fix);
+            selection.AddValueRule(
+                target.TestLearnable().ToCondition(isLearnable => isLearnable == 0), "target", fault.What, fault.Fix);
         }
         if (job.IsDecided || job.Model.IsNetwork)
             RequestedDesign.Matrix.SelectRows(selection);
         else if (!RequestedDesign.FillsMissing)
-            selection.Need(formula!.Key, formula.Inputs);
+            selection.Require(formula!.Key, formula.Inputs);
         if (formula is not null)
             selection.CountTerms(formula);
         return selection;
@@ -94,6 +94,6 @@ internal sealed class InputPreparationStage(TrainingJob job)
     {
         Patients = job.Patients > 0 ? job.Patients : prepared.Rows,
         DistinctPatients = prepared.Patients < prepared.Rows ? prepared.Patients : 0,
-        HasSmallRoundTest = job.Evaluation.Selects ? prepared.HasSmallValidation : prepared.HasSmallTest,
+        HasSmallEvaluationGroup = job.Evaluation.Selects ? prepared.HasSmallValidation : prepared.HasSmallTest,
     };
 }

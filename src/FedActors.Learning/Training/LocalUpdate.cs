@@ -92,13 +92,13 @@ internal sealed class LocalUpdate(TrainingStep step, StepInput input)
         var updateBytes = MemoryMarshal.AsBytes(update.AsSpan());
         var outOfRange = encoder.Encode(ElementType.Float64, updateBytes, details, encoded.Span);
         AuxiliaryTotals.Encode(totals, details.Weight, Encoding, encoded.Span);
-        var firstOutOfRange = Layout.NameTensors(outOfRange).FirstOrDefault();
+        var firstOutOfRange = Layout.ListTensorNames(outOfRange).FirstOrDefault();
         return new StepOutcome { PatientFailure = noisySum.FirstFailure, TensorBeyond = firstOutOfRange };
     }
 
     private ValueTask<IPatientVectors> GetGradientsAsync(
         ReadOnlyMemory<double> parameters, CancellationToken cancellationToken) =>
-        input.Data.SplitByPatientAsync(step.AskForGradients(parameters), cancellationToken);
+        input.Data.SplitByPatientAsync(step.CreateGradientQuestion(parameters), cancellationToken);
 
     // Writes the update in the layout's element type.
     private async ValueTask<TrainingResult> TrainAsync(Memory<byte> update, CancellationToken cancellationToken)

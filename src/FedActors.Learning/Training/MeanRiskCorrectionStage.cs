@@ -62,7 +62,7 @@ internal sealed class MeanRiskCorrectionStage(TrainingJob job) : IAnalysis
         var intercepts = weights.AsSpan(job.Model.FindIntercepts()!.Value);
         for (var k = 0; k < intercepts.Length; k++)
             intercepts[k] += IsBinary ? shifts[1] - shifts[0] : shifts[k];
-        var uncertainty = Interval.Reach * state.Find<NoisyCounts>()!.Divide(sum).Noise / ResidualWeight;
+        var uncertainty = Interval.Z975 * state.Find<NoisyCounts>()!.Divide(sum).Noise / ResidualWeight;
         state = state.With(new MeanRisk(IsBinary ? uncertainty / Math.Sqrt(2) : uncertainty));
         return state with { Weights = GlobalModel.Of(weights, model.State, job.Model.Element) };
     }
@@ -111,12 +111,12 @@ internal sealed class MeanRiskCorrectionStage(TrainingJob job) : IAnalysis
     private double[,] ReadCurvature(DecryptedSum sum)
     {
         var curvature = new double[Classes, Classes];
-        var at = Classes;
+        var index = Classes;
         for (var first = 0; first < Classes; first++)
         {
             for (var second = 0; second < first; second++)
             {
-                var product = Math.Max(0, sum.Totals[at++] / ProductWeight);
+                var product = Math.Max(0, sum.Totals[index++] / ProductWeight);
                 curvature[first, second] = curvature[second, first] = -product;
                 curvature[first, first] += product;
                 curvature[second, second] += product;
@@ -140,13 +140,13 @@ internal sealed class MeanRiskCorrectionStage(TrainingJob job) : IAnalysis
 
         private static void Add(PatientRow row, ReadOnlySpan<double> risks, Span<double> vector)
         {
-            var at = risks.Length;
+            var index = risks.Length;
             for (var first = 0; first < risks.Length; first++)
             {
                 var outcome = row.Outcome == first ? 1 : 0;
                 vector[first] += row.Weight * ResidualWeight * (outcome - risks[first]);
                 for (var second = 0; second < first; second++)
-                    vector[at++] += row.Weight * ProductWeight * risks[first] * risks[second];
+                    vector[index++] += row.Weight * ProductWeight * risks[first] * risks[second];
             }
         }
     }

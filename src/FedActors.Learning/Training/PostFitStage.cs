@@ -23,7 +23,7 @@ internal sealed class PostFitStage(TrainedRegression regression, Func<AnalysisSt
         if (part.NextStep(state) is not SumStep step)
             return null;
         var judged = new JudgedQuestion(regression, state, (ITableQuestion)step.Question);
-        return jobIn(state).Ask(step.Name, judged) with { IsAboutFit = step.IsAboutFit };
+        return jobIn(state).CreateSumStep(step.Name, judged) with { IsAboutFit = step.IsAboutFit };
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum) => part.Update(state, sum);
@@ -44,7 +44,7 @@ internal sealed class PostFitStage(TrainedRegression regression, Func<AnalysisSt
 
         public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken cancellationToken)
         {
-            Regression.Judge(State, patients);
+            Regression.CheckForManipulation(State, patients);
             return Inner.AnswerAsync(patients, answer, cancellationToken);
         }
     }

@@ -68,7 +68,7 @@ public sealed record PrivacyForecast(
     public static PrivacyForecast Of(AnalysisRun run, JobSize? size)
     {
         var noise = run.Limits.MainNoise!;
-        var enforced = run.Price();
+        var enforced = run.ComputePrivacyCost();
         var accountant = RdpAccountant.Integer.Compose(run.Budget!.Terms.Whole);
         var found = MembershipInferenceBound.Found(accountant, FalseAlarms);
         // Only a tuned training has equal rounds.
@@ -79,7 +79,7 @@ public sealed record PrivacyForecast(
             var counted = size is { } given ? training with { Patients = given.Patients } : training;
             var hospitals =
                 size?.Hospitals ?? Math.Max(run.Job.Participation.CountMin(), noise.Privacy.MinimumSurvivors);
-            forecast = forecast with { Supply = SampleSizeCheck.Measure(counted, hospitals) };
+            forecast = forecast with { Supply = SampleSizeCheck.TryCreate(counted, hospitals) };
         }
         if (size is not { } known)
             return forecast;
@@ -119,7 +119,7 @@ public sealed record PrivacyForecast(
         var honest = left - privacy.AssumedColluders;
         if (!privacy.IsDistributed || left < neededAnyway || honest <= 0)
             return new DropoutForecast(share, left, SignalToNoise: null, MoreNoise: null);
-        var moreNoise = Math.Sqrt((double)privacy.HonestSharesOf(size.Hospitals) / honest);
+        var moreNoise = Math.Sqrt((double)privacy.CountHonestShares(size.Hospitals) / honest);
         return new DropoutForecast(share, left, SignalToNoise: null, moreNoise);
     }
 
@@ -128,7 +128,7 @@ public sealed record PrivacyForecast(
         var privacy = noise.Privacy;
         var patients = size.Patients * ((double)left / size.Hospitals);
         // Each hospital adds the whole noise, or its share.
-        var noises = left / (privacy.IsDistributed ? (double)privacy.HonestSharesOf(size.Hospitals) : 1);
+        var noises = left / (privacy.IsDistributed ? (double)privacy.CountHonestShares(size.Hospitals) : 1);
         return privacy.SamplingRate * patients / (noise.Multiplier * Math.Sqrt(size.Parameters * noises));
     }
 }

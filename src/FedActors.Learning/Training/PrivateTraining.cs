@@ -44,7 +44,7 @@ internal sealed class PrivateTraining(TrainingJob job, NoisySum sums, IRandomSou
         // The output buffer holds the local weights until the end.
         model.CopyTo(update);
         var totals = new double[Grid.Dimension - model.Length];
-        using var noise = Grid.Open(random);
+        using var noise = Grid.OpenNoiseStream(random);
         for (var step = 0; step < job.Steps.LocalSteps; step++)
         {
             var gradients = await splitGradients(update, cancellationToken);

@@ -61,14 +61,14 @@ internal sealed class RegressionWeights(ModelLayout layout, TargetPlan target)
     }
 
     /// <summary>The parameters of the fit that predict as these weights do.</summary>
-    public double[] ToPoint(IReadOnlyList<double> weights)
+    public double[] ToFitParameters(IReadOnlyList<double> weights)
     {
         var point = new double[(layout.Outputs - ReferenceClasses) * Columns];
-        for (var at = 0; at < point.Length; at++)
+        for (var index = 0; index < point.Length; index++)
         {
-            var (block, column) = Math.DivRem(at, Columns);
+            var (block, column) = Math.DivRem(index, Columns);
             var reference = ReferenceClasses == 0 ? 0 : weights[GetWeightIndex(output: 0, column)];
-            point[at] = Unit * (weights[GetWeightIndex(ReferenceClasses + block, column)] - reference);
+            point[index] = Unit * (weights[GetWeightIndex(ReferenceClasses + block, column)] - reference);
         }
         if (Intercepts > 0)
             point[0] += Centre;
@@ -81,11 +81,11 @@ internal sealed class RegressionWeights(ModelLayout layout, TargetPlan target)
     public double[] ToWeights(double[] point, bool isPenalised)
     {
         var weights = new double[layout.Length];
-        for (var at = 0; at < point.Length; at++)
+        for (var index = 0; index < point.Length; index++)
         {
-            var (block, column) = Math.DivRem(at, Columns);
+            var (block, column) = Math.DivRem(index, Columns);
             var centre = column < Intercepts ? Centre : 0;
-            weights[GetWeightIndex(ReferenceClasses + block, column)] = (point[at] - centre) / Unit;
+            weights[GetWeightIndex(ReferenceClasses + block, column)] = (point[index] - centre) / Unit;
         }
         if (isPenalised && ReferenceClasses > 0)
             CentreClasses(weights);

@@ -32,7 +32,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
 
     public override IAnalysis Outline(JobContext job)
     {
-        var outline = TrainingBinder.Outline(ReadSettings(job), job);
+        var outline = TrainingBinder.BindWithoutDictionary(ReadSettings(job), job);
         return outline.HasNoise ? new AnalysisSequence(ListPartsWithNoise(outline)) : TrainingRounds.Alone(outline);
     }
 
@@ -81,22 +81,22 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     private static IEnumerable<IAnalysis> ListExactParts(TrainingJob job, int patientsPerCoefficient)
     {
         var inputs = new InputPreparationStage(job);
-        yield return inputs.Compose();
+        yield return inputs.CreateAnalysis();
         // With its inputs and its target, the model of the result can be applied.
         yield return new PublicationStage(
-            new AnalysisLimits(0), (state, result) => result.WithModel(inputs.JobIn(state)));
+            new AnalysisLimits(0), (state, result) => result.WithModel(inputs.GetCompletedJob(state)));
         if (!job.IsExactFit)
-            yield return new TrainingRounds(job, inputs.JobIn);
+            yield return new TrainingRounds(job, inputs.GetCompletedJob);
         if (job.TrainsWithoutNoise)
             yield return new PublicationStage(new AnalysisLimits(0), (_, result) => AnalysisLimits.WarnOfRows(result));
-        var tests = ListExactEvaluations(job, inputs.JobIn);
+        var tests = ListExactEvaluations(job, inputs.GetCompletedJob);
         if (ModelTraits.Of(job.Model.Kind).HasHessian)
         {
-            var regression = new TrainedRegression(job, inputs.JobIn, job.IsExactFit ? patientsPerCoefficient : null);
+            var regression = new TrainedRegression(job, inputs.GetCompletedJob, job.IsExactFit ? patientsPerCoefficient : null);
             yield return regression;
             if (job.IsExactFit)
                 tests = new AnalysisSequence(regression.ListChecks().Concat(tests)).Parts
-                    .Select(test => new PostFitStage(regression, inputs.JobIn, test));
+                    .Select(test => new PostFitStage(regression, inputs.GetCompletedJob, test));
         }
         yield return new AnalysisSequence(tests);
     }

@@ -54,14 +54,14 @@ public sealed class TrainableModel(TrainingJob plan)
     public double Specificity => plan.Evaluation.Specificity;
 
     /// <inheritdoc cref="TrainingJob.Subgroups"/>
-    public TestSubgroups Subgroups => plan.Subgroups;
+    public EvaluationSubgroups Subgroups => plan.Subgroups;
 
     /// <summary>Null unless the job trains these weights.</summary>
     public static TrainableModel? Find(IJobModel? model) =>
         model is TrainingJob { OnlyEvaluates: false } job ? new TrainableModel(job) : null;
 
     /// <summary>The job without the settings that decide only where it ends, and how it is evaluated.</summary>
-    public static JobContext WithoutEnding(JobContext job)
+    public static JobContext WithoutStoppingSettings(JobContext job)
     {
         var settings = new TrainKind().ReadSettings(job);
         settings = settings with
@@ -78,22 +78,22 @@ public sealed class TrainableModel(TrainingJob plan)
     public TrainableModel DecideInputs(Func<IAnalysis, AnalysisState> run)
     {
         var inputs = new InputPreparationStage(plan);
-        var state = run(new AnalysisSequence(inputs.Compose(checksData: false)));
-        return new TrainableModel(inputs.JobIn(state));
+        var state = run(new AnalysisSequence(inputs.CreateAnalysis(checksData: false)));
+        return new TrainableModel(inputs.GetCompletedJob(state));
     }
 
     /// <summary>The same model in a job that differs only in its secure sums.</summary>
-    public TrainableModel MoveTo(JobContext job) => new(plan with { Job = job });
+    public TrainableModel WithJob(JobContext job) => new(plan with { Job = job });
 
     /// <summary>The same model with the inputs and the target that its finished job has decided.</summary>
-    public TrainableModel Adopt(ModelDesign decided) => new(plan.With(decided));
+    public TrainableModel WithDesign(ModelDesign decided) => new(plan.With(decided));
 
     /// <summary>The same model with its number of <see cref="Patients"/>.</summary>
-    public TrainableModel Count(long patients) => new(plan with { Patients = patients });
+    public TrainableModel WithPatients(long patients) => new(plan with { Patients = patients });
 
     /// <summary>The model with the features that <c>dp-auto</c> has found during its run. Null if those change no
     /// row of this table, or if the algorithm finds none.</summary>
-    public TrainableModel? Refill(ModelDesign estimatedDesign, Table table)
+    public TrainableModel? WithEstimatedImputation(ModelDesign estimatedDesign, Table table)
     {
         if (!plan.IsDpAuto)
             return null;
@@ -114,8 +114,8 @@ public sealed class TrainableModel(TrainingJob plan)
             return DefaultThreshold;
 
         // A job with differential privacy may not reveal the prevalence among its training patients.
-        List<PatientTable> tables = plan.HasNoise ? [data.Test] : [.. data.Hospitals.Select(one => one.Train)];
-        var prevalence = tables.Sum(one => (double)one.Positives) / tables.Sum(one => (double)one.Rows);
+        List<PatientTable> tables = plan.HasNoise ? [data.Test] : [.. data.Hospitals.Select(hospital => hospital.Train)];
+        var prevalence = tables.Sum(table => (double)table.Positives) / tables.Sum(table => (double)table.Rows);
         return Metric.ChooseThreshold(prevalence);
     }
 

@@ -41,11 +41,11 @@ internal sealed class TrainedFormula
         Method = Model.CreateMethod(Design) with
         {
             Scaled = new ColumnScales(
-                [.. scalings.Select(one => one.Centre)], [.. scalings.Select(one => one.Scale)]),
-            MaxInSearch = job.Training.Rounds,
+                [.. scalings.Select(feature => feature.Centre)], [.. scalings.Select(feature => feature.Scale)]),
+            MaxIterations = job.Training.Rounds,
 
             // Honest gradient steps can diverge, and they have revealed more than any point could.
-            IsJudged = job.IsExactFit,
+            ChecksForManipulation = job.IsExactFit,
         };
     }
 

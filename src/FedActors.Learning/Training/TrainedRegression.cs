@@ -39,7 +39,7 @@ internal sealed class TrainedRegression : IAnalysis
         _getJob = getJob;
         var maxSums = SumsOfCheck;
         if (job.IsExactFit)
-            maxSums = (PlanMethod(job.Widen().Model) with { MaxInSearch = job.Training.Rounds }).MaxSums;
+            maxSums = (PlanMethod(job.WithWidestDesign().Model) with { MaxIterations = job.Training.Rounds }).MaxSums;
 
         // Gradient steps have given their advice already.
         _fitting = new ModelFitStage(
@@ -55,12 +55,12 @@ internal sealed class TrainedRegression : IAnalysis
         {
             if (!CanRequestSums)
                 return default;
-            var widest = _job.Widen().Model;
+            var widest = _job.WithWidestDesign().Model;
             var methods = ListLongestMethods(widest).ToList();
-            var search = methods.Max(method => method.Likelihood.MeasureSearch());
+            var search = methods.Max(method => method.Likelihood.GetSearchVectorLength());
             return new MaxVectorLengths
             {
-                AboutFit = MultiWordEncoding.MeasureMany(methods.Max(method => method.MeasureMaxLengths())),
+                AboutFit = MultiWordEncoding.MeasureMany(methods.Max(method => method.GetMaxVectorLength())),
                 InTraining = IsExact ? MultiWordEncoding.Measure(search) : 0,
                 WeightBytes = (long)widest.Layout.Length * widest.Element.Size(),
             };
@@ -77,13 +77,13 @@ internal sealed class TrainedRegression : IAnalysis
         if (!CanRequestSums)
             return before;
         if (!IsExact)
-            return _fitting.Keep(before, AdoptWeights(before));
+            return _fitting.Keep(before, CreateFitFromWeights(before));
         if (Limits.PatientsPerCoefficient is { } min)
         {
             var patients = before.Find<PreparedInputs>()!.Patients;
             EventsPerVariableRule.Check(GetFormula(before).Method.Parameters, patients, min, "job.inputs");
         }
-        return Keep(before, new double[_getJob(before).Model.Layout.Length]);
+        return WithWeights(before, new double[_getJob(before).Model.Layout.Length]);
     }
 
     public Step? NextStep(AnalysisState state)
@@ -94,10 +94,10 @@ internal sealed class TrainedRegression : IAnalysis
         var fit = _fitting.Read(state);
         return fit.Stage switch
         {
-            FitStage.Moments => completedJob.Ask("moments", question) with { IsAboutFit = true },
+            FitStage.Moments => completedJob.CreateSumStep("moments", question) with { IsAboutFit = true },
             FitStage.Search =>
-                completedJob.Ask("fit", question) with { Iteration = fit.Search!.Sums + 1, Model = completedJob },
-            _ => completedJob.Ask(state.Sums == 0 ? "check" : "errors", question) with { IsAboutFit = true },
+                completedJob.CreateSumStep("fit", question) with { Iteration = fit.Search!.Sums + 1, Model = completedJob },
+            _ => completedJob.CreateSumStep(state.Sums == 0 ? "check" : "errors", question) with { IsAboutFit = true },
         };
     }
 
@@ -117,14 +117,14 @@ internal sealed class TrainedRegression : IAnalysis
                     + "time 0.",
                 "job.target.start", EntryTimesAdvice));
         var weights = formula.Weights.ToWeights(fit.Search!.Point, isPenalised: formula.Method.L2 > 0);
-        return Keep(state, weights) with { Loss = formula.Weights.ScaleLoss(fit.Search.MeanLoss) };
+        return WithWeights(state, weights) with { Loss = formula.Weights.ScaleLoss(fit.Search.MeanLoss) };
     }
 
     public JobResult Finish(AnalysisState state, JobResult result)
     {
         var completedJob = _getJob(state);
         var formula = GetFormula(state);
-        var fit = CanRequestSums ? _fitting.Read(state) : AdoptWeights(state);
+        var fit = CanRequestSums ? _fitting.Read(state) : CreateFitFromWeights(state);
         if (IsExact)
             result = result.WithWeights(completedJob, state.Weights);
         result = result with { Methods = [.. result.Methods, .. DescribeFit(completedJob, formula, fit.Search!)] };
@@ -136,7 +136,7 @@ internal sealed class TrainedRegression : IAnalysis
             RareGroup = state.Find<PreparedInputs>()?.RareGroup,
         };
         result = report.AddTerms(result);
-        if (!IsExact && finished.Estimates.HasErrors && formula.Model.Survival is null)
+        if (!IsExact && finished.Estimates.HasStandardErrors && formula.Model.Survival is null)
             result = result.Explain("After gradient steps, nothing checks whether the hospital is a confounder.");
         return IsExact && fit.Final is not null ? report.AddTests(result, testsTerms: true) : result;
     }
@@ -170,7 +170,7 @@ internal sealed class TrainedRegression : IAnalysis
 
     /// <summary>Runs at a hospital, before a later sum applies the weights of the fit.</summary>
     /// <exception cref="ManipulatedFitException">The patients contradict the weights.</exception>
-    internal void Judge(AnalysisState state, JobPatients patients)
+    internal void CheckForManipulation(AnalysisState state, JobPatients patients)
     {
         var formula = GetFormula(state);
         var fit = _fitting.Read(state);
@@ -220,10 +220,10 @@ internal sealed class TrainedRegression : IAnalysis
         return _job.Disclose(fit.MaxRounds) with { Sums = fit.Sums, IsExact = true };
     }
 
-    private Fit AdoptWeights(AnalysisState state)
+    private Fit CreateFitFromWeights(AnalysisState state)
     {
         var formula = GetFormula(state);
-        var point = formula.Weights.ToPoint([.. state.Weights.As(_getJob(state).Model.Layout).Parameters]);
+        var point = formula.Weights.ToFitParameters([.. state.Weights.As(_getJob(state).Model.Layout).Parameters]);
         var (centres, scales) = formula.Method.Scaled!;
         return new Fit(FitStage.Errors)
         {
@@ -232,7 +232,7 @@ internal sealed class TrainedRegression : IAnalysis
         };
     }
 
-    private AnalysisState Keep(AnalysisState state, double[] weights) =>
+    private AnalysisState WithWeights(AnalysisState state, double[] weights) =>
         state with { Weights = GlobalModel.Of(weights, element: _getJob(state).Model.Element) };
 
     private FitRemedies ListRemedies(MinimiserState search) => new(

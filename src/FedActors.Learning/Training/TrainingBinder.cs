@@ -28,9 +28,9 @@ internal static class TrainingBinder
         job = job with { Model = job.Model.With(declared) };
         if (job.Model.IsNetwork)
             NetworkInputs.RequireFit(job.Model, dictionary);
-        SettingFault.ThrowIfAny(ModelRules.FindFaults(job.Widen()));
+        SettingFault.ThrowIfAny(ModelRules.FindFaults(job.WithWidestDesign()));
         if (!job.Times.IsEmpty)
-            BaselineHazard.CheckTimes(job.Times, Expression.Read(dictionary.Find(declared.Target.Time)!), dictionary);
+            BaselineHazard.CheckTimes(job.Times, Expression.FromColumn(dictionary.Find(declared.Target.Time)!), dictionary);
         job = job with { Model = job.Model with { Encoders = ListEncoders(job) } };
 
         if (job.HasNoise && !job.Model.IsScript)
@@ -44,7 +44,7 @@ internal static class TrainingBinder
 
     /// <summary>The job as far as it is known without its dictionary. No node may run it.</summary>
     /// <exception cref="FaultException">The settings do not fit together, whatever the dictionary says.</exception>
-    public static TrainingJob Outline(TrainSettings settings, JobContext context)
+    public static TrainingJob BindWithoutDictionary(TrainSettings settings, JobContext context)
     {
         var job = CreateJob(settings, context);
         var hasOutcome = job.Model.Design.Target.Kind is not null;
@@ -60,8 +60,8 @@ internal static class TrainingBinder
 
         // Results lead with the chosen metric.
         var evaluation = settings.Evaluation;
-        var metrics = ModelRules.ListOwnMetrics(model, evaluation.Metrics)
-            .OrderBy(one => one.Name != evaluation.Metric);
+        var metrics = ModelRules.ListCustomMetrics(model, evaluation.Metrics)
+            .OrderBy(metric => metric.Name != evaluation.Metric);
         var job = new TrainingJob(context, model, settings.Training, evaluation with { Metrics = [.. metrics] })
         {
             Times = settings.Times,
@@ -75,7 +75,7 @@ internal static class TrainingBinder
         var target = model.IsScript
             ? DeclaredTarget.BindProgram(listed.Target, dictionary)
             : DeclaredTarget.Bind(listed.Target, dictionary);
-        if (listed.TakesAllColumns && dictionary.AddSources(target.Columns).Except(target.Columns).Any())
+        if (listed.TakesAllColumns && dictionary.WithSourceColumns(target.Columns).Except(target.Columns).Any())
             throw SettingFault.Refuse(InputFaults.MissingKey, "inputs",
                 "The target is a variable, and the columns that it reads would become inputs.", "List the inputs.");
         var design = model.Design with { Target = target };
@@ -92,7 +92,7 @@ internal static class TrainingBinder
         design = design.FillsMissing
             ? design with { Inputs = [.. listed.Declare(dictionary).Select(column => column.Name)] }
             : design with { Formula = RequirePlainTerms(design.Bind(dictionary), model.Kind).Text };
-        design = design.Declare(dictionary);
+        design = design.WithDeclarations(dictionary);
         if (design.Columns.IsEmpty)
             throw new FaultException(new Fault(AnalysisFaults.MissingColumn,
                 "No column is left to be an input of the model.", "job.inputs",
@@ -131,7 +131,7 @@ internal static class TrainingBinder
         if (job.IsDpAuto || model.IsNetwork)
             return job with { Model = model };
         // Skewed values lie at one end of their range. They need shorter steps than values around their mean.
-        var squaredLength = Math.Max(model.Features.Length, 1 + DataIndependentDefaults.BoundSquaredLength(scaled));
+        var squaredLength = Math.Max(model.Features.Length, 1 + DataIndependentDefaults.GetMaxSquaredNorm(scaled));
         job = job with { Model = model, Training = job.Training.Suit(model, squaredLength) };
         if (!job.Privacy.DerivesClip)
             return job;
@@ -145,18 +145,18 @@ internal static class TrainingBinder
         if (inherited.Length == 0)
         {
             if (!job.IsDecided && !job.Model.IsNetwork && job.Job.StartWeights is not null)
-                throw WarmStartMetadata.Refuse(
+                throw WarmStartMetadata.CreateFault(
                     "The job has start weights, but not the inputs that they were trained on.");
             return job;
         }
 
         var earlier = ReadInherited(inherited);
         if (!job.CanAdopt(earlier))
-            throw WarmStartMetadata.Refuse("The inputs of the earlier model are not those that the job asks for.");
+            throw WarmStartMetadata.CreateFault("The inputs of the earlier model are not those that the job asks for.");
         // dp-auto estimates the imputation values again, starting from the centres. Only a network keeps the earlier
         // ones.
         if (job.IsDpAuto && !job.Model.IsNetwork)
-            earlier = earlier with { Features = [.. earlier.Features.Select(one => one with { Fill = one.Centre })] };
+            earlier = earlier with { Features = [.. earlier.Features.Select(feature => feature with { Fill = feature.Centre })] };
         return job with { Model = job.Model.With(earlier) };
     }
 
@@ -168,7 +168,7 @@ internal static class TrainingBinder
         }
         catch (JsonException)
         {
-            throw WarmStartMetadata.Refuse("The description of the earlier model cannot be read.");
+            throw WarmStartMetadata.CreateFault("The description of the earlier model cannot be read.");
         }
     }
 }

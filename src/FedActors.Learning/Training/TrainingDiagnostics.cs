@@ -38,7 +38,7 @@ internal static class TrainingDiagnostics
 
         foreach (var fault in ConvergenceCheck.ListWarnings(job, iterations))
             result = result.Warn(fault.Number, $"{fault.What} {fault.Fix}");
-        var sampleSize = SampleSizeCheck.Measure(job, RoundSummary.CountInvited(rounds));
+        var sampleSize = SampleSizeCheck.TryCreate(job, RoundSummary.CountInvited(rounds));
         if (sampleSize?.Verdict != SampleSizeVerdict.TooFew || result.Metrics is not null)
             return result;
         return result.Warn(AnalysisFaults.NoiseCaveat, "The hospitals have not tested the model, and the patients were "
@@ -61,7 +61,7 @@ internal static class TrainingDiagnostics
         TrainingJob job, ImmutableArray<RoundRecord> rounds, Dictionary<int, Metrics> tests)
     {
         var declared = job.Evaluation.Metrics
-            .FirstOrDefault(metric => tests.Values.Any(test => test.FindOwn(metric) is not null));
+            .FirstOrDefault(metric => tests.Values.Any(test => test.FindCustom(metric) is not null));
         var shown = declared ?? Metric.ListFor(job.Model.Outcome).FirstOrDefault(Metric.Auto);
 
         var column = declared?.Name ?? TrainingPoint.FirstMetric;
@@ -69,7 +69,7 @@ internal static class TrainingDiagnostics
         foreach (var (round, loss) in rounds.Select(record => record.Loss).Append(double.NaN).Index())
         {
             var test = tests.GetValueOrDefault(round);
-            var metric = new NamedValue(column, test?.Of(shown) ?? double.NaN);
+            var metric = new NamedValue(column, test?.GetValue(shown) ?? double.NaN);
             if (double.IsFinite(loss) || test is not null)
                 points.Add(new TrainingPoint(round, loss, metric));
         }

@@ -20,7 +20,7 @@ internal static class TrainingEncoding
     {
         // Shared noise uses the grid of the code, and sums are in units of the clip.
         if (job.Privacy.IsDistributed)
-            return job.Noise!.ChooseCode(hospitals);
+            return job.Noise!.CreateEncoding(hospitals);
 
         var rules = job.SecureAggregation;
         var layout = job.Model.Layout;

@@ -42,7 +42,7 @@ public sealed class TrainingRequest(JobContext job)
     {
         var bound = TrainKind.Bind(declared);
         var model = bound.Model;
-        if (!earlier.Model.HasEncodersOf(model))
+        if (!earlier.Model.HasCompatibleEncoders(model))
             throw Refuse("The model to start from was trained on the numbers of another encoder.",
                 "Encode the images as its model.json says under encoders, and declare that encoder.");
         if (!model.IsScript && !bound.CanAdopt(earlier.Design))
@@ -50,7 +50,7 @@ public sealed class TrainingRequest(JobContext job)
                 "Give both jobs the same inputs or formula, and the same dictionary. With noise, the model needs all "
                     + "declared levels, and marks the missing values of the columns that declare a code for them.");
         var inherited = model.IsScript ? "" : ModelJson.Describe(earlier.Model).ToJsonString();
-        return new JobStart(weights.Hash, WarmStartMetadata.Write(inherited, result)!, NominalPatients: 0);
+        return new JobStart(weights.Hash, WarmStartMetadata.Serialize(inherited, result)!, NominalPatients: 0);
     }
 
     /// <summary>The weights of an earlier model, in the job's type of number.</summary>

@@ -24,7 +24,7 @@ public static class TrainingResults
         public string? TestedModel => result.Find<string>("testedModel");
 
         /// <summary>The model that the job has trained; null if it has none.</summary>
-        public ModelMetadata? ModelFacts => result.Model is { } model ? ModelJson.Read(model).ToFacts() : null;
+        public ModelMetadata? ModelFacts => result.Model is { } model ? ModelJson.Read(model).ToMetadata() : null;
 
         /// <summary>The last time until which a model of survival predicts risks; null for other results.</summary>
         public double? Horizon => BaselineHazard.Read(result.Model?["baseline"])?.Times[^1];

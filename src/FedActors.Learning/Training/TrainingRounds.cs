@@ -29,7 +29,7 @@ internal sealed class TrainingRounds(TrainingJob job, Func<AnalysisState, Traini
         {
             var weights = CountMaxWeights();
             var vectors = 1 + job.Steps.CreateStrategy().FirstState(1).Length;
-            var testLength = CountTests() > 0 ? new InterimTest(job.Widen(), GlobalModel.None).Length : 0;
+            var testLength = CountTests() > 0 ? new InterimTest(job.WithWidestDesign(), GlobalModel.None).Length : 0;
             return new MaxVectorLengths(testLength)
             {
                 InTraining = job.HasNoise && HasLayout ? job.StepLength : weights,
@@ -53,7 +53,7 @@ internal sealed class TrainingRounds(TrainingJob job, Func<AnalysisState, Traini
         var resolved = resolveJob(before);
         var layout = resolved.Model.Layout;
         var start = before.Weights.IsEmpty
-            ? GlobalModel.Of(layout.Start(resolved.Job.Terms.Seed).AsSpan(), element: layout.Element)
+            ? GlobalModel.Of(layout.CreateInitialParameters(resolved.Job.Terms.Seed).AsSpan(), element: layout.Element)
             : ZeroExcludedFeatures(resolved.Model, before.Weights);
         return before with { Weights = NextGlobalModel.For(resolved).Start(start) };
     }
@@ -64,7 +64,7 @@ internal sealed class TrainingRounds(TrainingJob job, Func<AnalysisState, Traini
         var trained = CountTrainedRounds(state);
         if (IsTestDue(state))
         {
-            var test = resolved.Ask("test", new InterimTest(resolved, state.Weights));
+            var test = resolved.CreateSumStep("test", new InterimTest(resolved, state.Weights));
             return trained > 0 ? test with { Model = resolved } : test;
         }
         if (IsFinished(state, trained))
@@ -137,12 +137,12 @@ internal sealed class TrainingRounds(TrainingJob job, Func<AnalysisState, Traini
         return GradientAndLoss.ReadLoss(job.Model, total / state.Find<NoisyCounts>()!.CountIn(sum));
     }
 
-    private int CountTests() => Enumerable.Range(0, job.Rounds + 1).Count(job.IsTestedAfter);
+    private int CountTests() => Enumerable.Range(0, job.Rounds + 1).Count(job.IsEvaluatedAfter);
 
     private bool IsTestDue(AnalysisState state)
     {
         var trained = CountTrainedRounds(state);
-        return state.Find<TestsSoFar>()?.LastRound != trained && resolveJob(state).IsTestedAfter(trained);
+        return state.Find<TestsSoFar>()?.LastRound != trained && resolveJob(state).IsEvaluatedAfter(trained);
     }
 
     private AnalysisState ApplyTestResult(TrainingJob resolved, AnalysisState state, DecryptedSum sum)
@@ -173,8 +173,8 @@ internal sealed class TrainingRounds(TrainingJob job, Func<AnalysisState, Traini
     {
         var selection = state.Find<ModelSelection>() ?? ModelSelection.None;
         var metric = resolved.Metric;
-        var cases = metrics.FindOwn(metric)?.Patients ?? metrics.N;
-        var best = selection.After(round, metrics.Of(metric), cases, metric, resolved.Evaluation.Keep);
+        var cases = metrics.FindCustom(metric)?.Patients ?? metrics.N;
+        var best = selection.After(round, metrics.GetValue(metric), cases, metric, resolved.Evaluation.Keep);
         state = state.With(best);
         var isNewBest = best.IsKept && best.Round == round;
         return isNewBest ? state.KeepWeights() : state;
@@ -201,7 +201,7 @@ internal sealed class TrainingRounds(TrainingJob job, Func<AnalysisState, Traini
     // A model has no layout if it is too large, or if earlier steps must still choose its features. The bound then
     // assumes that each column gets a missing-value indicator.
     private long CountMaxWeights() =>
-        HasLayout ? job.Model.Layout.Length : (long)TrainingLimits.WeightsOf(job.Widen().Model);
+        HasLayout ? job.Model.Layout.Length : (long)TrainingLimits.WeightsOf(job.WithWidestDesign().Model);
 
     private string DescribeWeights()
     {

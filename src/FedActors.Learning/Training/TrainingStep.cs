@@ -21,7 +21,7 @@ internal sealed record TrainingStep : Step
         Iteration = round;
         Model = job;
         Noise = job.Noise;
-        Patients = job.Persons;
+        Patients = job.PersonCount;
         WeightCap = job.SecureAggregation.WeightCap;
         FullWeight = job.Patients;
     }
@@ -51,12 +51,12 @@ internal sealed record TrainingStep : Step
     public override ValueTask<Readiness> PrepareAsync(IJobData data)
     {
         if (Job.HasNoise)
-            return AskForGradients(point: default).PrepareAsync(data);
+            return CreateGradientQuestion(point: default).PrepareAsync(data);
         return ((ITrainingData)data).Trainer.PrepareAsync(Job, default);
     }
 
     /// <summary>For DP-SGD: the query for each patient's gradient at these weights.</summary>
-    public IQuestion AskForGradients(ReadOnlyMemory<double> point)
+    public IQuestion CreateGradientQuestion(ReadOnlyMemory<double> point)
     {
         if (Job.Model.IsNetwork)
             return ModelQuestion.CreateNetworkStep(Job, point.ToArray, Job.Privacy.Clip, unit: Job.Privacy.Clip);
@@ -71,5 +71,5 @@ internal sealed record TrainingStep : Step
         new LocalUpdate(this, input).MakeUpdateAsync(encoded, cancellationToken);
 
     public override ImmutableArray<string> NameTensorsBeyond(DecodedSum sum) =>
-        Job.Model.Layout.NameTensors(sum.TensorsBeyond);
+        Job.Model.Layout.ListTensorNames(sum.TensorsBeyond);
 }

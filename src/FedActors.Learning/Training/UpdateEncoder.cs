@@ -93,12 +93,12 @@ internal sealed class UpdateEncoder(ModelLayout layout, UpdateEncoding encoding,
         ElementType element, ReadOnlySpan<byte> update, double factor, long weight, Span<byte> encoded)
     {
         var block = new double[Math.Min(Block, layout.Length)];
-        for (var at = 0; at < layout.Length; at += Block)
+        for (var index = 0; index < layout.Length; index += Block)
         {
-            var values = block.AsSpan(0, Math.Min(Block, layout.Length - at));
-            element.Read(update[element.Locate(at, values.Length)], values);
+            var values = block.AsSpan(0, Math.Min(Block, layout.Length - index));
+            element.Read(update[element.Locate(index, values.Length)], values);
             TensorPrimitives.Multiply(values, factor, values);
-            encoding.WriteValues(at, values, weight, encoded);
+            encoding.WriteValues(index, values, weight, encoded);
         }
     }
 }

@@ -102,11 +102,11 @@ internal sealed class CalibrationStage
         if (result.Metrics is not { } metrics)
             return result;
         if (CreateInput(state, hasSlope: false) is { Method: var method })
-            result = result.AddTerm(new Estimates(method, _intercept.Read(state)).Publish(0, "calibrationIntercept"))
+            result = result.AddTerm(new Estimates(method, _intercept.Read(state)).ToResultTerm(0, "calibrationIntercept"))
                 .AddLabel("calibrationIntercept", "Calibration intercept");
         var slope = new Estimates(CreateInput(state, hasSlope: true)!.Method, _slope.Read(state));
         // A test of "slope = 0" would mislead: the ideal is 1.
-        result = result.AddTerm(slope.Publish(slope.Method.Columns - 1, "calibrationSlope") with { P = null })
+        result = result.AddTerm(slope.ToResultTerm(slope.Method.Columns - 1, "calibrationSlope") with { P = null })
             .AddLabel("calibrationSlope", "Calibration slope");
         if (result.Terms.Any(term => term.StandardError is null))
             result = result.Warn(AnalysisFaults.EstimateMissing, "The calibration has no finite fit. The prediction is "

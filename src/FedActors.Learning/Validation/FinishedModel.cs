@@ -56,7 +56,7 @@ public sealed class FinishedModel
             return;
         }
         var model = TrainKind.Bind(planned).Model;
-        _model = model.With(model.Design.Reopen());
+        _model = model.With(model.Design.WithoutEstimatedValues());
         _description = ModelJson.Describe(_model).ToJsonString();
     }
 
@@ -67,7 +67,7 @@ public sealed class FinishedModel
     public ReadOnlyMemory<byte> Graph { get; }
 
     /// <summary>Null for a regression.</summary>
-    public ModelMetadata? Facts => _model?.ToFacts();
+    public ModelMetadata? Facts => _model?.ToMetadata();
 
     /// <summary>The variables that the model may use.</summary>
     public ImmutableArray<NamedExpression> Variables { get; }
@@ -103,7 +103,7 @@ public sealed class FinishedModel
         var own = new ValidateKind().ReadSettings(job) with { Prediction = null, Baseline = null };
         if (_model is not null)
         {
-            var outline = ModelJson.Describe(_model.With(_model.Design.Reopen()) with { Baseline = null });
+            var outline = ModelJson.Describe(_model.With(_model.Design.WithoutEstimatedValues()) with { Baseline = null });
             own = own with { Model = own.Model with { Description = outline.ToJsonString() } };
         }
         var terms = job.Terms.WithoutStart() with { StartFrom = origin };

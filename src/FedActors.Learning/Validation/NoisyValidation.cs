@@ -28,7 +28,7 @@ internal sealed class NoisyValidation : IAnalysis
     {
         if (settings.Thresholds is not null)
             throw NoiseFaults.RefuseUnproven("thresholds", "the net benefit", "Remove the key.");
-        if (validated.Finished is { Model.IsScript: true })
+        if (validated.TrainedJob is { Model.IsScript: true })
             throw NoiseFaults.RefuseUnproven("model.from", "the validation of a script",
                 "Train the model as a PyTorch network: docs/networks.md.");
         if (validated.Outcome is OutcomeKind.Survival or OutcomeKind.Labels)
@@ -37,7 +37,7 @@ internal sealed class NoisyValidation : IAnalysis
         _validated = validated;
         _threshold = settings.Evaluation.Threshold;
         validated.RequireRanges();
-        ImmutableArray<string>? reached = validated.Finished is null ? null : validated.Limits.Columns;
+        ImmutableArray<string>? reached = validated.TrainedJob is null ? null : validated.Limits.Columns;
         _cohort = new NoisyCohort(job, selection, RepeatedSum.PlanBudget(job, CountParts), MeasureNeed, reached)
         {
             Columns = validated.DeclareColumns(),
@@ -64,7 +64,7 @@ internal sealed class NoisyValidation : IAnalysis
     }
 
     public Step? NextStep(AnalysisState state) => state.Sums == 0
-        ? _cohort.Ask("count", CountParts, _cohort.CreateQuestion(Outcomes, () => new OutcomeCount()))
+        ? _cohort.CreateSumStep("count", CountParts, _cohort.CreateQuestion(Outcomes, () => new OutcomeCount()))
         : null;
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum) =>

@@ -39,6 +39,6 @@ public sealed class ValidateKind : AnalysisKind<ValidateSettings>
     }
 
     protected override IAnalysis Create(ValidateSettings settings, JobContext job) => job.HasNoise
-        ? new ValidationJob(settings, job).ComposeWithNoise()
-        : new ValidationJob(settings, job).Compose();
+        ? new ValidationJob(settings, job).CreatePrivateAnalysis()
+        : new ValidationJob(settings, job).CreateAnalysis();
 }

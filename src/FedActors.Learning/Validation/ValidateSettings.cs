@@ -82,7 +82,7 @@ public sealed record FinishedModelSettings : IFinishedSection
     public ImmutableArray<string> Settings { get; init; } = [];
 
     /// <inheritdoc/>
-    public ModelMetadata? ReadModel() => Description is null ? null : ModelJson.Parse(Description).ToFacts();
+    public ModelMetadata? ReadModel() => Description is null ? null : ModelJson.Parse(Description).ToMetadata();
 
     public IScriptSection WithScript(TrainingScript script) =>
         this with { Run = script.Run, Settings = script.Settings };

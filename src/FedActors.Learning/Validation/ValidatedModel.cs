@@ -52,11 +52,11 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
 
     public OutcomeKind Outcome => _job.Model.Outcome;
 
-    public TrainingJob Finished => _job;
+    public TrainingJob TrainedJob => _job;
 
     public EvaluationGoal Goal => _job.Goal with { Baseline = _describedModel.Baseline };
 
-    public TestSubgroups Subgroups => _job.Subgroups;
+    public EvaluationSubgroups Subgroups => _job.Subgroups;
 
     public IJobModel Model => _job;
 
@@ -79,8 +79,8 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
             return null;
         var trained = ModelJson.Read(description);
         var design = trained.Design;
-        var isSame = design.Completes(_describedModel.Design) && trained.HasWeightsOf(_describedModel.With(design));
-        return isSame ? WarmStartMetadata.Write(description.ToJsonString(), earlier) : null;
+        var isSame = design.IsCompletionOf(_describedModel.Design) && trained.HasCompatibleWeights(_describedModel.With(design));
+        return isSame ? WarmStartMetadata.Serialize(description.ToJsonString(), earlier) : null;
     }
 
     // The same rows as ModelRows.Usable leaves to a trainer.
@@ -88,7 +88,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
     {
         if (Outcome == OutcomeKind.Survival)
             selection.Need(Key, new SurvivalOutcome(
-                Target.Start is { } start ? Read(start) : null, Read(Target.Time), Read(Target.Event)));
+                Target.Start is { } start ? ReadColumn(start) : null, ReadColumn(Target.Time), ReadColumn(Target.Event)));
         else
             AddTarget(selection);
         _design.Matrix.SelectRows(selection);
@@ -100,13 +100,13 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
     public QueryColumns DeclareColumns() => ModelQuestion.DeclareColumns(_job);
 
     public PrivateQuestion CreateQuestion(AnalysisState state, NoisyTest evaluationSettings, QueryColumns columns) =>
-        ModelQuestion.CreateTest(_job, state.Weights, evaluationSettings) with { Columns = columns };
+        ModelQuestion.CreateEvaluation(_job, state.Weights, evaluationSettings) with { Columns = columns };
 
     public ValueRange RequireRanges()
     {
         if (Outcome != OutcomeKind.Real)
             return ValueRange.YesOrNo;
-        NoisyCohort.RequireRange(Read(Target.Column), Key);
+        NoisyCohort.RequireRange(ReadColumn(Target.Column), Key);
         var (low, high) = _job.FindTargetRange()!.Value;
         return new ValueRange(low, high);
     }
@@ -119,7 +119,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
             var column = input.Value.Column!;
             if (!(_dictionary.Find(column.Name) ?? column).Values.Except(_design.ListValues(column)).Any())
                 continue;
-            var substitute = matrix.IsMarked(input) ? "missing" : $"'{matrix.NameReference(input)}'";
+            var substitute = matrix.HasMissingIndicator(input) ? "missing" : $"'{matrix.GetReferenceLevelName(input)}'";
             result = result.Warn(AnalysisFaults.InputsChanged,
                 $"The model does not know all values of '{column.Name}'. The others count as {substitute}.",
                 column.Name);
@@ -144,7 +144,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
             Threshold = evaluationSettings.Threshold,
             Specificity = evaluationSettings.Specificity,
             MinimumPatients = evaluationSettings.MinimumPatients,
-            Metrics = ModelRules.ListOwnMetrics(model, evaluationSettings.Metrics),
+            Metrics = ModelRules.ListCustomMetrics(model, evaluationSettings.Metrics),
             Subgroups = settings.Subgroups,
             HeldOut = 0,
         };
@@ -198,18 +198,18 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
         foreach (var encoded in _job.Model.Encoders)
             RequireSameEncoder(encoded);
         if (_describedModel.Baseline is { } baseline)
-            BaselineHazard.CheckTimes(baseline.Times, Read(Target.Time), _dictionary);
+            BaselineHazard.CheckTimes(baseline.Times, ReadColumn(Target.Time), _dictionary);
     }
 
     private void AddTarget(Selection selection)
     {
-        foreach (var target in Target.Columns.Select(Read))
+        foreach (var target in Target.Columns.Select(ReadColumn))
         {
-            selection.Need(Key, target);
+            selection.Require(Key, target);
             selection.Outcome ??= target;
             selection.Count(new Grouping(Key, new Variable(target)) { Role = GroupRole.Outcome });
             var classes = target.Levels.Select(Target.Classes.Contains).ToList();
-            selection.Refuse(target.Test(value => !IsKnown(value, classes)), Key,
+            selection.AddValueRule(target.ToCondition(value => !IsValidTargetValue(value, classes)), Key,
                 $"The target '{target.Name}' has values that the model does not know.",
                 "Leave them out with job.where.");
             if (Outcome == OutcomeKind.Binary)
@@ -217,7 +217,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
         }
     }
 
-    private bool IsKnown(double value, List<bool> classes) => Outcome switch
+    private bool IsValidTargetValue(double value, List<bool> classes) => Outcome switch
     {
         OutcomeKind.Class => classes.ElementAtOrDefault((int)value),
         OutcomeKind.Real => classes.Count == 0,
@@ -232,7 +232,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
             RequireSameUnit(input.Name, input.Unit);
             return;
         }
-        var declared = Declare(input.Name);
+        var declared = RequireColumn(input.Name);
         // A plain input may get new levels, which are imputed with a warning. In a formula, a comparison would
         // silently be false for a new level.
         var acceptsDeclaredValues = _design.Inputs.Contains(input.Name) || !declared.Values.Except(input.Values).Any();
@@ -253,7 +253,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
             ColumnSemantics.Of(declared with { Encoder = encoded.Encoder }).RequireSame(declared);
     }
 
-    private DeclaredColumn Declare(string column) => _dictionary.Require(column, $"job.{Key}");
+    private DeclaredColumn RequireColumn(string column) => _dictionary.Require(column, $"job.{Key}");
 
-    private Expression Read(string column) => Expression.Read(Declare(column));
+    private Expression ReadColumn(string column) => Expression.FromColumn(RequireColumn(column));
 }

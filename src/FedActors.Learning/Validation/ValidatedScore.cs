@@ -44,7 +44,7 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
     {
         _job = job;
         _columns = settings.PredictionColumns;
-        settings = AddEarlierScore(settings, job);
+        settings = WithEarlierScore(settings, job);
         if (settings.Prediction is not { } prediction)
             throw SettingFault.Refuse(InputFaults.MissingKey, "prediction", "Nothing says what to validate.",
                 "Write prediction = \"plogis(-5 + 0.04 * age)\", or model.from = RESULT-FOLDER.");
@@ -67,14 +67,14 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
         CheckBaseline();
         var parts = _classes.IsEmpty ? [prediction] : ExpressionText.ListArguments(prediction, Score.Several);
         if (!_classes.IsEmpty && (_classes.Length < 2 || parts.Length != _classes.Length - 1))
-            throw RefuseDamage();
+            throw CreateDamagedModelFault();
         _predictions = Array.ConvertAll(parts, part => ExpressionText.Read(part, "prediction", dictionary));
         _text = _classes.IsEmpty ? _predictions[0].Name : ExpressionText.Normalise(prediction);
-        Subgroups = new TestSubgroups(settings.Subgroups, ValidateSettings.SubgroupsKey, job, TargetColumns);
+        Subgroups = new EvaluationSubgroups(settings.Subgroups, ValidateSettings.SubgroupsKey, job, TargetColumns);
         CheckValueKinds();
     }
 
-    public TrainingJob? Finished => null;
+    public TrainingJob? TrainedJob => null;
 
     public IWarmStart WarmStart => this;
 
@@ -88,7 +88,7 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
 
     public EvaluationGoal Goal => new(new TargetPlan { Kind = Outcome, Classes = _classes }) { Baseline = _baseline };
 
-    public TestSubgroups Subgroups { get; }
+    public EvaluationSubgroups Subgroups { get; }
 
     public AnalysisLimits Limits => new(MaxRounds: 0) { Work = ["tests a prediction"] };
 
@@ -98,30 +98,30 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
     {
         var declared = _columns.Select(column => column.Name).ToHashSet();
         return earlier.Score is { } score && score.Columns.All(column => declared.Contains(column.Name))
-            ? WarmStartMetadata.Write(SettingsJson.Write(score), earlier)
+            ? WarmStartMetadata.Serialize(SettingsJson.Write(score), earlier)
             : null;
     }
 
     public void AddTo(Selection selection)
     {
         if (_survival is null)
-            selection.Need("target", _target);
+            selection.Require("target", _target);
         else
             selection.Need("target", _survival);
         selection.Outcome = _target;
-        selection.Need("prediction", _predictions.Select(part => part with { Reason = "no prediction" }));
+        selection.Require("prediction", _predictions.Select(part => part with { Reason = "no prediction" }));
         if (_survival is null)
             selection.Count(new Grouping("target", new Variable(_target)) { Role = GroupRole.Outcome });
         if (Outcome == OutcomeKind.Class)
-            selection.Refuse(_target.Test(level => FindClass(level) < 0), "target",
+            selection.AddValueRule(_target.ToCondition(level => FindClass(level) < 0), "target",
                 $"The target '{_target.Name}' has values that the model does not know.",
                 "Leave them out with job.where.");
         if (Outcome != OutcomeKind.Binary)
             return;
         selection.Event = _target;
-        selection.Refuse(_target.Test(value => value is not (0 or 1)), "target",
+        selection.AddValueRule(_target.ToCondition(value => value is not (0 or 1)), "target",
             $"The target '{_target.Name}' has other values than 0 and 1.", "Correct the dictionary.");
-        selection.Refuse(_predictions[0].Test(risk => risk is < 0 or > 1), "prediction",
+        selection.AddValueRule(_predictions[0].ToCondition(risk => risk is < 0 or > 1), "prediction",
             "The target is yes or no, but some predictions are not between 0 and 1.",
             "Give a risk. Write plogis(...) around a linear predictor, and divide a percentage by 100.");
     }
@@ -166,7 +166,7 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
 
     // Fills in the score of the earlier job. Until a hospital has supplied that score, uses a placeholder expression
     // that reads the same columns.
-    private static ValidateSettings AddEarlierScore(ValidateSettings settings, JobContext job)
+    private static ValidateSettings WithEarlierScore(ValidateSettings settings, JobContext job)
     {
         if (job.Terms.StartFrom is null || settings.PredictionColumns.IsEmpty)
             return settings;
@@ -183,7 +183,7 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
         return settings with { Prediction = placeholder };
     }
 
-    private static FaultException RefuseDamage() => SettingFault.Refuse(JobFaults.NoModelToStartFrom, "model.from",
+    private static FaultException CreateDamagedModelFault() => SettingFault.Refuse(JobFaults.NoModelToStartFrom, "model.from",
         "The description of the model is damaged.", "Name the folder of a result.");
 
     private double FindClass(double level) => level < 0 ? -1 : _classes.IndexOf(_target.Levels[(int)level]);
@@ -215,7 +215,7 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
         if (_baseline is null)
             return;
         if (_survival is null || !_baseline.IsWellFormed())
-            throw RefuseDamage();
+            throw CreateDamagedModelFault();
         BaselineHazard.CheckTimes(_baseline.Times, _survival.Time, _job.Columns);
     }
 

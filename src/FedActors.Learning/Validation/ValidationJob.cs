@@ -50,13 +50,13 @@ internal sealed class ValidationJob
         _decisionThresholds = ReadDecisionThresholds(settings.Thresholds);
     }
 
-    public AnalysisSequence ComposeWithNoise() =>
+    public AnalysisSequence CreatePrivateAnalysis() =>
         new(new NoisyValidation(_settings, _job, _subject, _selection).ListParts().Append(DeclareSubgroups()));
 
-    public AnalysisSequence Compose()
+    public AnalysisSequence CreateAnalysis()
     {
         var cohort =
-            new CohortCountStage(_job, _selection, _subject.Finished is null ? null : _subject.Limits.Columns);
+            new CohortCountStage(_job, _selection, _subject.TrainedJob is null ? null : _subject.Limits.Columns);
         return new AnalysisSequence(ListExactParts(cohort).Prepend(cohort));
     }
 
@@ -70,23 +70,23 @@ internal sealed class ValidationJob
             yield return new OutcomeRangeStage(_job, state => _subject.CreatePredictor(state, _selection));
             yield return new PredictionEvaluationStage(_job, CreateModel, FindObstacle)
             {
-                MaxVectorLengths = EvaluationQuestion.MeasureMaxLengths(_subject.Goal.Target, [.. _decisionThresholds]),
+                MaxVectorLengths = EvaluationQuestion.GetMaxVectorLengths(_subject.Goal.Target, [.. _decisionThresholds]),
             };
         }
 
-        if (_subject.Finished is { Model.IsBuiltIn: false })
+        if (_subject.TrainedJob is { Model.IsBuiltIn: false })
             yield return new PublicationStage(new AnalysisLimits(MaxRounds: 0),
                 (state, result) => FinalPredictions.WarnOfUntested(result, state, cohort.Read(state).Used));
         if (_subject.Outcome is OutcomeKind.Binary or OutcomeKind.Real or OutcomeKind.Survival)
             yield return new AnalysisSequence(
                 new CalibrationStage(_job, cohort, _subject.Outcome, _subject.Goal.Target, CreateModel)
                     .ListParts());
-        if (_subject.Finished is { Evaluation.Metrics.IsEmpty: false } finished)
+        if (_subject.TrainedJob is { Evaluation.Metrics.IsEmpty: false } finished)
             yield return new CustomMetricsStage(finished, _ => finished);
         yield return new SubgroupEvaluationStage(_job, _subject.Subgroups, _subject.Goal.Target, CreateModel)
         {
-            OwnMetrics = _subject.Finished?.OwnMetrics ?? _evaluation.Metrics,
-            OwnSumsIn = state => _subject.Finished is { } model ? CustomMetricsStage.Read(model, state) : [],
+            CustomMetrics = _subject.TrainedJob?.OwnMetrics ?? _evaluation.Metrics,
+            GetCustomSums = state => _subject.TrainedJob is { } model ? CustomMetricsStage.Read(model, state) : [],
         };
     }
 
@@ -137,10 +137,10 @@ internal interface IValidationSubject : IAnalysis
 
     EvaluationGoal Goal { get; }
 
-    TestSubgroups Subgroups { get; }
+    EvaluationSubgroups Subgroups { get; }
 
     /// <summary>Null if the prediction is an expression.</summary>
-    TrainingJob? Finished { get; }
+    TrainingJob? TrainedJob { get; }
 
     /// <summary>Adds the values that it needs, and the groups of its outcome.</summary>
     void AddTo(Selection selection);

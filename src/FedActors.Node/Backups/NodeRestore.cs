@@ -21,21 +21,21 @@ namespace FedActors.Node.Backups;
 /// <param name="person">Who restores, for the record of releases.</param>
 public sealed class NodeRestore(string nodeFile, string person, TimeProvider clock)
 {
-    private const string Database = DatabaseCopy.FileName;
+    private const string DatabaseFileName = DatabaseCopy.FileName;
 
     // Everything in a data folder that belongs to one history.
-    private static readonly string[] State =
+    private static readonly string[] StateEntries =
     [
         "studies", "releases.jsonl", "releases.head", "results", JobFolder.Name, "holdout-key", "patients.json",
-        Database, $"{Database}-wal", $"{Database}-shm",
+        DatabaseFileName, $"{DatabaseFileName}-wal", $"{DatabaseFileName}-shm",
     ];
 
     private readonly List<string> _notes = [];
     private readonly List<string> _newSettings = [];
-    private readonly string _aside = $"replaced-{clock.GetUtcNow():yyyyMMdd-HHmmss-fff}";
+    private readonly string _replacedFolderName = $"replaced-{clock.GetUtcNow():yyyyMMdd-HHmmss-fff}";
 
     /// <summary>Whether the node may have state already.</summary>
-    public bool Replaces { get; init; }
+    public bool MayReplaceState { get; init; }
 
     /// <summary>Whether the database on the server has survived, and stays as it is.</summary>
     public bool KeepsDatabase { get; init; }
@@ -54,10 +54,10 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
             var node = ReadNode(backup, manifest);
             PrivateFile.MakeFolder(node.Data);
             using var folderLock = FolderLock.Hold(node.Data)
-                ?? throw Refuse("The node is running.", node.Data, "Stop it, and repeat the command.");
+                ?? throw CreateRefusal("The node is running.", node.Data, "Stop it, and repeat the command.");
             BackupFolder.DeleteLeftovers(NodeBackup.Locate(nodeFile, "."));
             var keepsLedger = HasNewerLedger(node, backup);
-            var conflictingPaths = ListInTheWay(node, backup, keepsLedger);
+            var conflictingPaths = ListConflictingPaths(node, backup, keepsLedger);
             var ledgerSequence =
                 ReadLedger(keepsLedger ? node.Hospital!.Privacy!.Ledger : backup.Ledger)?.Head.Sequence;
             if (node.Hospital is not null)
@@ -87,7 +87,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
     {
         try
         {
-            return Directory.CreateDirectory(NodeFile.ReadPlaces(nodeFile).Data).FullName;
+            return Directory.CreateDirectory(NodeFile.ReadPaths(nodeFile).Data).FullName;
         }
         catch (FaultException)
         {
@@ -102,16 +102,16 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         RestoreSetting(backup.NodeFile, nodeFile);
         foreach (var (index, path) in manifest.Settings.Index())
             RestoreSetting(backup.LocateSetting(index), NodeBackup.Locate(nodeFile, path));
-        var node = NodeFile.ReadPlaces(nodeFile);
+        var node = NodeFile.ReadPaths(nodeFile);
         RequireSameMember(manifest);
         if (node.Storage.Provider != manifest.Storage)
-            throw Refuse($"The backup has a database of {EnumNames.Of(manifest.Storage)}.", $"{nodeFile}: node.storage",
+            throw CreateRefusal($"The backup has a database of {EnumNames.Of(manifest.Storage)}.", $"{nodeFile}: node.storage",
                 "Use the same provider. A restore does not convert a database.");
         if (File.Exists(backup.Ledger) != (node.Hospital?.Privacy is not null))
-            throw Refuse("Only one of backup and node file has a privacy ledger.", $"{nodeFile}: node.hospital.privacy",
+            throw CreateRefusal("Only one of backup and node file has a privacy ledger.", $"{nodeFile}: node.hospital.privacy",
                 "Move the node file away. The restore then writes the backup's own.");
         if (KeepsDatabase && node.Storage.Postgresql is null)
-            throw Refuse("The node has no database on a server.", "--keep-database", "Leave the option out.");
+            throw CreateRefusal("The node has no database on a server.", "--keep-database", "Leave the option out.");
         return node;
     }
 
@@ -123,7 +123,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         var identity = new IdentityFolder(NodeBackup.Locate(nodeFile, folder));
         var hasOtherOwner = File.Exists(identity.KeyFile) && identity.ReadOwner() != manifest.Owner;
         if (hasOtherOwner || settings.GetValueOrDefault("node.role") != EnumNames.Of(manifest.Owner.Role))
-            throw Refuse($"The backup belongs to '{manifest.Owner.Name}', and this node is another member.", nodeFile,
+            throw CreateRefusal($"The backup belongs to '{manifest.Owner.Name}', and this node is another member.", nodeFile,
                 "Give the right backup. Or give --config a path in an empty folder.");
     }
 
@@ -144,26 +144,26 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
     {
         if (node.Hospital?.Privacy is not { Ledger: var path } || ReadLedger(path) is not { } currentLedger)
             return false;
-        if (Contains(path, ReadLedger(backup.Ledger)!.Head))
+        if (LedgerContainsHead(path, ReadLedger(backup.Ledger)!.Head))
         {
             _notes.Add($"{path} has all records of the backup's ledger, and was kept.");
             return true;
         }
-        if (Contains(backup.Ledger, currentLedger.Head) || currentLedger.Spent == default)
+        if (LedgerContainsHead(backup.Ledger, currentLedger.Head) || currentLedger.Spent == default)
             return false;
-        throw Refuse(
+        throw CreateRefusal(
             $"This ledger has spent {currentLedger.Spent}, and has other records than that of the backup.", path,
             "Move it to an archive, and repeat the command. If it belongs to the same patients, add this amount to the "
                 + "reconciliation with --epsilon and --delta.");
     }
 
-    private List<string> ListInTheWay(NodeOptions node, BackupFolder backup, bool keepsLedger)
+    private List<string> ListConflictingPaths(NodeOptions node, BackupFolder backup, bool keepsLedger)
     {
         if (node.Storage.Postgresql is { } server && !KeepsDatabase && !PostgresDatabase.IsEmpty(server))
-            throw Refuse($"The database '{server.Database}' has tables.", server.Place,
+            throw CreateRefusal($"The database '{server.Database}' has tables.", server.Place,
                 "If it has survived, add --keep-database. Else stop all of its nodes, "
                     + "and give them an empty database.");
-        var paths = State.Select(name => Path.Combine(node.Data, name)).ToList();
+        var paths = StateEntries.Select(name => Path.Combine(node.Data, name)).ToList();
         if (node.Hospital?.Privacy is { Ledger: var ledger })
         {
             var key = HoldoutKeyFile.BesideLedger(ledger);
@@ -173,8 +173,8 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
                 paths.Add(key);
         }
         paths.RemoveAll(path => !Path.Exists(path));
-        if (paths.Count > 0 && !Replaces && !new UnfinishedRestore(node.Data).IsMarked)
-            throw Refuse("The node has state already, which may be newer than the backup.", paths[0],
+        if (paths.Count > 0 && !MayReplaceState && !new UnfinishedRestore(node.Data).IsMarked)
+            throw CreateRefusal("The node has state already, which may be newer than the backup.", paths[0],
                 "To go back to the backup, add --replace. The present state is then moved aside, not deleted.");
         return paths;
     }
@@ -202,10 +202,10 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         if (node.Storage.Postgresql is { } server && !KeepsDatabase)
             DatabaseCopy.Load(backup.Database, server);
         MoveAside(node, conflictingPaths);
-        foreach (var name in State)
+        foreach (var name in StateEntries)
             BackupFolder.Copy(Path.Combine(backup.Data, name), Path.Combine(node.Data, name));
         if (node.Storage.Postgresql is null)
-            BackupFolder.Copy(backup.Database, Path.Combine(node.Data, Database));
+            BackupFolder.Copy(backup.Database, Path.Combine(node.Data, DatabaseFileName));
         if (node.Hospital?.Privacy is { Ledger: var ledger })
         {
             CopyIfMissing(HoldoutKeyFile.BesideLedger(backup.Ledger), HoldoutKeyFile.BesideLedger(ledger));
@@ -223,7 +223,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
     {
         if (paths.Count == 0)
             return;
-        var folder = Path.Combine(node.Data, _aside);
+        var folder = Path.Combine(node.Data, _replacedFolderName);
         PrivateFile.MakeFolder(folder);
         foreach (var path in paths)
         {
@@ -245,7 +245,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
     // Up to the first damaged record. A reconciliation mends the rest.
     private static PrivacyLedger? ReadLedger(string path) => LedgerContents.Of(path).Ledger;
 
-    private static bool Contains(string ledger, LedgerHead head)
+    private static bool LedgerContainsHead(string ledger, LedgerHead head)
     {
         using var file = File.OpenRead(ledger);
         return LedgerContents.Of(file, until: head.Sequence).Ledger?.Head == head;
@@ -254,6 +254,6 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
     private static bool HasSameBytes(string copy, string path) =>
         File.Exists(path) && File.ReadAllBytes(copy).AsSpan().SequenceEqual(File.ReadAllBytes(path));
 
-    private static FaultException Refuse(string what, string where, string fix) =>
+    private static FaultException CreateRefusal(string what, string where, string fix) =>
         new(new Fault(NodeFaults.RestoreRefused, $"{what} Nothing was replaced.", where, fix));
 }

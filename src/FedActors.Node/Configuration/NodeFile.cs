@@ -26,7 +26,7 @@ public static class NodeFile
     /// <summary>Reads where a node keeps its files. Its datasets and environments may be faulty or missing, as
     /// after the loss of a disk. Do not use them.</summary>
     /// <exception cref="FaultException">The file has other faults.</exception>
-    public static NodeOptions ReadPlaces(string path) =>
+    public static NodeOptions ReadPaths(string path) =>
         Read(path, overrides: [], onLogFormat: null,
             ignoredSections: ["node.hospital.datasets", "node.hospital.environments"]);
 
@@ -74,7 +74,7 @@ public static class NodeFile
                 "A hub with several nodes needs a database server, because its nodes share one journal.",
                 "storage.provider", "Set provider = postgresql, with the same database for every node of the hub.");
         if (options.Hub is { Address: { } address } hub
-            && hub.PortTakenTwice(address, options.File) is { } portConflict)
+            && hub.FindPortConflict(address, options.File) is { } portConflict)
             faults.Add(portConflict);
     }
 

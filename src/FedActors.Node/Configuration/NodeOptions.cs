@@ -91,28 +91,28 @@ public sealed record HubNodeOptions(
     public long KeptSumBytes { get; init; } = HubContext.DefaultKeptSumBytes;
 
     // On Linux, only root may listen on ports below this one.
-    private const int FirstFreePort = 1024;
+    private const int FirstUnprivilegedPort = 1024;
     private const int DefaultManagementPort = 7072;
 
     /// <summary>The management port if hospitals connect to <paramref name="address"/>; 0 if it is off.</summary>
-    public int ManagementPortBeside(HostPort address)
+    public int GetManagementPort(HostPort address)
     {
         if (Management is null)
             return 0;
-        return Management.Port ?? (address.Port < FirstFreePort ? DefaultManagementPort : address.Port + 1);
+        return Management.Port ?? (address.Port < FirstUnprivilegedPort ? DefaultManagementPort : address.Port + 1);
     }
 
     /// <summary>A fault if two services would use the same port; else null.</summary>
     /// <param name="file">The path of the node file, for the fault.</param>
-    public Fault? PortTakenTwice(HostPort address, string file)
+    public Fault? FindPortConflict(HostPort address, string file)
     {
         (int Port, string Key)[] ports =
         [
-            (address.Port, "address"), (ManagementPortBeside(address), "management.port"),
+            (address.Port, "address"), (GetManagementPort(address), "management.port"),
             (Cluster?.Self.Port ?? 0, "cluster.self"),
         ];
-        var conflict = ports.GroupBy(one => one.Port, one => one.Key)
-            .FirstOrDefault(one => one.Key > 0 && one.Count() > 1);
+        var conflict = ports.GroupBy(item => item.Port, item => item.Key)
+            .FirstOrDefault(grouping => grouping.Key > 0 && grouping.Count() > 1);
         return conflict is null ? null : new Fault(NodeFaults.PortTakenTwice,
             $"Port {conflict.Key} is set for {string.Join(" and for ", conflict)}.",
             $"{file}: node.hub.{conflict.Last()}",
@@ -121,5 +121,5 @@ public sealed record HubNodeOptions(
     }
 
     /// <summary>The address to listen on if hospitals connect to <paramref name="address"/>.</summary>
-    public string ListenBeside(HostPort address) => Listen.Length > 0 ? Listen : address.Host;
+    public string GetListenAddress(HostPort address) => Listen.Length > 0 ? Listen : address.Host;
 }

@@ -31,7 +31,7 @@ internal sealed class ClockDiagnostics(DoctorReport report, TimeProvider clock)
     }
 
     /// <summary>Judges the time that another machine has just sent. If this clock is behind by more than
-    /// <see cref="Certificates.Slack"/>, it rejects new certificates.</summary>
+    /// <see cref="Certificates.ClockSkewTolerance"/>, it rejects new certificates.</summary>
     /// <param name="asked">When the request was sent, by this clock.</param>
     /// <param name="said">The other machine's time in its answer.</param>
     public void Compare(string whose, DateTimeOffset asked, DateTimeOffset said)
@@ -42,7 +42,7 @@ internal sealed class ClockDiagnostics(DoctorReport report, TimeProvider clock)
         if (skew <= MaxSkew)
             report.Add(check, Describe(offset));
         else
-            report.Add(check, skew > Certificates.Slack ? Health.Fail : Health.Warn, Describe(offset),
+            report.Add(check, skew > Certificates.ClockSkewTolerance ? Health.Fail : Health.Warn, Describe(offset),
                 HospitalFaults.ClockOff, "Find out which of the two machines has the wrong time, and set its clock. "
                     + "Certificates are checked against it.");
     }

@@ -25,7 +25,7 @@ internal sealed class HospitalDiagnostics(DoctorReport report, NodeOptions optio
             "studies", new StudyLogFile(options.Data).ReadOrThrow, read => $"{read.Studies.Count()} have arrived");
         foreach (var study in studyLog?.Studies ?? [])
             CheckStudy(study);
-        if (studyLog?.FindOldCopy(clock.GetUtcNow()) is { } oldCopy)
+        if (studyLog?.FindRollbackFault(clock.GetUtcNow()) is { } oldCopy)
             report.Fail("old copy", [oldCopy]);
         if (studyLog?.Incidents.Open is [_, ..] incidents)
             report.Fail("incidents", [.. incidents.Select(incident => incident.ToFault())]);
@@ -73,7 +73,7 @@ internal sealed class HospitalDiagnostics(DoctorReport report, NodeOptions optio
         if (verdict != Protocol.Studies.Verdict.Approved)
             return;
         var approval = study.Approval!;
-        if (File.Exists(Path.Combine(HospitalPatients.LocateSnapshots(node).Path, $"{approval.Snapshot}.rows")))
+        if (File.Exists(Path.Combine(HospitalPatients.GetSnapshotFolder(node).Path, $"{approval.Snapshot}.rows")))
             report.Add(check, $"its jobs use the {approval.Patients} patients of {approval.At:yyyy-MM-dd}");
         else
             report.Add(check, Health.Fail, "its snapshot is missing", DataFaults.SnapshotLost,
@@ -121,7 +121,7 @@ internal sealed class HospitalDiagnostics(DoctorReport report, NodeOptions optio
             throw new FaultException(new PrivacyRefusal.LedgerOfAnotherScope(policy.Scope, ledger.Scope).ToFault(path));
         if (studyLog?.Scope?.Scope.FindChange(ledger) is { } change)
             throw new FaultException(change);
-        if (studyLog?.FindUnreconciled(ledger.ReconciledAt) is { } unreconciled)
+        if (studyLog?.FindReconciliationFault(ledger.ReconciledAt) is { } unreconciled)
             throw new FaultException(unreconciled);
         // A running node holds the ledger's lock, so the ledger is only read then.
         if (isRunning)

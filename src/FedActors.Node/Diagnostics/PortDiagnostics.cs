@@ -25,12 +25,12 @@ internal sealed class PortDiagnostics(DoctorReport report, bool isRunning)
         // A node that is only an aggregator has no hospitals' port, but it has a management port.
         if (hub.Cluster is null || hub.Cluster.Roles.Contains(ClusterRole.Coordinating))
         {
-            if (hub.PortTakenTwice(address, options.File) is { } taken)
+            if (hub.FindPortConflict(address, options.File) is { } taken)
                 report.Fail("ports", taken);
-            CheckPort("hospitals' port", hub.ListenBeside(address), address.Port);
+            CheckPort("hospitals' port", hub.GetListenAddress(address), address.Port);
         }
         if (hub.Management is { } management)
-            CheckManagement(management.Listen, hub.ManagementPortBeside(address), "node.hub");
+            CheckManagement(management.Listen, hub.GetManagementPort(address), "node.hub");
     }
 
     public void CheckHospital(HospitalOptions hospital)

@@ -43,6 +43,6 @@ internal static class AdmissionWait
         {
             return away.Faults[0];
         }
-        return folder.IsWaiting ? MemberIdentity.ExplainWaiting(folder) : null;
+        return folder.IsWaiting ? MemberIdentity.CreateNotAdmittedFault(folder) : null;
     }
 }

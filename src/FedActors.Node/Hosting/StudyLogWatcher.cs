@@ -24,23 +24,23 @@ internal sealed class StudyLogWatcher(HospitalRole hospital, TimeProvider clock,
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
     private readonly RuleChangeMonitor _rules = new(hospital.Started, hospital.StudyLog, clock);
-    private readonly Lock _looking = new();
+    private readonly Lock _pollLock = new();
     private Timer? _timer;
     private FileSystemWatcher? _watcher;
     private StudyLog? _studyLog;
     private long _releasedBytes;
     private int _unannouncedPolls;
     private int _quietPolls;
-    private long _logged;
-    private long _saved;
+    private long _lastLoggedEntry;
+    private long _savedBookmark;
     private FaultNumber? _problem;
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        _logged = _saved = hospital.StudyLog.Logged.Read();
-        Look();
+        _lastLoggedEntry = _savedBookmark = hospital.StudyLog.Logged.Read();
+        Poll();
         // This timer measures no time of the federation, so it does not follow the node's clock.
-        _timer = new Timer(_ => Look(), null, Interval, Interval);
+        _timer = new Timer(_ => Poll(), null, Interval, Interval);
         return Task.CompletedTask;
     }
 
@@ -60,7 +60,7 @@ internal sealed class StudyLogWatcher(HospitalRole hospital, TimeProvider clock,
     private FileSystemWatcher? TryWatch(string file)
     {
         var watcher = new FileSystemWatcher { Filter = Path.GetFileName(file), NotifyFilter = NotifyFilters.Size };
-        watcher.Changed += (_, _) => hospital.Announce();
+        watcher.Changed += (_, _) => hospital.AnnounceRecordHeads();
         try
         {
             watcher.Path = Path.GetDirectoryName(file)!;
@@ -75,14 +75,14 @@ internal sealed class StudyLogWatcher(HospitalRole hospital, TimeProvider clock,
     }
 
     // Skips this poll if the previous one still runs, so that a hanging disk does not block more and more threads.
-    private void Look()
+    private void Poll()
     {
-        if (!_looking.TryEnter())
+        if (!_pollLock.TryEnter())
             return;
         try
         {
             SaveBookmark();
-            NoteRules();
+            RecordRuleChanges();
             var studyLog = hospital.StudyLog.Read();
             var isNewStudyLog = !ReferenceEquals(studyLog, _studyLog);
             _studyLog = studyLog;
@@ -93,22 +93,22 @@ internal sealed class StudyLogWatcher(HospitalRole hospital, TimeProvider clock,
                 LogDecisions();
             }
             if (AreReleasesDue() || isNewStudyLog)
-                hospital.Announce();
+                hospital.AnnounceRecordHeads();
         }
         finally
         {
-            _looking.Exit();
+            _pollLock.Exit();
         }
     }
 
     // The logger writes later, on its own thread. So the bookmark follows one poll behind: a crash may repeat a line.
     private void SaveBookmark()
     {
-        if (_saved != _logged && hospital.StudyLog.Logged.TryWrite(_logged))
-            _saved = _logged;
+        if (_savedBookmark != _lastLoggedEntry && hospital.StudyLog.Logged.TryWrite(_lastLoggedEntry))
+            _savedBookmark = _lastLoggedEntry;
     }
 
-    private void NoteRules()
+    private void RecordRuleChanges()
     {
         try
         {
@@ -126,20 +126,20 @@ internal sealed class StudyLogWatcher(HospitalRole hospital, TimeProvider clock,
     private void LogDecisions()
     {
         var decisions = hospital.StudyLog.ListDecisions().ToList();
-        if (_logged != 0 && decisions.Count > 0 && !decisions.Exists(one => one.Entry == _logged))
+        if (_lastLoggedEntry != 0 && decisions.Count > 0 && !decisions.Exists(notedDecision => notedDecision.Entry == _lastLoggedEntry))
         {
             log.LogWarning("The book has no decision in entry {Entry}, which was logged last. So all decisions are "
-                + "logged again", _logged);
-            _logged = 0;
+                + "logged again", _lastLoggedEntry);
+            _lastLoggedEntry = 0;
         }
-        foreach (var (entry, at, account, note) in decisions.Where(one => one.Entry > _logged))
+        foreach (var (entry, at, account, note) in decisions.Where(notedDecision => notedDecision.Entry > _lastLoggedEntry))
         {
             log.LogInformation(
                 "Decision {Decision}: {Subject}. Officer: {Officer}. Account: {Account}. Decided at {DecidedAt}, in "
                     + "entry {Entry} of the book",
                 note.Kind, UntrustedText.Safe(note.Subject), FormatName(note.Officer), FormatName(account), $"{at:u}",
                 entry);
-            _logged = entry;
+            _lastLoggedEntry = entry;
         }
 
         static string FormatName(string? text) => string.IsNullOrEmpty(text) ? "none" : UntrustedText.Safe(text);

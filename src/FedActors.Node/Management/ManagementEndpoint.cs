@@ -35,7 +35,7 @@ internal sealed class ManagementEndpoint(
     {
         var management = nodeOptions.Management!;
         var port = management.Port
-            ?? nodeOptions.Hub!.ManagementPortBeside(nodeOptions.Hub.Address ?? identity.HubAddress);
+            ?? nodeOptions.Hub!.GetManagementPort(nodeOptions.Hub.Address ?? identity.HubAddress);
         var address = new IPEndPoint(management.Listen, port);
         Web = Build(address);
         try

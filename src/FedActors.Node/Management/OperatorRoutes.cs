@@ -114,9 +114,9 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
         response.ContentType = "application/octet-stream";
         response.ContentLength = numbers.Length;
         // The web server copies all bytes of one write.
-        for (var at = 0; at < numbers.Length; at += PieceBytes)
+        for (var index = 0; index < numbers.Length; index += PieceBytes)
             await response.Body.WriteAsync(
-                numbers.Slice(at, Math.Min(PieceBytes, numbers.Length - at)), cancellationToken);
+                numbers.Slice(index, Math.Min(PieceBytes, numbers.Length - index)), cancellationToken);
     }
 
     private async Task<IResult> ListMissingFilesAsync(
@@ -135,7 +135,7 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
         var action = new HubAction("file upload", $"study={study}", [Role.Researcher], IsJournaled: true);
         return CommandGuard.RunAsync(asked, action, async () =>
         {
-            await asked.KeepFileAsync(study, context.Request.Body, cancellationToken);
+            await asked.StoreFileAsync(study, context.Request.Body, cancellationToken);
             return TypedResults.NoContent();
         });
     }

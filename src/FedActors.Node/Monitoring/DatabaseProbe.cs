@@ -13,18 +13,18 @@ internal static class DatabaseProbe
     {
         var storage = StorageHealth.Of(system);
         // A new connection does not show whether a write would succeed.
-        if (storage.Now is { } problem && problem.Number != PeerFaults.DatabaseUnreachable)
+        if (storage.CurrentFault is { } problem && problem.Number != PeerFaults.DatabaseUnreachable)
             return problem;
         try
         {
             await Task.Run(() => database?.Connect().Dispose(), cancellationToken);
-            if (storage.Now?.Number == PeerFaults.DatabaseUnreachable)
-                storage.EndWithRead();
+            if (storage.CurrentFault?.Number == PeerFaults.DatabaseUnreachable)
+                storage.RecordSuccessfulRead();
             return null;
         }
         catch (DbException e)
         {
-            return StorageHealth.FaultOf(e);
+            return StorageHealth.CreateFault(e);
         }
     }
 }

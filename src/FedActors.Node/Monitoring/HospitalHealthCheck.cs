@@ -34,13 +34,13 @@ internal sealed class HospitalHealthCheck(
             faults.Add(damage);
         if (hospital.RollbackDetector?.Problem is { } uncompared && uncompared != studyLog.Damage)
             faults.Add(uncompared);
-        if (studyLog.FindOldCopy(now) is { } oldCopy)
+        if (studyLog.FindRollbackFault(now) is { } oldCopy)
             faults.Add(oldCopy);
         faults.AddRange(studyLog.Incidents.Open.Select(incident => incident.ToFault()));
         if (hospital.Privacy?.Ledger is { Ledger: var ledger }
             && studyLog.Scope?.Scope.FindChange(ledger) is { } change)
             faults.Add(change);
-        if (studyLog.FindUnreconciled(hospital.Privacy?.Ledger?.Ledger.ReconciledAt ?? -1) is { } unreconciled)
+        if (studyLog.FindReconciliationFault(hospital.Privacy?.Ledger?.Ledger.ReconciledAt ?? -1) is { } unreconciled)
             faults.Add(unreconciled);
         if (hospital.Privacy?.PolicyFault is { } faulty)
             faults.Add(faulty);
@@ -50,7 +50,7 @@ internal sealed class HospitalHealthCheck(
 
     private bool WaitsTooLongForWitnesses()
     {
-        if (hospital.RollbackDetector is not { HasHeard: false })
+        if (hospital.RollbackDetector is not { HasReceivedAllHeads: false })
             return false;
         _unheardSince ??= clock.GetTimestamp();
         return clock.GetElapsedTime(_unheardSince.Value) > HubConnectivity.MaxSilence;

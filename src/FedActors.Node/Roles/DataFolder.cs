@@ -18,7 +18,7 @@ internal sealed class DataFolder(NodeOptions options, MemberIdentity identity) :
     {
         _lock = HoldFolder();
         new UnfinishedRestore(options.Data).ThrowIfMarked();
-        identity.RememberIn(options.Data);
+        identity.KeepCopyIn(options.Data);
     }
 
     public void Dispose() => _lock?.Dispose();

@@ -41,11 +41,11 @@ internal sealed class HospitalRole : INodeRole
     private readonly MemberIdentity _identity;
     private readonly TimeProvider _clock;
     private readonly HospitalPatients _patients;
-    private readonly HospitalPolicy? _firstPolicy;
+    private readonly HospitalPolicy? _initialPolicy;
     // The trainers share the actors' log, so that their lines stay in order.
     private ILoggingAdapter _log = NoLogger.Instance;
     private PolicyWatcher? _policy;
-    private IncidentRecorder? _readings;
+    private IncidentRecorder? _incidentRecorder;
     private IActorRef _agent = ActorRefs.Nobody;
     private IHubClient? _hub;
     private JobPreparation? _preparation;
@@ -68,7 +68,7 @@ internal sealed class HospitalRole : INodeRole
             () => HospitalPatients.Load(Started, trainers, log: text => _log.Warning("{Text}", text)));
         _patients = query.WaitAsync(lifetime.ApplicationStopping).GetAwaiter().GetResult();
         if (_hospital.Privacy is { } files)
-            _firstPolicy = PolicyFile.Read(files.Policy);
+            _initialPolicy = PolicyFile.Read(files.Policy);
         folder.Claim();
         Database = StateDatabase.Open(options.Storage, options.Data);
         StudyLog = new StudyLogFile(options.Data);
@@ -116,10 +116,10 @@ internal sealed class HospitalRole : INodeRole
         if (StudyLog.Read().Damage is { } damage)
             _log.Error("{Fault}", damage);
         if (_hospital.Privacy is { } files)
-            _policy = new PolicyWatcher(files.Policy, OpenLedger(_firstPolicy!, files.Ledger), _log);
-        if (StudyLog.Read().FindUnreconciled(Privacy?.Ledger?.Ledger.ReconciledAt ?? -1) is { } unreconciled)
+            _policy = new PolicyWatcher(files.Policy, OpenLedger(_initialPolicy!, files.Ledger), _log);
+        if (StudyLog.Read().FindReconciliationFault(Privacy?.Ledger?.Ledger.ReconciledAt ?? -1) is { } unreconciled)
             _log.Error("{Fault}", unreconciled);
-        if (StudyLog.Read().FindOldCopy(_clock.GetUtcNow()) is { } oldCopy)
+        if (StudyLog.Read().FindRollbackFault(_clock.GetUtcNow()) is { } oldCopy)
             _log.Error("{Fault}", oldCopy);
         var addresses = _hospital.ChooseHubs(_identity.Members.List.Hubs);
         var https = new HubClient(_identity, addresses, _hospital.Proxy, _clock, _hospital.Cluster is not null);
@@ -135,11 +135,11 @@ internal sealed class HospitalRole : INodeRole
     public event Action? StudyEnded;
 
     /// <summary>Gives the witnesses the newest head of the records.</summary>
-    public void Announce() => _agent.Tell(new HospitalMachine.RecordsGrown());
+    public void AnnounceRecordHeads() => _agent.Tell(new HospitalMachine.RecordsGrown());
 
     public async ValueTask DisposeAsync()
     {
-        _readings?.Close();
+        _incidentRecorder?.Close();
         if (_preparation is not null)
             await _preparation.DisposeAsync();
         _hub?.Dispose();
@@ -150,7 +150,7 @@ internal sealed class HospitalRole : INodeRole
 
     private void LogDatasetStatus()
     {
-        _log.Info("{Patients}", _patients.Remember(_options.Data));
+        _log.Info("{Patients}", _patients.SaveStartRecord(_options.Data));
         foreach (var note in _patients.Loaded.Notes)
             _log.Warning("{Note}", note);
         foreach (var dataset in _patients.Loaded.Datasets)
@@ -167,8 +167,8 @@ internal sealed class HospitalRole : INodeRole
             Newest = () => _identity.Roster,
         };
         var store = new JobFolder(Path.Combine(_options.Data, JobFolder.Name));
-        _readings = new IncidentRecorder(StudyLog, store, _clock, line => MachineHost.Write(_log, line));
-        _readings.Start();
+        _incidentRecorder = new IncidentRecorder(StudyLog, store, _clock, line => MachineHost.Write(_log, line));
+        _incidentRecorder.Start();
         var site = new HospitalSite(Id, _patients.Loaded.Data, security, _options.Analyses.Create)
         {
             Privacy = Privacy,
@@ -183,14 +183,14 @@ internal sealed class HospitalRole : INodeRole
             },
             ReadFile = new FileStore(_options.Data).Read,
             Store = store,
-            Readings = _readings,
+            Readings = _incidentRecorder,
             Updates = _hospital.Limits,
             ProgramsAtOnce = _hospital.ProgramsAtOnce,
             Releases = OpenReleases(),
-            KeepResult = KeepResult,
+            StoreResult = KeepResult,
         };
         ReportUnfinishedJobs(site, store);
-        RollbackDetector = CreateKeeper(site);
+        RollbackDetector = CreateRollbackDetector(site);
         site = site with { RollbackDetector = RollbackDetector };
         // The agent stops if its journal is full or unavailable. It is then restarted, and recovers from the journal.
         var restarts = Backoff.OnStop(
@@ -199,7 +199,7 @@ internal sealed class HospitalRole : INodeRole
         return system.ActorOf(BackoffSupervisor.Props(restarts), "hospital");
     }
 
-    private RollbackDetector CreateKeeper(HospitalSite site)
+    private RollbackDetector CreateRollbackDetector(HospitalSite site)
     {
         var witnessFile = new WitnessFile(_options.Data, text => _log.Warning("{Trouble}", text));
         return new RollbackDetector(site, StudyLog, Releases, witnessFile.Read(), line => MachineHost.Write(_log, line))
@@ -228,7 +228,7 @@ internal sealed class HospitalRole : INodeRole
     private static void Join(ActorSystem system, HubClusterOptions cluster)
     {
         system.ActorOf(JoinDeadline.Props(cluster.StableAfter), "join");
-        HubCluster.Of(system)!.JoinSeedNodes(cluster.Nodes.Select(HubCluster.AddressOf));
+        HubCluster.Of(system)!.JoinSeedNodes(cluster.Nodes.Select(HubCluster.GetAddress));
     }
 
     // The node may have been updated since these jobs began. A job keeps its keys until its last result.
@@ -291,7 +291,7 @@ internal sealed class HospitalRole : INodeRole
             _log.Error("Every job with noise is declined: {Refusal} {Fix} The ledger is {Ledger}",
                 refusal, refusal.Fix, path);
         if (ledger is not null)
-            NoteLedger(ledger.Ledger, path);
+            RecordLedgerInStudyLog(ledger.Ledger, path);
         // Each snapshot says whether its dataset has this column.
         return new HospitalPrivacyOptions(
             policy, ledger, refusal, SecureRandomSource.Instance, _clock, PatientSource.PatientColumn);
@@ -299,7 +299,7 @@ internal sealed class HospitalRole : INodeRole
 
     // Records the scope of the hospital's first ledger automatically. A later change of scope needs an officer's
     // decision.
-    private void NoteLedger(PrivacyLedger ledger, string path)
+    private void RecordLedgerInStudyLog(PrivacyLedger ledger, string path)
     {
         var first = new StudyEvent.ScopeRecorded(_clock.GetUtcNow(), PrivacyScope.Identify(ledger), "", "");
         try

@@ -46,7 +46,7 @@ internal sealed class HubRole : INodeRole
         if (_hub.Cluster is { } cluster && !cluster.Roles.Contains(ClusterRole.Coordinating))
             return;
         Address = _hub.Address ?? _identity.HubAddress;
-        if (_hub.PortTakenTwice(Address, options.File) is { } portConflict)
+        if (_hub.FindPortConflict(Address, options.File) is { } portConflict)
             throw new FaultException(portConflict);
         Database = StateDatabase.Open(options.Storage, options.Data);
     }
@@ -94,7 +94,7 @@ internal sealed class HubRole : INodeRole
         system.ActorOf(MembersFileWatcher.Props(_identity, gateway), "members");
         Operators = new OperatorHub(leader, () => ListNodes(system), _clock)
         {
-            Storage = () => StorageHealth.Of(system).Now,
+            Storage = () => StorageHealth.Of(system).CurrentFault,
             Folder = _options.Data,
             Identity = _identity,
             Requests = Database is null ? null : new WaitingRequests(_identity, new RequestStore(Database)),
@@ -122,14 +122,14 @@ internal sealed class HubRole : INodeRole
     // and lead, but this node cannot know.
     internal static ImmutableArray<HubNode> ListNodes(ClusterEvent.CurrentClusterState cluster)
     {
-        var oldest = HubCluster.LeaderOf(cluster);
+        var oldest = HubCluster.FindLeader(cluster);
         return
         [
             .. cluster.Members.Select(member =>
             {
                 var isReachable = !cluster.Unreachable.Contains(member);
                 return new HubNode(
-                    $"{member.Address.Host}:{member.Address.Port}", [.. HubCluster.RolesOf(member)],
+                    $"{member.Address.Host}:{member.Address.Port}", [.. HubCluster.GetRoles(member)],
                     isReachable ? member.Status.ToString().ToLowerInvariant() : "unreachable",
                     isReachable && member.Equals(oldest))
                 {
@@ -158,7 +158,7 @@ internal sealed class HubRole : INodeRole
             Cluster = _hub.Cluster,
             Hub = Operators,
         };
-        var listen = _hub.ListenBeside(address);
+        var listen = _hub.GetListenAddress(address);
         var published = _identity.Members.List.Hubs.Select(hub => hub.Host);
         var tls = TlsVersion.Choose(_options.HasTls13Server, [listen, address.Host, .. published]);
         try
@@ -206,10 +206,10 @@ internal sealed class HubRole : INodeRole
             .OrderBy(member => member.Address, Akka.Cluster.Member.AddressOrdering).FirstOrDefault();
         return found is null
             ? null
-            : new AggregatorNode(HubCluster.AggregatorsOf(found.Address, system), () => IsUpAndReachable(found));
+            : new AggregatorNode(HubCluster.ResolveAggregators(found.Address, system), () => IsUpAndReachable(found));
 
         bool IsUpAndReachable(Akka.Cluster.Member member) =>
-            cluster.State.Members.Any(one => one.Status == MemberStatus.Up
-            && one.UniqueAddress.Equals(member.UniqueAddress)) && !cluster.State.Unreachable.Contains(member);
+            cluster.State.Members.Any(item => item.Status == MemberStatus.Up
+            && item.UniqueAddress.Equals(member.UniqueAddress)) && !cluster.State.Unreachable.Contains(member);
     }
 }

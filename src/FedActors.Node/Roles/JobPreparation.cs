@@ -25,14 +25,14 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
     private const int MaxRequests = 2;
 
     // Retry delays use real time, and not the node's injectable clock.
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan InitialRetryDelay = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(15);
 
-    private static readonly Fault InTransit = new(JobFaults.FilesInTransit,
+    private static readonly Fault InTransitFault = new(JobFaults.FilesInTransit,
         "This hospital is still receiving or checking the job's files.", "",
         "If their upload was interrupted, their author must repeat her command.");
 
-    private static readonly Fault AboveLimit = new(JobFaults.FilesAboveLimit,
+    private static readonly Fault AboveLimitFault = new(JobFaults.FilesAboveLimit,
         "The files of this author's unapproved jobs exceed maximum-unapproved-files in this hospital's policy.", "",
         "They arrive when the data officer raises that limit, or approves a job that has no script.");
 
@@ -41,11 +41,11 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
     private readonly Dictionary<string, Task> _downloads = [];                  // by the file's path
     private readonly ConcurrentDictionary<Digest, Fault?> _obstacles = [];      // by the job's hash
     private readonly SemaphoreSlim _requests = new(MaxRequests);
-    private readonly Channel<bool> _news = Channel.CreateBounded<bool>(1);
+    private readonly Channel<bool> _wakeSignals = Channel.CreateBounded<bool>(1);
     private readonly CancellationTokenSource _stop = new();
-    private ImmutableHashSet<Digest> _asked = [];
+    private ImmutableHashSet<Digest> _requestedJobs = [];
     private volatile bool _hasHeardHub;
-    private volatile HashSet<string> _wanted = [];                              // the paths of all needed files
+    private volatile HashSet<string> _neededPaths = [];                              // the paths of all needed files
     private Task _work = Task.CompletedTask;
 
     private NetworkReadiness Networks => field ??= new(hospital.Started, _stop.Token) { OnChecked = Wake };
@@ -56,7 +56,7 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
     /// <inheritdoc cref="HospitalStudies.OnAsked"/>
     public void OnAsked(ImmutableArray<Digest> requests)
     {
-        _asked = [.. requests];
+        _requestedJobs = [.. requests];
         _hasHeardHub = true;
         Wake();
     }
@@ -69,9 +69,9 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
         if (_obstacles.TryGetValue(job.Hash, out var obstacle))
             return obstacle;
         // The hub does not list a running job again for a hospital that has restarted.
-        ImmutableInterlocked.Update(ref _asked, jobs => jobs.Add(job.Hash));
+        ImmutableInterlocked.Update(ref _requestedJobs, jobs => jobs.Add(job.Hash));
         Wake();
-        return InTransit;
+        return InTransitFault;
     }
 
     public async ValueTask DisposeAsync()
@@ -81,12 +81,12 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
         await Task.WhenAll(_downloads.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private void Wake() => _news.Writer.TryWrite(true);
+    private void Wake() => _wakeSignals.Writer.TryWrite(true);
 
     private async Task RunAsync()
     {
-        await using var timer = new Timer(_ => Wake(), null, TimeSpan.Zero, MaxPause);
-        while (await _news.Reader.ReadAsync(_stop.Token))
+        await using var timer = new Timer(_ => Wake(), null, TimeSpan.Zero, MaxRetryDelay);
+        while (await _wakeSignals.Reader.ReadAsync(_stop.Token))
         {
             try
             {
@@ -107,10 +107,10 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
         var limit = (hospital.Privacy?.Policy.Updates ?? hospital.Started.Settings.Limits).MaximumUnapprovedFiles;
         var demands = RequiredFiles.List(studyLog, now, IsUnfinished, limit);
         var admitted = demands.Where(demand => !demand.IsAboveLimit).Select(demand => demand.Job.Terms).ToList();
-        Fetch(admitted);
+        StartDownloads(admitted);
         // A stranger's files may take long to check. So approved jobs come first, and each answer counts at once.
         foreach (var demand in demands.OrderBy(demand => !demand.IsApproved))
-            _obstacles[demand.Job.Hash] = Check(demand);
+            _obstacles[demand.Job.Hash] = CheckReadiness(demand);
         foreach (var ended in _obstacles.Keys.Except(demands.Select(demand => demand.Job.Hash)))
             _obstacles.Remove(ended, out _);
 
@@ -122,32 +122,32 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
     }
 
     // A job that was aborted can still release its newest model, and replays its sums for that.
-    private bool IsUnfinished(JobEntry job) => _asked.Contains(job.Hash) || _asked.Contains(job.Signed.Job.Hash)
+    private bool IsUnfinished(JobEntry job) => _requestedJobs.Contains(job.Hash) || _requestedJobs.Contains(job.Signed.Job.Hash)
         || (job.Begun is not null && !File.Exists(_jobs.NameFile(job.Name, JobFileKind.Result)));
 
     // A job that has begun has passed these checks. A busy machine must not make it fail now.
-    private Fault? Check(RequiredFiles demand)
+    private Fault? CheckReadiness(RequiredFiles demand)
     {
         if (demand.IsAboveLimit)
-            return AboveLimit;
-        if (!demand.HasBegun && Networks.CheckEnvironment(demand.Job, undecided: InTransit) is { } environmentFault)
+            return AboveLimitFault;
+        if (!demand.HasBegun && Networks.CheckEnvironment(demand.Job, undecided: InTransitFault) is { } environmentFault)
             return environmentFault;
-        if (FindMissing(demand.Job.Terms) is not null)
-            return InTransit;
+        if (FindMissingFile(demand.Job.Terms) is not null)
+            return InTransitFault;
         return demand.HasBegun ? null : Networks.CheckDescription(demand.Job);
     }
 
-    private AttachedFile? FindMissing(JobTerms job) => job.Files.FirstOrDefault(file => !_store.Has(job.Study, file));
+    private AttachedFile? FindMissingFile(JobTerms job) => job.Files.FirstOrDefault(file => !_store.Has(job.Study, file));
 
     // Each job fetches one file at a time.
-    private void Fetch(List<JobTerms> jobs)
+    private void StartDownloads(List<JobTerms> jobs)
     {
         foreach (var path in _downloads.Keys.Where(path => _downloads[path].IsCompleted).ToList())
             _downloads.Remove(path);
-        _wanted = [.. jobs.SelectMany(job => job.Files.Select(file => _store.Locate(job.Study, file)))];
+        _neededPaths = [.. jobs.SelectMany(job => job.Files.Select(file => _store.Locate(job.Study, file)))];
         foreach (var job in jobs)
         {
-            if (FindMissing(job) is { } file && !_downloads.ContainsKey(_store.Locate(job.Study, file)))
+            if (FindMissingFile(job) is { } file && !_downloads.ContainsKey(_store.Locate(job.Study, file)))
                 _downloads[_store.Locate(job.Study, file)] = Task.Run(() => DownloadAsync(job, file));
         }
     }
@@ -155,7 +155,7 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
     private async Task DownloadAsync(JobTerms job, AttachedFile file)
     {
         string? problem = null;
-        for (var delay = FirstPause; IsWanted(job, file); delay = delay < MaxPause ? delay * 1.2 : MaxPause)
+        for (var delay = InitialRetryDelay; IsWanted(job, file); delay = delay < MaxRetryDelay ? delay * 1.2 : MaxRetryDelay)
         {
             try
             {
@@ -178,7 +178,7 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
         }
     }
 
-    private bool IsWanted(JobTerms job, AttachedFile file) => _wanted.Contains(_store.Locate(job.Study, file));
+    private bool IsWanted(JobTerms job, AttachedFile file) => _neededPaths.Contains(_store.Locate(job.Study, file));
 
     private async Task<byte[]?> FetchPartAsync(JobTerms job, AttachedFile file, int part)
     {

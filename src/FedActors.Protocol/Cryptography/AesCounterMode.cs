@@ -71,8 +71,8 @@ public static class AesCounterMode
     internal static void FillPortable(ReadOnlySpan<byte> key, int block, Span<byte> stream)
     {
         stream.Clear();
-        for (var at = 0; at < stream.Length; at += BlockSize)
-            BinaryPrimitives.WriteInt32BigEndian(stream[(at + 12)..], block++);
+        for (var index = 0; index < stream.Length; index += BlockSize)
+            BinaryPrimitives.WriteInt32BigEndian(stream[(index + 12)..], block++);
         using var cipher = System.Security.Cryptography.Aes.Create();
         cipher.SetKey(key);
         cipher.EncryptEcb(stream, stream, PaddingMode.None);

@@ -73,11 +73,11 @@ public static class MaskStream
             throw new ArgumentException($"Cannot add {other.Length} bytes to {vector.Length}.", nameof(other));
         // TensorPrimitives writes long results past the cache. The next update would have to load them again.
         const int PartBytes = 1 << 16;
-        for (var at = 0; at < vector.Length;)
+        for (var index = 0; index < vector.Length;)
         {
-            var length = Math.Min(PartBytes, vector.Length - at);
-            Add(vector.Slice(at, length), other.Slice(at, length), wordBits, subtract: false);
-            at += length;
+            var length = Math.Min(PartBytes, vector.Length - index);
+            Add(vector.Slice(index, length), other.Slice(index, length), wordBits, subtract: false);
+            index += length;
         }
     }
 

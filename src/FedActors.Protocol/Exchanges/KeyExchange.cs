@@ -36,7 +36,7 @@ public sealed class KeyExchange : IDisposable
     public KeyAnnouncement Announcement { get; }
 
     /// <summary>Gives the <see cref="KeyEnvelope.Heads"/> for one receiver, among all members.</summary>
-    public Func<HospitalId, ImmutableArray<HospitalId>, ImmutableArray<RecordHead>> Testify { get; set; } =
+    public Func<HospitalId, ImmutableArray<HospitalId>, ImmutableArray<RecordHead>> GetWitnessedHeads { get; set; } =
         (_, _) => [];
 
     /// <summary>The answer to the members; null before <see cref="Answer"/>.</summary>
@@ -54,14 +54,14 @@ public sealed class KeyExchange : IDisposable
             return Sent;
         if (Sent is not null)
             throw SumFaults.Refuse(SumFaults.SecaggEquivocation, "The hub has sent two lists of members.");
-        Check(members.Announcements, studyHospitals, self.Roster);
+        ValidateAnnouncements(members.Announcements, studyHospitals, self.Roster);
         _announcements = members.Announcements;
         _members = [.. _announcements.Select(announcement => announcement.Hospital)];
         if (_announcements[0].Hospital == self.Hospital)
             _newKey = SecretKey.Draw(self.Random);
         var keyId = _newKey?.Identify() ?? default;
         using var keys = jobKeys.Export(_newKey);
-        ImmutableArray<KeyEnvelope> envelopes = [.. Others.Select(other => Pack(other, generation, keyId, keys, self))];
+        ImmutableArray<KeyEnvelope> envelopes = [.. Others.Select(other => CreateEnvelope(other, generation, keyId, keys, self))];
         return Sent = new KeyProtocol.Keys(members.Id, self.Hospital, generation, keyId, envelopes);
     }
 
@@ -75,7 +75,7 @@ public sealed class KeyExchange : IDisposable
         if (!envelopes.Select(envelope => envelope.From).SequenceEqual(Others.Select(other => other.Hospital)))
             throw SumFaults.Refuse(SumFaults.SecaggViewMismatch, "The keys of a member are missing.");
         foreach (var keyEnvelope in envelopes)
-            Unpack(keyEnvelope, generation, self);
+            OpenEnvelope(keyEnvelope, generation, self);
         var keyId = _newKey is null ? CheckNewKey(envelopes[0], jobKeys) : Sent.KeyId;
         using var olderKeys = CollectOlderKeys(jobKeys);
         jobKeys.Import(olderKeys.Span);
@@ -100,7 +100,7 @@ public sealed class KeyExchange : IDisposable
     private IEnumerable<KeyAnnouncement> Others =>
         _announcements.Where(announcement => announcement.Hospital != Announcement.Hospital);
 
-    private void Check(
+    private void ValidateAnnouncements(
         ImmutableArray<KeyAnnouncement> announcements, ImmutableArray<HospitalId> studyHospitals, Roster roster)
     {
         ImmutableArray<HospitalId> names = [.. announcements.Select(announcement => announcement.Hospital)];
@@ -115,7 +115,7 @@ public sealed class KeyExchange : IDisposable
                 SumFaults.SecaggBadSignature, $"{forged.Hospital} has not signed its key for this job.");
     }
 
-    private KeyEnvelope Pack(KeyAnnouncement other, Digest generation, Digest keyId, SecretBuffer keys, Signer self)
+    private KeyEnvelope CreateEnvelope(KeyAnnouncement other, Digest generation, Digest keyId, SecretBuffer keys, Signer self)
     {
         try
         {
@@ -124,7 +124,7 @@ public sealed class KeyExchange : IDisposable
             _pairs.Add(other.Hospital, pair);
             using var boxKey = pair.DeriveBoxKey(generation, pair.Sent, self.Hospital, other.Hospital);
             var box = Cipher.Encrypt(boxKey, keys.Span, self.Random);
-            var heads = Testify(other.Hospital, _members);
+            var heads = GetWitnessedHeads(other.Hospital, _members);
             return new KeyEnvelope(self.Hospital, other.Hospital, encapsulated.Ciphertext, box, keyId) { Heads = heads }
                 .SignedBy(self.Key, generation);
         }
@@ -134,7 +134,7 @@ public sealed class KeyExchange : IDisposable
         }
     }
 
-    private void Unpack(KeyEnvelope envelope, Digest generation, Signer self)
+    private void OpenEnvelope(KeyEnvelope envelope, Digest generation, Signer self)
     {
         if (envelope.To != self.Hospital || !envelope.HasValidSignature(self.Roster, generation))
             throw SumFaults.Refuse(

@@ -7,7 +7,7 @@ public static class RoundDescriptions
     public const string RaisePhaseDeadline =
         "If the hospitals are only slow, raise job.secure-aggregation.phase-deadline.";
 
-    private const string AskAgain = "After a change, 'job pause' and 'job resume' make a running job ask it again.";
+    private const string RetryAdvice = "After a change, 'job pause' and 'job resume' make a running job ask it again.";
 
     /// <summary>Describes a phase. The text follows "the round is".</summary>
     public static string Describe(RoundPhase phase) => phase switch
@@ -34,7 +34,7 @@ public static class RoundDescriptions
                 + "job.participation.deadline, "
                 + "or it makes no progress for longer than job.secure-aggregation.phase-deadline."),
         DropReason.Refused => ("Its own rules or its data do not fit this job.",
-            "The detail begins with an error number. Look it up in docs/errors.md to see what to change. " + AskAgain),
+            "The detail begins with an error number. Look it up in docs/errors.md to see what to change. " + RetryAdvice),
         DropReason.CannotCatchUp => ("It lacks an earlier sum or its key, so it is out of this job.",
             "See FA-5029 in docs/errors.md."),
         DropReason.Malformed => ("It sent a message that the protocol does not allow.",
@@ -46,7 +46,7 @@ public static class RoundDescriptions
             "The detail begins with an error number. Look it up in docs/errors.md."),
         DropReason.PrivacyRefused => ("Its privacy policy or its ledger does not allow the job.",
             "Ask its data officer. 'fedactors policy test' and 'privacy status --ledger' there show the reason. "
-                + AskAgain),
+                + RetryAdvice),
         DropReason.NotApproved => ("It has not approved this job, or it has left the study.",
             "'study show' gives each hospital's answer. Ask its data officer."),
         DropReason.ApprovalPending => ("The job waits for its data officer.",

@@ -91,16 +91,16 @@ public static class RoundProtocol
         /// <summary>The hospital's disk holds its state after this round. It needs no older sum again.</summary>
         public int Stored { get; init; }
 
-        /// <summary>If the words travel as a file: its <see cref="PieceChecksums"/>. The transport sets them.</summary>
+        /// <summary>If the words travel as a file: its <see cref="ChunkChecksums"/>. The transport sets them.</summary>
         public ByteString Pieces { get; init; }
 
         public Payload GetPayload() => Vector.Words;
 
         /// <summary>The same upload with its <see cref="Pieces"/>, and with their hash as the name of its file. This
         /// reads all words.</summary>
-        public Upload NamePieces()
+        public Upload WithChunkChecksums()
         {
-            var checksums = PieceChecksums.Compute(Vector.Words.Bytes.AsMemory());
+            var checksums = ChunkChecksums.Compute(Vector.Words.Bytes.AsMemory());
             var words = Vector.Words with { File = Digest.Of(checksums.Span) };
             return this with { Pieces = checksums, Vector = Vector with { Words = words } };
         }

@@ -22,7 +22,7 @@ namespace FedActors.Protocol.Messages;
 public static class WitnessProtocol
 {
     /// <summary>Scheduler → hospital. Asks for the last known heads of other hospitals' privacy ledgers.</summary>
-    /// <param name="Of">As <see cref="LedgerWitness.Watched"/> says.</param>
+    /// <param name="Of">As <see cref="LedgerWitness.ListWatchedHospitals"/> says.</param>
     public sealed record LedgersAsked(ImmutableArray<HospitalId> Of) : IWireMessage;
 
     /// <summary>Hospital → scheduler. The newest heads that its journal holds, each signed by the ledger's

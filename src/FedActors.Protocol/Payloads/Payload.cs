@@ -12,7 +12,7 @@ namespace FedActors.Protocol.Payloads;
 /// </summary>
 /// <param name="Bytes">Empty if the bytes are not in memory.</param>
 /// <param name="File">The SHA-256 of a large payload, once it has been computed. For an upload, it is the SHA-256 of
-/// its <see cref="PieceChecksums"/>.</param>
+/// its <see cref="ChunkChecksums"/>.</param>
 public abstract record Payload(long Length, ByteString Bytes, Digest? File)
 {
     /// <summary>More bytes than this are large. Akka drops frames over 128,000 bytes.</summary>

@@ -10,7 +10,7 @@ namespace FedActors.Protocol.SecureSum;
 /// </summary>
 public sealed class LedgerWitness
 {
-    /// <summary>Largest number of hospitals that one hospital watches. See <see cref="Watched"/>.</summary>
+    /// <summary>Largest number of hospitals that one hospital watches. See <see cref="ListWatchedHospitals"/>.</summary>
     public const int MaxWatched = 32;
 
     /// <summary>A witness remembers this many ledgers of one hospital, and ignores further ones. Otherwise a hospital
@@ -30,7 +30,7 @@ public sealed class LedgerWitness
     /// hospitals and not with its square.
     /// </summary>
     /// <param name="roster">Sorted by id.</param>
-    public static ImmutableArray<HospitalId> Watched(HospitalId watcher, ImmutableArray<HospitalId> roster)
+    public static ImmutableArray<HospitalId> ListWatchedHospitals(HospitalId watcher, ImmutableArray<HospitalId> roster)
     {
         var ownIndex = roster.BinarySearch(watcher);
         var count = Math.Min(MaxWatched, roster.Length - 1);
@@ -40,11 +40,11 @@ public sealed class LedgerWitness
     }
 
     /// <summary>All heads of one hospital.</summary>
-    public ImmutableList<SignedLedgerHead> Of(HospitalId hospital) => _newest.GetValueOrDefault(hospital, []);
+    public ImmutableList<SignedLedgerHead> GetHeads(HospitalId hospital) => _newest.GetValueOrDefault(hospital, []);
 
     /// <summary>All heads of these hospitals.</summary>
     public ImmutableArray<SignedLedgerHead> Of(ImmutableArray<HospitalId> hospitals) =>
-        _newest.IsEmpty ? [] : [.. hospitals.Distinct().SelectMany(Of)];
+        _newest.IsEmpty ? [] : [.. hospitals.Distinct().SelectMany(GetHeads)];
 
     /// <summary>All heads, sorted by hospital.</summary>
     public ImmutableArray<SignedLedgerHead> ListAll() => Of([.. _newest.Keys.Order()]);
@@ -53,24 +53,24 @@ public sealed class LedgerWitness
     /// Selects the new heads: later than the known ones and signed by their hospitals. Two different heads at the same
     /// record mean that a ledger was forked. The first one is kept, so that the hospital can see it.
     /// </summary>
-    public ImmutableArray<SignedLedgerHead> NewsIn(ImmutableArray<SignedLedgerHead> heads, Roster roster) =>
-        [.. heads.Where(head => IsAhead(head) && roster.KeyOf(head.Hospital) is { } key && head.IsSignedBy(key))];
+    public ImmutableArray<SignedLedgerHead> SelectNewVerifiedHeads(ImmutableArray<SignedLedgerHead> heads, Roster roster) =>
+        [.. heads.Where(head => IsNewer(head) && roster.KeyOf(head.Hospital) is { } key && head.IsSignedBy(key))];
 
     /// <summary>Adds heads whose signatures were already checked. Ignores heads that are not later than the known ones.
     /// </summary>
     public LedgerWitness Remember(params IEnumerable<SignedLedgerHead> heads) =>
         heads.Aggregate(this, (witness, head) =>
-        witness.IsAhead(head) ? witness.With(head) : witness);
+        witness.IsNewer(head) ? witness.With(head) : witness);
 
     /// <summary>
     /// The known head that contradicts the head that a hospital shows: a later head of the same ledger, or a different
     /// one at the same record. If the hospital shows none, every known head contradicts it. Null if there is no
     /// contradiction.
     /// </summary>
-    public SignedLedgerHead? Against(HospitalId hospital, SignedLedgerHead? shownHead)
+    public SignedLedgerHead? FindConflictingHead(HospitalId hospital, SignedLedgerHead? shownHead)
     {
         if (shownHead is null)
-            return Of(hospital).FirstOrDefault();
+            return GetHeads(hospital).FirstOrDefault();
         if (Find(hospital, shownHead.Scope) is not { } knownHead)
             return null;
         var isRolledBack = knownHead.Head.Sequence > shownHead.Head.Sequence;
@@ -78,13 +78,13 @@ public sealed class LedgerWitness
         return isRolledBack || isForked ? knownHead : null;
     }
 
-    private SignedLedgerHead? Find(HospitalId hospital, string scope) => Of(hospital).Find(head => head.Scope == scope);
+    private SignedLedgerHead? Find(HospitalId hospital, string scope) => GetHeads(hospital).Find(head => head.Scope == scope);
 
     /// <summary>Whether <see cref="Remember"/> would keep this head.</summary>
-    public bool IsAhead(SignedLedgerHead head) => Find(head.Hospital, head.Scope) is { } knownHead
+    public bool IsNewer(SignedLedgerHead head) => Find(head.Hospital, head.Scope) is { } knownHead
         ? knownHead.Head.Sequence < head.Head.Sequence
-        : Of(head.Hospital).Count < MaxScopes;
+        : GetHeads(head.Hospital).Count < MaxScopes;
 
     private LedgerWitness With(SignedLedgerHead head) =>
-        new(_newest.SetItem(head.Hospital, Of(head.Hospital).RemoveAll(old => old.Scope == head.Scope).Add(head)));
+        new(_newest.SetItem(head.Hospital, GetHeads(head.Hospital).RemoveAll(old => old.Scope == head.Scope).Add(head)));
 }

@@ -27,13 +27,13 @@ public sealed class RecordWitness
         new(ImmutableSortedDictionary<HospitalId, ImmutableList<RecordHead>>.Empty);
 
     /// <summary>The heads of one hospital, the highest first.</summary>
-    public ImmutableList<RecordHead> Of(HospitalId hospital) => _heads.GetValueOrDefault(hospital, []);
+    public ImmutableList<RecordHead> GetHeads(HospitalId hospital) => _heads.GetValueOrDefault(hospital, []);
 
     /// <summary>All heads, sorted by hospital.</summary>
     public ImmutableArray<RecordHead> ListAll() => [.. _heads.Values.SelectMany(heads => heads)];
 
     /// <summary>Selects the heads that this witness lacks, and that their hospitals have signed.</summary>
-    public ImmutableArray<RecordHead> NewsIn(IEnumerable<RecordHead> heads, Roster roster) =>
+    public ImmutableArray<RecordHead> SelectNewVerifiedHeads(IEnumerable<RecordHead> heads, Roster roster) =>
     [
         .. heads.Take(MaxHeads).Where(Lacks)
             .Where(head => roster.KeyOf(head.Hospital) is { } key && head.IsSignedBy(key)),
@@ -46,7 +46,7 @@ public sealed class RecordWitness
     /// <summary>Whether <see cref="Remember"/> would keep this head.</summary>
     public bool Lacks(RecordHead head)
     {
-        var knownHeads = Of(head.Hospital).FindAll(other => other.Key == head.Key);
+        var knownHeads = GetHeads(head.Hospital).FindAll(other => other.Key == head.Key);
         if (knownHeads.Exists(head.HasSameEnds))
             return false;
         if (knownHeads.Find(other => other.Run == head.Run) is { } earlier)
@@ -56,8 +56,8 @@ public sealed class RecordWitness
 
     private RecordWitness With(RecordHead head)
     {
-        var others = Of(head.Hospital).Where(other => other.Key == head.Key && other.Run != head.Run);
-        var highest = others.Append(head).OrderByDescending(one => one.Rank()).Take(MaxRuns);
+        var others = GetHeads(head.Hospital).Where(other => other.Key == head.Key && other.Run != head.Run);
+        var highest = others.Append(head).OrderByDescending(recordHead => recordHead.Rank()).Take(MaxRuns);
         return new RecordWitness(_heads.SetItem(head.Hospital, [.. highest]));
     }
 }

@@ -13,7 +13,7 @@ namespace FedActors.Protocol.SecureSum;
 internal static class ShareDecoder
 {
     /// <summary>The most wrong shares that the decoder can correct.</summary>
-    public static int Radius(int shares, int threshold) => Math.Max(0, (shares - threshold) / 2);
+    public static int GetCorrectionRadius(int shares, int threshold) => Math.Max(0, (shares - threshold) / 2);
 
     /// <param name="positions">The m positions of the shares, distinct and not 0. At least
     /// <paramref name="threshold"/>.</param>
@@ -42,7 +42,7 @@ internal static class ShareDecoder
             Wipe(polynomial);
         }
         Wipe(values);
-        return isWrong.Count(true) <= Radius(positions.Length, threshold);
+        return isWrong.Count(true) <= GetCorrectionRadius(positions.Length, threshold);
     }
 
     /// <summary>
@@ -53,7 +53,7 @@ internal static class ShareDecoder
         var m = positions.Length;
         UInt128[] vanishingPolynomial = [1]; // product of (x + x_i)
         foreach (var position in positions)
-            vanishingPolynomial = TimesLinear(vanishingPolynomial, position);
+            vanishingPolynomial = MultiplyByLinearFactor(vanishingPolynomial, position);
         var interpolated = Interpolate(positions, values);
 
         UInt128[] r0 = vanishingPolynomial, r1 = interpolated, v0 = [], v1 = [1];
@@ -77,7 +77,7 @@ internal static class ShareDecoder
             var scale = BinaryField128.Multiply(
                 values[i] ^ Evaluate(result, positions[i]), BinaryField128.Inverse(Evaluate(basis, positions[i])));
             result = Add(result, Array.ConvertAll(basis, coefficient => BinaryField128.Multiply(coefficient, scale)));
-            basis = TimesLinear(basis, positions[i]);
+            basis = MultiplyByLinearFactor(basis, positions[i]);
         }
         return result;
     }
@@ -92,7 +92,7 @@ internal static class ShareDecoder
 
     private static int Degree(UInt128[] polynomial) => Array.FindLastIndex(polynomial, coefficient => coefficient != 0);
 
-    private static UInt128[] TimesLinear(UInt128[] polynomial, ushort root)
+    private static UInt128[] MultiplyByLinearFactor(UInt128[] polynomial, ushort root)
     {
         var product = new UInt128[polynomial.Length + 1];
         for (var i = 0; i < polynomial.Length; i++)

@@ -81,6 +81,6 @@ public sealed class SumCipher
         return _jobKey.Derive(SignedLedgerHead.Write(sender.Note, purpose));
     }
 
-    private static bool AreEqual(UInt128 one, UInt128 other) => CryptographicOperations.FixedTimeEquals(
-        MemoryMarshal.AsBytes(new Span<UInt128>(ref one)), MemoryMarshal.AsBytes(new Span<UInt128>(ref other)));
+    private static bool AreEqual(UInt128 left, UInt128 right) => CryptographicOperations.FixedTimeEquals(
+        MemoryMarshal.AsBytes(new Span<UInt128>(ref left)), MemoryMarshal.AsBytes(new Span<UInt128>(ref right)));
 }

@@ -21,7 +21,7 @@ public interface ISectionReader
     IReadOnlyList<string> KeysAsWritten { get; }
 
     /// <summary>The path of this section or of one of its keys.</summary>
-    string PathOf(string key = "");
+    string GetPath(string key = "");
 
     bool Has(string key);
 

@@ -60,7 +60,7 @@ public sealed record JobTerms(
     public JobTerms Attach(AttachedFile file)
     {
         var files = Files.Where(other => other.Name != file.Name).Append(file);
-        return this with { Files = [.. files.OrderBy(one => one.Name, StringComparer.Ordinal)] };
+        return this with { Files = [.. files.OrderBy(attachedFile => attachedFile.Name, StringComparer.Ordinal)] };
     }
 
     /// <summary>The same terms without start weights.</summary>

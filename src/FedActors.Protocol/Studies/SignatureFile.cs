@@ -44,7 +44,7 @@ public sealed record SignatureFile(ResultEvidence Evidence)
     /// <summary>Reads <see cref="ToBytes"/>. It checks no signature.</summary>
     /// <exception cref="FaultException">FA-8213: the bytes are not such a file.</exception>
     public static SignatureFile Parse(ReadOnlySpan<byte> bytes) =>
-        TryParse<SignatureFile>(bytes) is { Schema: CurrentSchema } file ? file : throw Damaged();
+        TryParse<SignatureFile>(bytes) is { Schema: CurrentSchema } file ? file : throw CreateDamagedException();
 
     internal static T? TryParse<T>(ReadOnlySpan<byte> bytes) where T : class
     {
@@ -72,7 +72,7 @@ public sealed record SignatureFile(ResultEvidence Evidence)
     private static Signature ParseSignature(string hex) =>
         hex.Length == 0 ? default : new Signature(Convert.FromHexString(hex));
 
-    private static FaultException Damaged() => new(new Fault(
+    private static FaultException CreateDamagedException() => new(new Fault(
         StudyFaults.SignatureWrong, "The file is damaged, or it is from another version of FedActors.", Name,
         "Export the job again. To verify the result of an older version, use that version."));
 }

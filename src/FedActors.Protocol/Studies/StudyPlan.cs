@@ -68,7 +68,7 @@ public sealed record StudyPlan(
     public IEnumerable<AttachedFile> ListFiles() => Jobs.SelectMany(job => job.Terms.Files);
 
     /// <summary>The values of <see cref="HospitalColumn"/>.</summary>
-    public IEnumerable<string> NameHospitals() => Hospitals.Select(hospital => $"{hospital}");
+    public IEnumerable<string> ListHospitalNames() => Hospitals.Select(hospital => $"{hospital}");
 
     /// <summary>FA-8105 if another job takes the name of a planned one, or of its later runs; else null. Other jobs
     /// refer to a planned job by its name, so the name must mean what the officers have seen.</summary>
@@ -95,7 +95,7 @@ public sealed record StudyPlan(
     }
 
     /// <summary>The characters in all texts that have no limit of their own.</summary>
-    public int Length => Jobs.Sum(job => job.Length) + Variables.Concat(Populations).Sum(one => one.Length)
+    public int Length => Jobs.Sum(job => job.Length) + Variables.Concat(Populations).Sum(expression => expression.Length)
         + Columns.Concat(People).Concat(Explore.Analyses).Append(Ethics).Sum(text => text.Length);
 
     public bool HasEnded(DateTimeOffset now) => IsRetracted || IsPastLastDay(now);
@@ -103,7 +103,7 @@ public sealed record StudyPlan(
     public bool IsPastLastDay(DateTimeOffset now) => DateOnly.FromDateTime(now.UtcDateTime) > Ends;
 
     /// <summary>The word for a hospital's verdict about this version.</summary>
-    public string NameVerdict(Verdict verdict) =>
+    public string FormatVerdict(Verdict verdict) =>
         IsRetracted && verdict == Verdict.Ended ? "retracted" : EnumText.Of(verdict);
 
     /// <summary>Why the study <see cref="HasEnded"/>, in a sentence.</summary>

@@ -70,7 +70,7 @@ public static class StudyRules
     /// <param name="where">The key of the name.</param>
     public static Fault? CheckCase(string name, IEnumerable<string> known, string where)
     {
-        var twin = known.FirstOrDefault(one => one != name && one.Equals(name, StringComparison.OrdinalIgnoreCase));
+        var twin = known.FirstOrDefault(text => text != name && text.Equals(name, StringComparison.OrdinalIgnoreCase));
         if (twin is null)
             return null;
         return new Fault(InputFaults.DuplicateName,
@@ -115,8 +115,8 @@ public static class StudyRules
         foreach (var (key, list) in new[] { ("variables", plan.Variables), ("populations", plan.Populations) })
         {
             var isTooLong =
-                list.Any(one => Math.Max(one.Name.Length, one.Label.Length + one.Unit.Length) > MaxColumnLength);
-            var names = list.Select(one => one.Name).Distinct(StringComparer.OrdinalIgnoreCase).Count();
+                list.Any(expression => Math.Max(expression.Name.Length, expression.Label.Length + expression.Unit.Length) > MaxColumnLength);
+            var names = list.Select(expression => expression.Name).Distinct(StringComparer.OrdinalIgnoreCase).Count();
             if (list.Length > MaxDefinitions || names < list.Length || isTooLong)
                 yield return OutOfRange(key, $"Define up to {MaxDefinitions}, each with its own name. A name or a "
                     + $"label has at most {MaxColumnLength} characters.");

@@ -34,8 +34,8 @@ public static class StudyVersions
             return Refuse(
                 "variables", UntrustedText.Safe($"'{name}' would be both a column and a variable of the study."),
                 "A name keeps its meaning in all versions. Give the variable another name.");
-        return FindRedefinition(known, plan, "variables", one => one.Variables)
-            ?? FindRedefinition(known, plan, "populations", one => one.Populations);
+        return FindRedefinition(known, plan, "variables", studyPlan => studyPlan.Variables)
+            ?? FindRedefinition(known, plan, "populations", studyPlan => studyPlan.Populations);
     }
 
     /// <summary>Whether a version allows nothing that an earlier one does not. Other hospitals are never
@@ -63,7 +63,7 @@ public static class StudyVersions
     // Else a definition that reads this name would change its meaning.
     private static string? FindDoubleName(StudyPlan[] versions) => versions.SelectMany(plan => plan.Columns)
         .Intersect(
-            versions.SelectMany(plan => plan.Variables).Select(one => one.Name), StringComparer.OrdinalIgnoreCase)
+            versions.SelectMany(plan => plan.Variables).Select(expression => expression.Name), StringComparer.OrdinalIgnoreCase)
         .FirstOrDefault();
 
     // A name that was removed keeps its meaning too, because earlier results use it.
@@ -71,7 +71,7 @@ public static class StudyVersions
         IEnumerable<SignedStudy> known, StudyPlan plan, string key, Func<StudyPlan, IEnumerable<NamedExpression>> list)
     {
         var earlier = known.SelectMany(version => list(version.Plan)).Distinct().ToList();
-        if (list(plan).FirstOrDefault(one => one.Contradicts(earlier)) is not { Name: var name })
+        if (list(plan).FirstOrDefault(expression => expression.Contradicts(earlier)) is not { Name: var name })
             return null;
         return Refuse(
             UntrustedText.Safe($"{key}.{name}"), UntrustedText.Safe($"An earlier version defines '{name}' otherwise."),

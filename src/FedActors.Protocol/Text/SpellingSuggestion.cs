@@ -12,7 +12,7 @@ public static class SpellingSuggestion
     /// Returns the candidate with the smallest edit distance, or null if none is similar enough. Ignores long names and
     /// all candidates after the first 1,000.
     /// </summary>
-    public static string? Of(string name, IEnumerable<string> candidates)
+    public static string? FindClosest(string name, IEnumerable<string> candidates)
     {
         if (name.Length > MaxNameLength)
             return null;

@@ -14,7 +14,7 @@ internal static class ExternalValidationCheck
                 + "so its figures are too good.",
             Overlap.Unknown => "This is an external validation only if none of its patients has trained the model. "
                 + "Compare the patients that the two jobs select.",
-            _ => $"This is an external validation: no patient of {ResultText.Enumerate(test.SelectedHospitals!)} has "
+            _ => $"This is an external validation: no patient of {ResultText.JoinWithAnd(test.SelectedHospitals!)} has "
                 + "trained the model.",
         };
 }

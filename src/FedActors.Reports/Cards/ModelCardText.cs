@@ -26,13 +26,13 @@ internal sealed class ModelCardText(ModelCardView card)
     public string DescribeOutput() => Model.Outcome switch
     {
         OutcomeKind.Binary => $"The model gives the probability of {TargetName}.",
-        OutcomeKind.Class => $"The model gives a probability for each class of {TargetName}: {NameClasses()}. "
+        OutcomeKind.Class => $"The model gives a probability for each class of {TargetName}: {FormatClasses()}. "
             + "Its answer is the most probable class.",
-        OutcomeKind.Labels => $"The model gives a probability for each of these labels: {NameClasses()}.",
+        OutcomeKind.Labels => $"The model gives a probability for each of these labels: {FormatClasses()}.",
         OutcomeKind.Real when Target.Unit is { } unit => $"The model estimates {TargetName}, in {unit}.",
         OutcomeKind.Real => $"The model estimates {TargetName}.",
         OutcomeKind.Survival when Result.Horizon is { } horizon => $"The model gives the risk of {TargetName} until "
-            + $"“{Result.Label(Target.Time)}” is {ResultText.Short(horizon)}.",
+            + $"“{Result.Label(Target.Time)}” is {ResultText.Significant(horizon)}.",
         OutcomeKind.Survival => $"The model gives the relative hazard of {TargetName}, and no absolute risk.",
         _ when Model.Network?.Mask is { } mask =>
             $"The model gives each pixel’s probability of lying in the mask “{Result.Label(mask.Column)}”.",
@@ -40,7 +40,7 @@ internal sealed class ModelCardText(ModelCardView card)
     };
 
     public string DescribePrivacy() => Result.Privacy is { Epsilon: { } epsilon } privacy
-        ? $"Differential privacy with ε ≤ {ResultText.Bound(epsilon)} and δ ≤ {ResultText.Bound(privacy.Delta ?? 0)}, "
+        ? $"Differential privacy with ε ≤ {ResultText.PrivacyBound(epsilon)} and δ ≤ {ResultText.PrivacyBound(privacy.Delta ?? 0)}, "
             + $"for one patient. {privacy.Caveat}"
         : "No differential privacy, and so no ε. The model may reveal information about a training patient.";
 
@@ -48,36 +48,36 @@ internal sealed class ModelCardText(ModelCardView card)
     /// without patients.</summary>
     public string DescribeSources()
     {
-        var hospitals = $"The job ran at {ResultText.Enumerate(Result.Hospitals)}.";
+        var hospitals = $"The job ran at {ResultText.JoinWithAnd(Result.Hospitals)}.";
         var training = Result.CountTrainingHospitals();
         if (training >= Result.Hospitals.Length)
             return hospitals;
-        var names = Result.FindOtherTrainers() is { } trainers ? $": {ResultText.Enumerate(trainers)}" : "";
+        var names = Result.FindOtherTrainers() is { } trainers ? $": {ResultText.JoinWithAnd(trainers)}" : "";
         return $"{hospitals} Only {training} of them trained the model{names}.";
     }
 
     /// <summary>Creates one row for each input. All features of an image encoder share one row.</summary>
     public TextTable TabulateInputs()
     {
-        var encoded = Model.Encoders.SelectMany(one => one.Columns).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var encoded = Model.Encoders.SelectMany(columns => columns.Columns).ToHashSet(StringComparer.OrdinalIgnoreCase);
         var inputs = Model.Design.Columns
             .Where(input => !encoded.Contains(input.Name))
-            .Select(string[] (input) => [NameInput(input.Name), DescribeValues(input)]);
-        var images = Model.Encoders.Select(string[] (one) =>
-            [one.NameColumns(), $"{ResultText.Plural(one.Columns.Length, "number")} of an image, from the encoder"]);
-        var files = Model.Network?.Images.Select(string[] (one) => [NameInput(one.Column), DescribeImage(one)]) ?? [];
+            .Select(string[] (input) => [FormatInput(input.Name), DescribeValues(input)]);
+        var images = Model.Encoders.Select(string[] (columns) =>
+            [columns.FormatColumns(), $"{ResultText.Plural(columns.Columns.Length, "number")} of an image, from the encoder"]);
+        var files = Model.Network?.Images.Select(string[] (column) => [FormatInput(column.Column), DescribeImage(column)]) ?? [];
         return new TextTable("predictors", "Predictors", ["Input", "Unit or values"], [.. files, .. inputs, .. images]);
     }
 
-    public IEnumerable<string> ListLimits()
+    public IEnumerable<string> ListLimitations()
     {
         yield return "The model is a research result. It is not approved for patient care.";
         if (card.Report.IsSimulation)
             yield return "This was a simulation: all hospitals ran on one computer.";
-        foreach (var limitation in ListLimitsOfTests())
+        foreach (var limitation in ListValidationLimitations())
             yield return limitation;
         if (Model.Outcome == OutcomeKind.Class)
-            yield return $"The model knows only {NameClasses()}. It names one of them for every patient, also for one "
+            yield return $"The model knows only {FormatClasses()}. It names one of them for every patient, also for one "
                 + "who belongs to none.";
         if (Model.Outcome is not (OutcomeKind.Real or OutcomeKind.Nothing))
             yield return "The predictions reflect how frequent the outcome was in the training. Check their "
@@ -90,7 +90,7 @@ internal sealed class ModelCardText(ModelCardView card)
             yield return "The weights contain noise for privacy. The same job would give another model each time.";
     }
 
-    private IEnumerable<string> ListLimitsOfTests()
+    private IEnumerable<string> ListValidationLimitations()
     {
         if (Result.Metrics is null)
             yield return "The job that trained the model did not test it.";
@@ -112,16 +112,16 @@ internal sealed class ModelCardText(ModelCardView card)
             : size;
     }
 
-    private string NameClasses() =>
-        ResultText.Enumerate(Model.Classes.Select(name => Result.NameValue(Target.Name, name)));
+    private string FormatClasses() =>
+        ResultText.JoinWithAnd(Model.Classes.Select(name => Result.NameValue(Target.Name, name)));
 
-    private string NameInput(string column) =>
+    private string FormatInput(string column) =>
         Result.Label(column) == column ? column : $"{Result.Label(column)} ({column})";
 
     private string DescribeValues(DeclaredColumn input)
     {
         if (input.Type == ColumnType.Category)
-            return string.Join(", ", Model.Design.ListValues(input).Select(one => Result.NameValue(input.Name, one)));
+            return string.Join(", ", Model.Design.ListValues(input).Select(text => Result.NameValue(input.Name, text)));
         if (input.Type == ColumnType.Boolean)
             return "yes or no";
         return input.Unit.Length > 0 ? input.Unit : "no unit is declared";

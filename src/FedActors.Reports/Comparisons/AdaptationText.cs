@@ -31,8 +31,8 @@ public static class AdaptationText
         string[] WriteRow(string name, EvaluatedMetrics figures)
         {
             var main = ResultText.WithInterval(
-                figures.Of(metrics[0]), figures.MainInterval, value => ResultText.Brief(metrics[0], value));
-            var others = metrics.Skip(1).Select(metric => ResultText.Brief(metric, figures.Of(metric)));
+                figures.GetValue(metrics[0]), figures.MainInterval, value => ResultText.FormatMetricBriefly(metrics[0], value));
+            var others = metrics.Skip(1).Select(metric => ResultText.FormatMetricBriefly(metric, figures.GetValue(metric)));
             return [name, main, .. others, .. risk.Select(_ => ResultText.Percent(figures.PredictedRisk))];
         }
     }

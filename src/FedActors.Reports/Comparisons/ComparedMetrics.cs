@@ -47,11 +47,11 @@ public sealed record ComparedMetrics : EvaluatedMetrics
     /// <summary>Evaluates a model; null if there are neither predictions nor values of a declared metric.</summary>
     /// <param name="threshold">For a binary outcome: the probability from which a case counts as positive.</param>
     /// <exception cref="FaultException">FA-4004: an answer is not finite.</exception>
-    public static ComparedMetrics? Of(Predictions predictions, double threshold)
+    public static ComparedMetrics? Evaluate(Predictions predictions, double threshold)
     {
         var hasCases = predictions.Truth.Rows > 0;
         var builtInMetrics = hasCases ? new ComparedMetrics(Evaluator.Estimate(predictions, threshold)) : null;
-        var all = Metrics.AddOwn(builtInMetrics, predictions.Own, minPatients: 1);
+        var all = Metrics.WithCustomMetrics(builtInMetrics, predictions.Own, minPatients: 1);
         if (all is null)
             return null;
         return all as ComparedMetrics ?? new ComparedMetrics(all);
@@ -59,7 +59,7 @@ public sealed record ComparedMetrics : EvaluatedMetrics
 
     /// <summary>Creates the placeholder for a model that could not be trained.</summary>
     /// <param name="n">The number of held-out cases.</param>
-    public static ComparedMetrics Fail(double n, string reason) => new() { N = n, Failed = reason };
+    public static ComparedMetrics CreateFailed(double n, string reason) => new() { N = n, Failed = reason };
 }
 
 /// <summary>The models that hospitals train alone, and the mean of those that could be made.</summary>
@@ -73,15 +73,15 @@ public sealed record AloneSummary(ComparedMetrics Mean, ImmutableArray<ComparedM
 
     /// <summary>The number of hospitals that have no model, and so are not in the mean.</summary>
     [JsonIgnore]
-    public int LeftOut => ByHospital.Count(one => one.Failed is not null);
+    public int LeftOut => ByHospital.Count(metrics => metrics.Failed is not null);
 
     /// <param name="byHospital">At least one, all evaluated on the same cases.</param>
     public static AloneSummary Of(ImmutableArray<ComparedMetrics> byHospital)
     {
-        ComparedMetrics[] succeeded = [.. byHospital.Where(one => one.Failed is null)];
+        ComparedMetrics[] succeeded = [.. byHospital.Where(metrics => metrics.Failed is null)];
         var mean = succeeded.Length > 0
             ? new ComparedMetrics(Metrics.Mean(succeeded))
-            : ComparedMetrics.Fail(byHospital[0].N, "No hospital has a model of its own.");
+            : ComparedMetrics.CreateFailed(byHospital[0].N, "No hospital has a model of its own.");
         return new AloneSummary(mean, byHospital);
     }
 
@@ -89,18 +89,18 @@ public sealed record AloneSummary(ComparedMetrics Mean, ImmutableArray<ComparedM
     /// <param name="defaultMeanLabel">The label of the mean, if it follows all hospitals and leaves none out.</param>
     public ImmutableArray<AloneRow> ListRows(string defaultMeanLabel)
     {
-        var mean = new AloneRow(NameMean(defaultMeanLabel), Mean);
+        var mean = new AloneRow(GetMeanLabel(defaultMeanLabel), Mean);
         if (!HasMany)
-            return [.. ByHospital.Select(one => new AloneRow($"{one.Hospital} alone", one)), mean];
-        var ranked = ByHospital.Where(one => one.Main is not (null or double.NaN)).OrderBy(Rate).ToList();
+            return [.. ByHospital.Select(metrics => new AloneRow($"{metrics.Hospital} alone", metrics)), mean];
+        var ranked = ByHospital.Where(metrics => metrics.Main is not (null or double.NaN)).OrderBy(GetRankingScore).ToList();
         if (ranked is not [var worst, .., var best])
             return [mean];
         return [new($"Worst: {worst.Hospital} alone", worst), mean, new($"Best: {best.Hospital} alone", best)];
     }
 
-    private static double? Rate(ComparedMetrics model) => model.List()[0].IsHigherBetter ? model.Main : -model.Main;
+    private static double? GetRankingScore(ComparedMetrics model) => model.List()[0].IsHigherBetter ? model.Main : -model.Main;
 
-    private string NameMean(string defaultMeanLabel)
+    private string GetMeanLabel(string defaultMeanLabel)
     {
         if (LeftOut > 0)
             return $"Mean of {ByHospital.Length - LeftOut:#,0} of {ByHospital.Length:#,0} hospitals alone";

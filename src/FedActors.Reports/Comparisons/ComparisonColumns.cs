@@ -29,5 +29,5 @@ public static class ComparisonColumns
     public static ImmutableArray<Metric> MetricsOf(Metrics figures) => figures.List().Remove(Metric.PartialLogLoss);
 
     private static (string Name, int? OutOf, Func<Metrics, string> Text) ColumnOf(Metric metric) =>
-        (MetricInfo.Of(metric).Name, null, metrics => ResultText.Of(metric, metrics.Of(metric)));
+        (MetricInfo.Of(metric).Name, null, metrics => ResultText.FormatMetric(metric, metrics.GetValue(metric)));
 }

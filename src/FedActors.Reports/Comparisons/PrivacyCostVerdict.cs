@@ -14,33 +14,33 @@ public static class PrivacyCostVerdict
         if (run is not { WithoutNoise: { } withoutNoise, Federated.Main: { } federated })
             return null;
         var metric = run.Federated.List()[0];
-        var alone = run.Alone.ByHospital.Where(one => double.IsFinite(one.Of(metric))).ToList();
+        var alone = run.Alone.ByHospital.Where(metrics => double.IsFinite(metrics.GetValue(metric))).ToList();
         if (alone.Count == 0 || double.IsNaN(federated))
             return null;
 
         var ranked = alone.OrderByDescending(Rate).ToList();
-        var better = ranked.FindAll(one => Rate(one) > Rate(run.Federated));
+        var better = ranked.FindAll(metrics => Rate(metrics) > Rate(run.Federated));
         var best = ranked[0];
         var together = withoutNoise.Failed is null
             ? $", and {Write(withoutNoise)} for the federation without noise"
             : "";
         List<string> sentences =
         [
-            NameBetter([.. better.Select(one => one.Hospital!)]),
+            NameBetter([.. better.Select(metrics => metrics.Hospital!)]),
             $"{MetricInfo.Of(metric).Name}: {Write(run.Federated)} for the private model, {Write(best)} for the best "
                 + $"hospital alone{together}.",
         ];
         if (run.Patients.HeldOut == 0)
             sentences.Add("The private model has trained on the patients of this test, so its figure looks too good.");
-        if (run.Federated.FindInterval(metric) is var (low, high) && best.Of(metric) >= low && best.Of(metric) <= high)
+        if (run.Federated.FindInterval(metric) is var (low, high) && best.GetValue(metric) >= low && best.GetValue(metric) <= high)
             sentences.Add("The best hospital lies within the private model's 95 % interval, so chance may decide.");
         if (better.Count > 0 && Rate(withoutNoise) > Rate(best))
             sentences.Add("More patients, fewer weights or a larger epsilon would help the private model.");
         return string.Join(' ', sentences);
 
-        double Rate(ComparedMetrics model) => metric.IsHigherBetter ? model.Of(metric) : -model.Of(metric);
+        double Rate(ComparedMetrics model) => metric.IsHigherBetter ? model.GetValue(metric) : -model.GetValue(metric);
 
-        string Write(ComparedMetrics model) => ResultText.Of(metric, model.Of(metric));
+        string Write(ComparedMetrics model) => ResultText.FormatMetric(metric, model.GetValue(metric));
     }
 
     private static string NameBetter(List<string> hospitals) => hospitals.Count switch

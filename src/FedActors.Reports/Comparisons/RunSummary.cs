@@ -52,7 +52,7 @@ public sealed record RunSummary(
     public const string CurrentSchema = "fedactors.summary/2";
 
     /// <summary>The failure reason of the baseline models in a run that requested no comparison.</summary>
-    public const string NotAsked = "Only the federated model was trained.";
+    public const string NoComparisonReason = "Only the federated model was trained.";
 
     [JsonPropertyOrder(-1)]
     public string Schema { get; init; } = CurrentSchema;
@@ -90,7 +90,7 @@ public sealed record RunSummary(
     public ComparedMetrics? WithoutNoise { get; init; }
 
     /// <summary>The held-out patients in words, and their records if there are more of them.</summary>
-    public string HeldOutText(CaseNouns nouns) => Patients.HeldOut switch
+    public string DescribeHeldOut(CaseNouns nouns) => Patients.HeldOut switch
     {
         0 => $"{Test.N:#,0} training records",
         var patients when patients == Test.N => $"{Test.N:#,0} held-out {nouns.Case}",
@@ -99,7 +99,7 @@ public sealed record RunSummary(
 
     /// <summary>Whether the run also trained other models than the federated one.</summary>
     [JsonIgnore]
-    public bool IsCompared => Pooled.Failed != NotAsked;
+    public bool IsCompared => Pooled.Failed != NoComparisonReason;
 
     /// <summary>Whether the models gave predictions. Without them, there is no mean of the hospitals' models.</summary>
     [JsonIgnore]
@@ -110,7 +110,7 @@ public sealed record RunSummary(
     public string FederatedName => WithoutNoise is null ? "Federated model" : "Federated model with noise";
 
     /// <summary>One sentence for each reason why models for the comparison are missing.</summary>
-    public IEnumerable<string> NotCompared()
+    public IEnumerable<string> ExplainMissingComparisons()
     {
         if (!IsCompared)
         {
@@ -119,14 +119,14 @@ public sealed record RunSummary(
         }
         (string Model, string? Failed)[] models =
         [
-            .. Alone.ByHospital.Select(one => ($"{one.Hospital} alone", one.Failed)),
+            .. Alone.ByHospital.Select(metrics => ($"{metrics.Hospital} alone", metrics.Failed)),
             ("the mean of the hospitals' predictions", HasEnsemble ? Ensemble.Failed : null),
             ("the federated model without noise", WithoutNoise?.Failed),
             ("all data pooled", Pooled.Failed),
         ];
-        foreach (var reason in models.Where(one => one.Failed is not null).GroupBy(one => one.Failed))
+        foreach (var reason in models.Where(item => item.Failed is not null).GroupBy(item => item.Failed))
         {
-            var names = reason.Select(one => one.Model).ToArray();
+            var names = reason.Select(item => item.Model).ToArray();
             var modelList = names.Length <= 5 ? string.Join(", ", names)
                 : $"{string.Join(", ", names[..4])} and {names.Length - 4:#,0} more";
             yield return $"No figures for {modelList}: {reason.Key}";
@@ -232,7 +232,7 @@ public sealed record HeldOutSummary(int N, int Positives)
 {
     /// <summary>The numbers of positive and other cases, in brackets; empty unless cases are positive or
     /// negative.</summary>
-    public string Shares(OutcomeKind outcome, CaseNouns nouns) => outcome is OutcomeKind.Binary or OutcomeKind.Survival
+    public string FormatClassCounts(OutcomeKind outcome, CaseNouns nouns) => outcome is OutcomeKind.Binary or OutcomeKind.Survival
         ? $" ({Positives:#,0} {nouns.Plural}, {N - Positives:#,0} others)"
         : "";
 }

@@ -14,12 +14,12 @@ public static class TrainingTables
     /// </summary>
     public static IEnumerable<TextTable> ListTests(JobResult result)
     {
-        if (result.ModelFacts is not { } model || PaperTables.WriteMetrics(result) is not { } metrics)
+        if (result.ModelFacts is not { } model || PaperTables.CreateMetricsTable(result) is not { } metrics)
             return [];
         if (result.Evaluation is var (isHeldOut, _))
         {
             var name = isHeldOut ? "Tested patients (held out)" : "Tested patients (also trained on)";
-            metrics = metrics with { Rows = [[name, result.WriteTested()], .. metrics.Rows] };
+            metrics = metrics with { Rows = [[name, result.FormatEvaluatedPatients()], .. metrics.Rows] };
         }
         return [metrics, .. EvaluationTables.List(result, CaseNouns.Choose(DataDescription.None, model, result.Label))];
     }
@@ -29,8 +29,8 @@ public static class TrainingTables
     {
         if (summary.IsCompared)
         {
-            foreach (var one in summary.Alone.ByHospital)
-                yield return new ComparedModel("alone", one);
+            foreach (var metrics in summary.Alone.ByHospital)
+                yield return new ComparedModel("alone", metrics);
             yield return new ComparedModel("mean alone", summary.Alone.Mean);
             if (summary.HasEnsemble)
                 yield return new ComparedModel("ensemble", summary.Ensemble);

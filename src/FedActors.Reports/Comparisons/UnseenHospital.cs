@@ -17,8 +17,8 @@ public static class UnseenHospitalMeans
     /// <param name="model">Chooses one of a hospital's models.</param>
     public static Metrics? Average(this IEnumerable<UnseenHospital> hospitals, Func<UnseenHospital, Metrics> model)
     {
-        var tested = hospitals.Select(model).Where(one => double.IsFinite(one.Main ?? double.NaN)).ToList();
-        var cases = tested.Sum(one => one.N);
-        return tested.Count == 0 ? null : Metrics.Mean(tested.ConvertAll(one => one with { N = cases }));
+        var tested = hospitals.Select(model).Where(metrics => double.IsFinite(metrics.Main ?? double.NaN)).ToList();
+        var cases = tested.Sum(metrics => metrics.N);
+        return tested.Count == 0 ? null : Metrics.Mean(tested.ConvertAll(metrics => metrics with { N = cases }));
     }
 }

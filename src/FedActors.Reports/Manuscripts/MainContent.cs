@@ -14,25 +14,25 @@ namespace FedActors.Reports.Manuscripts;
 internal sealed class MainContent
 {
     private readonly JobResult _result;
-    private readonly List<TextTable> _all;
+    private readonly List<TextTable> _tables;
 
     // The name of the table that the main one repeats in full; empty if the main one is a selection.
-    private readonly string _repeated;
+    private readonly string _mainTableName;
 
     public MainContent(JobResult result)
     {
         _result = result;
-        _all = [.. PaperTables.List(result).Where(table => !table.Rows.IsEmpty)];
-        var table = Choose();
-        _repeated = table.Name;
+        _tables = [.. PaperTables.CreateAll(result).Where(table => !table.Rows.IsEmpty)];
+        var table = ChooseMainTable();
+        _mainTableName = table.Name;
         string[] notes =
         [
             // A trained model's table describes the evaluation patients, so the count of training patients is omitted.
-            result.Model is null ? Headline.CountPatients(result) : "",
+            result.Model is null ? Headline.DescribePatientCount(result) : "",
             result.Formula is null ? "" : $"Model: {result.Formula}.", table.Note,
         ];
         var note = string.Join(' ', notes.Where(text => text.Length > 0));
-        Table = table with { Title = AddPopulation(table.Title), Note = note };
+        Table = table with { Title = WithPopulation(table.Title), Note = note };
     }
 
     public TextTable Table { get; }
@@ -46,47 +46,47 @@ internal sealed class MainContent
     public bool IsMain(Figure figure) =>
         figure is not Forest { Term: { } term } || term == _result.FindRole(ResultRoles.Lead);
 
-    public IEnumerable<TextTable> ListDetails() => _all.Where(table => table.Name != _repeated);
+    public IEnumerable<TextTable> ListSupplementaryTables() => _tables.Where(table => table.Name != _mainTableName);
 
     /// <summary>Returns the headline estimate without a final full stop, or null if the table has no single main
     /// estimate.</summary>
     public string? Summarise()
     {
-        if (SubgroupRow.Table.IsIn(_result) || Headline.Write(_result) is not { } headline)
+        if (SubgroupRow.Table.IsIn(_result) || Headline.Create(_result) is not { } headline)
             return null;
-        return AddPopulation(headline.TrimEnd('.'));
+        return WithPopulation(headline.TrimEnd('.'));
     }
 
     // Names the population, so that a subset's estimate is not mistaken for that of all patients.
-    private string AddPopulation(string text) =>
-        Headline.NamePopulation(_result) is { Length: > 0 } population ? $"{text}. {population.TrimEnd('.')}" : text;
+    private string WithPopulation(string text) =>
+        Headline.DescribePopulation(_result) is { Length: > 0 } population ? $"{text}. {population.TrimEnd('.')}" : text;
 
-    private TextTable Choose()
+    private TextTable ChooseMainTable()
     {
         if (_result.Description is not null && _result.Model is null && PatientsRow.Table.IsIn(_result))
-            return DescriptionTable.WriteBrief(_result);
+            return DescriptionTable.CreateBrief(_result);
         var effects = new ResultEffects(_result);
         if ((effects.TabulateSubgroups() ?? OutcomeTable.Write(_result) ?? TabulateHospitals()) is { } specialTable)
             return specialTable;
-        return _all.FirstOrDefault() switch
+        return _tables.FirstOrDefault() switch
         {
             { Name: PaperTables.Estimates } when _result.ListSlopes().Any() => TabulateSlopes(),
             { } first => first,
-            null => PaperTables.WriteMetrics(_result) ?? TabulatePatients(),
+            null => PaperTables.CreateMetricsTable(_result) ?? TabulatePatients(),
         };
     }
 
     // Journals print no intercept.
     private TextTable TabulateSlopes()
     {
-        var table = PaperTables.WriteEstimates(_result with { Terms = [.. _result.ListSlopes()] });
+        var table = PaperTables.CreateEstimatesTable(_result with { Terms = [.. _result.ListSlopes()] });
         var hasAllTerms = table.Rows.Length == _result.Terms.Length;
-        var measure = ResultText.Capital(_result.Ratio ?? "coefficient") + (table.Rows.Length > 1 ? "s" : "");
+        var measure = ResultText.Capitalize(_result.Ratio ?? "coefficient") + (table.Rows.Length > 1 ? "s" : "");
         var outcome = _result.FindRole(ResultRoles.Outcome);
         return table with
         {
             Name = hasAllTerms ? table.Name : "slopes",
-            Title = $"{measure} for {outcome}{PaperTables.NameMethod(_result)}",
+            Title = $"{measure} for {outcome}{PaperTables.DescribeMethod(_result)}",
         };
     }
 
@@ -98,8 +98,8 @@ internal sealed class MainContent
         var rows = HospitalEstimateRow.Table.Read(_result).Where(row => row.Term == term.Name)
             .Select(string[] (row) => [row.Hospital, EffectText.Write(_result, row.Estimate, row.Low, row.High)])
             .Append(["All hospitals", EffectText.Write(_result, term)]).ToList();
-        var title = $"{ResultText.Capital(_result.FindRole(ResultRoles.Outcome))} at each hospital";
-        return new TextTable("hospitals", title, ["Hospital", EffectText.Name(_result)], [.. rows])
+        var title = $"{ResultText.Capitalize(_result.FindRole(ResultRoles.Outcome))} at each hospital";
+        return new TextTable("hospitals", title, ["Hospital", EffectText.GetColumnHeader(_result)], [.. rows])
         {
             Note = $"{_result.Label(term.Name)}. {EffectText.ExplainDash(_result, rows)}CI: confidence interval.",
         };

@@ -8,7 +8,7 @@ namespace FedActors.Reports.Manuscripts;
 internal static class PatientFlowTable
 {
     /// <summary>Null if no job has counted its patients.</summary>
-    public static TextTable? Write(List<NumberedChapter> reportedJobs)
+    public static TextTable? Write(List<NumberedJob> reportedJobs)
     {
         var counted = reportedJobs.FindAll(reportedJob => reportedJob.Result.Patients is not null);
         if (counted.Count == 0)
@@ -18,12 +18,12 @@ internal static class PatientFlowTable
             counted.GroupBy(reportedJob => string.Join('\n', ListSteps(reportedJob.Result).SelectMany(row => row)));
         foreach (var same in flows)
         {
-            rows.Add([NumberedChapter.Name(same), ""]);
+            rows.Add([NumberedJob.Name(same), ""]);
             rows.AddRange(ListSteps(same.First().Result));
         }
         var rounding = counted.Select(reportedJob => reportedJob.Result.ExplainCounts()).Except([""]);
         var note = string.Join(' ', rounding.Append("A patient of several hospitals counts at each of them."));
-        if (rows.Exists(row => row.Contains(ResultText.None)))
+        if (rows.Exists(row => row.Contains(ResultText.Dash)))
             note = $"A dash stands for an unknown count. {note}";
         return new TextTable("flow", "The flow of patients", ["Analysis", "Patients"], [.. rows]) { Note = note };
     }
@@ -31,16 +31,16 @@ internal static class PatientFlowTable
     private static IEnumerable<string[]> ListSteps(JobResult result)
     {
         var counts = result.Patients!;
-        yield return Count("In the hospitals’ data", result.WriteTotal());
+        yield return Count("In the hospitals’ data", result.FormatTotalPatients());
         foreach (var loss in counts.LeftOut)
-            yield return Count($"Left out: {NameReason(result, loss)}", result.WriteRounded(loss.Patients));
+            yield return Count($"Left out: {NameReason(result, loss)}", result.FormatRoundedCount(loss.Patients));
         if (counts.Dropped is not null)
-            yield return Count("Selected, but dropped", result.WriteDropped());
+            yield return Count("Selected, but dropped", result.FormatDroppedPatients());
         if (counts.HeldOut != 0)
-            yield return Count("Held out for the test", result.WriteRounded(counts.HeldOut));
+            yield return Count("Held out for the test", result.FormatRoundedCount(counts.HeldOut));
         if (counts.Validation is { } validation)
-            yield return Count("Set aside for validation", result.WriteRounded(validation));
-        yield return Count("Analysed", result.WriteCount(counts.Used));
+            yield return Count("Set aside for validation", result.FormatRoundedCount(validation));
+        yield return Count("Analysed", result.FormatCount(counts.Used));
 
         string[] Count(string step, string patients) =>
             [$"  {step}{(counts.Noise is null ? "" : " (with noise)")}", patients];

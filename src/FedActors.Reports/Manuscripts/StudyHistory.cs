@@ -41,11 +41,11 @@ public sealed class StudyHistory(
         timelines.OrderBy(timeline => timeline.Key);
 
     /// <summary>The jobs that researchers have signed, as STUDY.JOB. Not all of them have begun.</summary>
-    public ImmutableArray<string> Submitted { get; init; } = [];
+    public ImmutableArray<string> SubmittedJobs { get; init; } = [];
 
     /// <summary>The jobs that have read patient data, oldest first. The timelines are reconciled: a job counts as
     /// planned only if all its entries agree, and its date is the median of their dates.</summary>
-    public ImmutableArray<BegunJob> Begun { get; } =
+    public ImmutableArray<BegunJob> StartedJobs { get; } =
     [
         .. timelines.OrderBy(timeline => timeline.Key)
         .SelectMany(timeline => timeline.Value.Jobs.DistinctBy(job => job.Name))
@@ -68,29 +68,29 @@ public sealed class StudyHistory(
     /// <summary>Returns the weakest prespecification status among the job and the jobs that it warm-starts
     /// from.</summary>
     /// <param name="job">The name of a planned job.</param>
-    public Prespecification Judge(string job)
+    public Prespecification GetPrespecification(string job)
     {
         if (!HasAllVersions)
             return Prespecification.Unconfirmed;
         if (FindUnplannedSource(job) is not null)
             return Prespecification.Exploring;
-        return ListWithSources(job).Max(FindLastChange) == 1 ? Prespecification.Prespecified : Prespecification.Amended;
+        return ListWarmStartChain(job).Max(GetLastChangedVersion) == 1 ? Prespecification.Prespecified : Prespecification.Amended;
     }
 
-    /// <summary>Like <see cref="Judge(string)"/>, but a run that started before it was planned counts as
+    /// <summary>Like <see cref="GetPrespecification(string)"/>, but a run that started before it was planned counts as
     /// exploratory.</summary>
-    public Prespecification Judge(Chapter reportedJob) =>
-        HasAllVersions && RanUnplanned(reportedJob) ? Prespecification.Exploring : Judge(reportedJob.Job);
+    public Prespecification Judge(ReportedJob reportedJob) =>
+        HasAllVersions && RanUnplanned(reportedJob) ? Prespecification.Exploring : GetPrespecification(reportedJob.Job);
 
     /// <summary>Whether the reported run began before the study planned it.</summary>
-    public bool RanUnplanned(Chapter reportedJob) => Begun.Any(job => job.Name == reportedJob.Run && !job.IsPlanned);
+    public bool RanUnplanned(ReportedJob reportedJob) => StartedJobs.Any(job => job.Name == reportedJob.Run && !job.IsPlanned);
 
     /// <summary>Returns the first job in the warm-start chain that the study has not planned, or null.</summary>
     public string? FindUnplannedSource(string job) =>
-        ListWithSources(job).Skip(1).FirstOrDefault(source => FindJob(Plan, source) is null);
+        ListWarmStartChain(job).Skip(1).FirstOrDefault(source => FindJob(Plan, source) is null);
 
     /// <summary>Returns the job, the job that it warm-starts from, the source of that job, and so on.</summary>
-    public List<string> ListWithSources(string job)
+    public List<string> ListWarmStartChain(string job)
     {
         List<string> chain = [job];
         while (FindJob(Plan, chain[^1])?.Terms.StartFrom is { } source && !chain.Contains(source))
@@ -99,16 +99,16 @@ public sealed class StudyHistory(
     }
 
     /// <summary>Returns the study version that added the job, or last changed its settings or hospitals.</summary>
-    public int FindLastChange(string job)
+    public int GetLastChangedVersion(string job)
     {
         var index = versions.Length - 1;
-        while (index > 0 && Keeps(versions[index - 1].Plan, versions[index].Plan, job))
+        while (index > 0 && IsJobUnchanged(versions[index - 1].Plan, versions[index].Plan, job))
             index--;
         return versions[index].Plan.Version;
     }
 
     /// <summary>Whether both versions plan this job with the same settings.</summary>
-    public bool AsksTheSame(StudyPlan before, StudyPlan after, string job)
+    public bool HasSameSettings(StudyPlan before, StudyPlan after, string job)
     {
         if (FindJob(before, job) is not { } oldJob || FindJob(after, job) is not { } newJob)
             return false;
@@ -116,21 +116,21 @@ public sealed class StudyHistory(
     }
 
     /// <summary>The jobs that had read patients before a hospital knew this version.</summary>
-    public int CountJobsBefore(int version) => Begun.Count(job => job.Version < version);
+    public int CountJobsBefore(int version) => StartedJobs.Count(job => job.Version < version);
 
     /// <summary>Returns the median date on which the hospitals received a version, or null if no timeline lists
     /// it.</summary>
-    public DateOnly? FindDay(SignedStudy version)
+    public DateOnly? FindReceiptDate(SignedStudy version)
     {
         var days =
-            timelines.Values.SelectMany(timeline => timeline.Versions.Where(one => one.Hash == version.Hash).Take(1))
+            timelines.Values.SelectMany(timeline => timeline.Versions.Where(receivedVersion => receivedVersion.Hash == version.Hash).Take(1))
             .Select(receipt => receipt.Day).ToList();
         return days.Count == 0 ? null : FindMedian(days);
     }
 
     /// <summary>The hospitals at which a job has read corrected data.</summary>
     /// <param name="run">STUDY.JOB.</param>
-    public List<HospitalId> ListCorrected(string run) =>
+    public List<HospitalId> ListHospitalsWithCorrectedData(string run) =>
     [
         .. Timelines.Where(timeline => timeline.Value.Jobs.Any(job => job.Name == run && job.Snapshot > 1))
             .Select(timeline => timeline.Key),
@@ -138,14 +138,14 @@ public sealed class StudyHistory(
 
     /// <summary>Returns the hospitals that have no timeline, or whose timeline omits a job whose result lists them as a
     /// participant.</summary>
-    public List<HospitalId> ListUnheard(IEnumerable<Chapter> reportedJobs)
+    public List<HospitalId> ListHospitalsWithIncompleteTimeline(IEnumerable<ReportedJob> reportedJobs)
     {
         var completedJobs = reportedJobs.Where(reportedJob => reportedJob.Result is not null).ToList();
         return [.. Plan.Hospitals.Where(hospital => !HasCompleteTimeline(hospital))];
 
         bool HasCompleteTimeline(HospitalId hospital) => timelines.TryGetValue(hospital, out var timeline)
             && completedJobs.TrueForAll(
-                one => timeline.HasBegun(one.Run) || !one.Result!.Hospitals.Contains($"{hospital}"));
+                chapter => timeline.HasBegun(chapter.Run) || !chapter.Result!.Hospitals.Contains($"{hospital}"));
     }
 
     private static DateOnly FindMedian(List<DateOnly> days) => days.Order().ElementAt(days.Count / 2);
@@ -160,6 +160,6 @@ public sealed class StudyHistory(
         plan.Jobs.FirstOrDefault(job => job.Terms.Name == name);
 
     // A change of hospitals changes the study population, so it counts as a change of the job.
-    private bool Keeps(StudyPlan before, StudyPlan after, string job) =>
-        before.Hospitals.SequenceEqual(after.Hospitals) && AsksTheSame(before, after, job);
+    private bool IsJobUnchanged(StudyPlan before, StudyPlan after, string job) =>
+        before.Hospitals.SequenceEqual(after.Hospitals) && HasSameSettings(before, after, job);
 }

@@ -42,31 +42,31 @@ public sealed class StudyPaper
     private readonly Numbering _main = new(""), _supplement = new("S");
 
     /// <param name="history">Null for a simulation.</param>
-    public StudyPaper(StudyPlan plan, IReadOnlyList<Chapter> reportedJobs, StudyHistory? history)
+    public StudyPaper(StudyPlan plan, IReadOnlyList<ReportedJob> reportedJobs, StudyHistory? history)
     {
         Title = plan.Title.Length > 0 ? plan.Title : plan.Name;
         Purpose = plan.Purpose;
         About = new PageSection("About this report", DescribeReport(plan));
         var historyText = history is null ? null : new HistoryText(history, reportedJobs);
-        History = historyText?.Tell() ?? new PageSection(HistoryText.Heading,
+        History = historyText?.CreateHistorySection() ?? new PageSection(HistoryText.Heading,
             [
                 "This is a simulation: all hospitals ran on one computer. It has no signed record, so no result counts "
                     + "as prespecified, amended or exploring.",
             ]);
-        Evidence = historyText?.Explain();
+        Evidence = historyText?.CreateEvidenceSection();
         OtherJobs = historyText?.TabulateOthers() is { } others ? _supplement.Number(others) : null;
 
-        var completedJobs = new List<NumberedChapter>();
+        var completedJobs = new List<NumberedJob>();
         foreach (var reportedJob in reportedJobs)
         {
-            var statusText = historyText?.Mark(reportedJob) ?? "";
+            var statusText = historyText?.DescribeStatus(reportedJob) ?? "";
             if (reportedJob.Result is null)
             {
                 AddFailure(reportedJob, statusText);
                 continue;
             }
-            AddResult(reportedJob, reportedJob.Result, statusText, NameTestedModel(completedJobs, reportedJob.Result));
-            completedJobs.Add(new NumberedChapter(_main.Tables, reportedJob));
+            AddResult(reportedJob, reportedJob.Result, statusText, DescribeEvaluatedModel(completedJobs, reportedJob.Result));
+            completedJobs.Add(new NumberedJob(_main.Tables, reportedJob));
         }
         Flow = PatientFlowTable.Write(completedJobs);
     }
@@ -110,16 +110,16 @@ public sealed class StudyPaper
     }
 
     // Returns null unless the job evaluates the model of an earlier job in the report.
-    private static string? NameTestedModel(List<NumberedChapter> earlierJobs, JobResult evaluation)
+    private static string? DescribeEvaluatedModel(List<NumberedJob> earlierJobs, JobResult evaluation)
     {
         if (evaluation.TestedModel is not { } model
-            || earlierJobs.Find(one => one.Result.ModelSha256 == model) is not { } source)
+            || earlierJobs.Find(chapter => chapter.Result.ModelSha256 == model) is not { } source)
             return null;
         return $"This job tests the model of Table {source.Table}. "
             + ExternalValidationCheck.Judge(source.Result, evaluation);
     }
 
-    private void AddFailure(Chapter reportedJob, string statusText)
+    private void AddFailure(ReportedJob reportedJob, string statusText)
     {
         var section = new PaperSection(reportedJob.Job, $"The job {reportedJob.Job}");
         Results = Results.Add(section with
@@ -130,7 +130,7 @@ public sealed class StudyPaper
         Supplement = Supplement.Add(section with { Cautions = [$"{reportedJob.Fault}"] });
     }
 
-    private void AddResult(Chapter reportedJob, JobResult result, string statusText, string? introduction)
+    private void AddResult(ReportedJob reportedJob, JobResult result, string statusText, string? introduction)
     {
         var job = reportedJob.Job;
         var content = new MainContent(result);
@@ -151,7 +151,7 @@ public sealed class StudyPaper
         var details = section with
         {
             Title = $"Details of Table {_main.Tables} (job {job})",
-            Tables = [.. content.ListDetails().Select(_supplement.Number)],
+            Tables = [.. content.ListSupplementaryTables().Select(_supplement.Number)],
             Figures = [.. figures[false].Select(_supplement.Number)],
         };
         var isEmpty = details is { Tables: [], Figures: [] };

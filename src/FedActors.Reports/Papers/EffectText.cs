@@ -8,7 +8,7 @@ namespace FedActors.Reports.Papers;
 internal static class EffectText
 {
     /// <summary>The head of a column of <see cref="Write(JobResult, JobResult.Term, string)"/>.</summary>
-    public static string Name(JobResult result) => $"{ResultText.Capital(result.Ratio ?? "estimate")} (95 % CI)";
+    public static string GetColumnHeader(JobResult result) => $"{ResultText.Capitalize(result.Ratio ?? "estimate")} (95 % CI)";
 
     /// <summary>On the scale of the terms, or as a ratio if the result has ratios.</summary>
     public static string Write(JobResult result, JobResult.Term term, string opening = ResultText.PlainInterval) =>
@@ -27,7 +27,7 @@ internal static class EffectText
 
     /// <summary>A mean or a difference.</summary>
     /// <param name="factor">100 for percent.</param>
-    public static string WriteMean(JobResult.Term effect, double factor, string opening = ResultText.PlainInterval)
+    public static string FormatMean(JobResult.Term effect, double factor, string opening = ResultText.PlainInterval)
     {
         var interval = new Interval(effect.Low ?? double.NaN, effect.High ?? double.NaN);
         var width = factor * (interval.High - interval.Low);
@@ -37,23 +37,23 @@ internal static class EffectText
 
     /// <summary>Formats a log ratio as a ratio. A Fieller interval can be unbounded, which is shown as 0 or
     /// infinity.</summary>
-    public static string WriteRatio(JobResult.Term effect)
+    public static string FormatRatio(JobResult.Term effect)
     {
         if (effect.P is null)
-            return ResultText.None;
+            return ResultText.Dash;
         var width = effect.High - effect.Low ?? 1;
-        return $"{Write(effect.Estimate, ResultText.None)} ({Write(effect.Low, "0")} to {Write(effect.High, "∞")})";
+        return $"{Format(effect.Estimate, ResultText.Dash)} ({Format(effect.Low, "0")} to {Format(effect.High, "∞")})";
 
-        string Write(double? log, string fallback) =>
+        string Format(double? log, string fallback) =>
             log is { } logRatio ? WriteRatio(Math.Exp(logRatio), width) : fallback;
     }
 
     /// <summary>The number needed to treat, rounded up. If the difference can be 0, its interval passes through
     /// infinity (Altman, BMJ 1998;317:1309).</summary>
-    public static string WriteNeeded(JobResult.Term difference)
+    public static string FormatNumberNeededToTreat(JobResult.Term difference)
     {
         if (difference is not { Estimate: { } value and not 0, Low: { } low, High: { } high })
-            return ResultText.None;
+            return ResultText.Dash;
         var (near, far) = value > 0 ? (high, low) : (low, high);
         var farBound = far * value > 0 ? Invert(far) : $"∞ to {Invert(far)} for one {GetDirection(far)}";
         return $"{Invert(value)} for one event {GetDirection(value)} ({Invert(near)} to {farBound})";
@@ -65,7 +65,7 @@ internal static class EffectText
     /// <summary>The footnote of a table with a dash, and a space after it; empty if the table has no dash.</summary>
     public static string ExplainDash(JobResult result, IEnumerable<string[]> rows)
     {
-        if (!rows.SelectMany(row => row.Skip(1)).Any(cell => cell.Contains(ResultText.None)))
+        if (!rows.SelectMany(row => row.Skip(1)).Any(cell => cell.Contains(ResultText.Dash)))
             return "";
         if (result.Privacy.Epsilon is not null)
             return "A dash: the noise hides the figure. ";
@@ -78,7 +78,7 @@ internal static class EffectText
     private static string WriteRatio(double ratio, double width)
     {
         if (ratio is not (> 1e-4 and < 1e4))
-            return ResultText.Short(ratio);
+            return ResultText.Significant(ratio);
         var defaultDecimals = ratio < 0.1
             ? 1 - Math.Floor(Math.Log10(ratio))
             : 2 - Math.Max(0, Math.Floor(Math.Log10(ratio)));

@@ -32,7 +32,7 @@ internal static class EvaluationFigures
         var chosen = ThresholdRow.Table.Read(result).Take(1)
             .Where(row => row is { Sensitivity: >= 0, Specificity: >= 0 })
             .Select(row =>
-                new Dot(1 - row.Specificity, row.Sensitivity, Note: $"from {ResultText.Choice(row.Threshold)} on"));
+                new Dot(1 - row.Specificity, row.Sensitivity, Note: $"from {ResultText.ExactPercent(row.Threshold)} on"));
         const string Caption = "The ROC curve. Each point of the line is a choice: more cases found, or fewer false "
             + "alarms. A coin toss follows the dashed line.";
         return new Chart("roc", Caption, x, x with { Name = "Sensitivity" }, [DrawDiagonal(x), line])
@@ -121,7 +121,7 @@ internal static class EvaluationFigures
         {
             var width = Points.Select((at, k) => at.Time - (k == 0 ? 0 : Points[k - 1].Time)).Min();
             var next = Points.FirstOrDefault(at => at.Time >= time - 1e-9);
-            return next?.Time <= time + width + 1e-9 ? result.WriteCount(next.AtRisk) : ResultText.None;
+            return next?.Time <= time + width + 1e-9 ? result.FormatCount(next.AtRisk) : ResultText.Dash;
         }
     }
 }

@@ -13,7 +13,7 @@ internal static class EvaluationTables
         // A validation shows its risks among its main tables.
         if (result.Model is not null && WriteRisks(result) is { } risks)
             tables = [.. tables, risks];
-        return PerformanceTables.List(result).Concat(tables).Where(table => !table.Rows.IsEmpty);
+        return PerformanceTables.CreateAll(result).Concat(tables).Where(table => !table.Rows.IsEmpty);
     }
 
     /// <summary>Null unless the result has tested the risks of a Cox model.</summary>
@@ -23,8 +23,8 @@ internal static class EvaluationTables
             return null;
         var rows = RiskCalibrationRow.Table.Read(result).Select(string[] (row) =>
         [
-            row.Group == RiskCalibrationRow.Everybody ? "All" : $"{ResultText.Capital(row.Group)} third",
-            ResultText.Short(row.Time, 6), result.WriteCount(row.Patients), WritePercent(row.Predicted),
+            row.Group == RiskCalibrationRow.Everybody ? "All" : $"{ResultText.Capitalize(row.Group)} third",
+            ResultText.Significant(row.Time, 6), result.FormatCount(row.Patients), WritePercent(row.Predicted),
             ResultText.WithInterval(row.Observed, new(row.Low, row.High), WritePercent),
             ResultText.Ratio(row.ObservedOverExpected),
         ]);
@@ -41,12 +41,12 @@ internal static class EvaluationTables
     {
         var rows = ThresholdRow.Table.Read(result).Select(string[] (row) =>
         [
-            $"{ResultText.Choice(row.Threshold)} ({row.Choice})", ResultText.Percent(row.Sensitivity),
+            $"{ResultText.ExactPercent(row.Threshold)} ({row.Choice})", ResultText.Percent(row.Sensitivity),
             ResultText.Percent(row.Specificity), ResultText.Percent(row.PositivePredictiveValue),
         ]);
         string[] head =
         [
-            "Probability", $"{ResultText.Capital(words.Plural)} found (sensitivity)", "Others cleared (specificity)",
+            "Probability", $"{ResultText.Capitalize(words.Plural)} found (sensitivity)", "Others cleared (specificity)",
             "Right alarms (positive predictive value)",
         ];
         return new TextTable("thresholds", "From which probability on is there an alarm?", [.. head], [.. rows])
@@ -59,7 +59,7 @@ internal static class EvaluationTables
     {
         var rows = LabelRow.Table.Read(result).Select(string[] (row) =>
         [
-            row.Label, ResultText.WithInterval(row.Auroc, new(row.Low, row.High), value => ResultText.Score(value)),
+            row.Label, ResultText.WithInterval(row.Auroc, new(row.Low, row.High), value => ResultText.ThreeDecimals(value)),
             ResultText.Percent(row.Sensitivity), ResultText.Percent(row.Specificity),
         ]);
         return new TextTable(
@@ -73,7 +73,7 @@ internal static class EvaluationTables
     {
         var classes = ConfusionRow.Table.Read(result);
         var rows = classes.Select(
-            string[] (row) => [row.Truth, .. row.Predicted.Select(count => result.WriteCount(count.Value))]);
+            string[] (row) => [row.Truth, .. row.Predicted.Select(count => result.FormatCount(count.Value))]);
         return new TextTable(
             "confusion", "The confusion matrix", ["Truth", .. classes.Select(row => row.Truth)], [.. rows])
         {

@@ -13,7 +13,7 @@ public static class Figures
     private const int MaxForests = 20, MaxRows = 60, MaxBands = 3;
 
     // These counts are coprime, so 24 groups get distinct combinations of colour and dash pattern.
-    private const int Styles = 8, Dashes = 3;
+    private const int ColourCount = 8, DashPatternCount = 3;
 
     public static IEnumerable<Figure> List(JobResult result) =>
         ListEstimates(result).Concat(EvaluationFigures.List(result));
@@ -26,17 +26,17 @@ public static class Figures
     }
 
     /// <summary>The axis of a curve's times.</summary>
-    internal static string NameTime(JobResult result) =>
+    internal static string GetTimeLabel(JobResult result) =>
         result.FindRole(ResultRoles.Time) is { Length: > 0 } label ? label : "Time";
 
     /// <summary>What the curves show, such as "Survival by Sex (event: Death)".</summary>
-    internal static string NameShare(JobResult result, GroupCurve curve)
+    internal static string GetCurveTitle(JobResult result, GroupCurve curve)
     {
         var grouping = result.FindRole(ResultRoles.Treatment) is { Length: > 0 } groups ? $" by {groups}" : "";
-        return $"{NameMeasure(curve)}{grouping} (event: {result.FindRole(ResultRoles.Outcome)})";
+        return $"{GetMeasureLabel(curve)}{grouping} (event: {result.FindRole(ResultRoles.Outcome)})";
     }
 
-    private static string NameMeasure(GroupCurve curve) => curve.IsSurvival ? "Survival" : "Cumulative incidence";
+    private static string GetMeasureLabel(GroupCurve curve) => curve.IsSurvival ? "Survival" : "Cumulative incidence";
 
     private static Forest? DrawSubgroups(JobResult result)
     {
@@ -54,14 +54,14 @@ public static class Figures
             + $"with 95 % intervals. The arms show {effects.SubgroupCounts}.";
 
         // No job says whether its outcome is wanted, so the caption says what the labels assume.
-        var hasEvents = result.Ratio is not null && effects.CountsEvents;
+        var hasEvents = result.Ratio is not null && effects.HasEventCounts;
         if (hasEvents)
             caption += " “Favours” means fewer events.";
         return CreateForest(result, "subgroups", result.ExplainCounts(caption), rows) with
         {
-            Heads = [.. effects.SubgroupArms, EffectText.Name(result), "p for interaction"],
+            Heads = [.. effects.SubgroupArmHeaders, EffectText.GetColumnHeader(result), "p for interaction"],
             CellsBefore = 2,
-            Sides = [.. effects.SubgroupArms.Select(arm => hasEvents ? $"Favours {arm}" : $"Lower with {arm}")],
+            Sides = [.. effects.SubgroupArmHeaders.Select(arm => hasEvents ? $"Favours {arm}" : $"Lower with {arm}")],
         };
     }
 
@@ -90,7 +90,7 @@ public static class Figures
                 .Select(row => CreateRow(result, row.Hospital, row.Estimate, row.Low, row.High));
             var summary = CreateRow(result, "Random effects", pooled.Estimate, pooled.Low, pooled.High);
             var caption = $"“{result.Label(pooled.Term)}” at each hospital, with 95 % intervals. tau² = "
-                + $"{ResultText.Short(pooled.Tau2)}, I² = {ResultText.Percent(pooled.I2Percent / 100)}.";
+                + $"{ResultText.Significant(pooled.Tau2)}, I² = {ResultText.Percent(pooled.I2Percent / 100)}.";
             var forest = CreateForest(
                 result, $"by-hospital-{k + 1}", caption, [.. rows, summary with { IsSummary = true }]);
             yield return forest with { Term = pooled.Term };
@@ -110,9 +110,9 @@ public static class Figures
         ForestRow[] rows = [.. all];
         var values = rows.SelectMany(row => (double[])[row.Value, row.Ends.Low, row.Ends.High]);
         var forest = result.Ratio is { } ratio
-            ? new Forest(name, caption, Axis.Ratios(ResultText.Capital(ratio), values), Neutral: 1, rows)
+            ? new Forest(name, caption, Axis.Ratios(ResultText.Capitalize(ratio), values), Neutral: 1, rows)
             : new Forest(name, caption, Axis.Around("Estimate", values.Append(0), ticks: 3), Neutral: 0, rows);
-        return forest with { Heads = [EffectText.Name(result)] };
+        return forest with { Heads = [EffectText.GetColumnHeader(result)] };
     }
 
     private static Chart? DrawCurves(JobResult result)
@@ -124,14 +124,14 @@ public static class Figures
         var start = curves[0].IsSurvival ? 1.0 : 0;
         var probabilities = curves.SelectMany(curve => curve.Drawn)
             .SelectMany(point => (double[])[point.Share, point.Low, point.High]);
-        var y = Axis.Around(NameMeasure(curves[0]), [0, start, .. probabilities], 0, 1, isShare: true);
+        var y = Axis.Around(GetMeasureLabel(curves[0]), [0, start, .. probabilities], 0, 1, isShare: true);
         var grid = GroupCurve.ListTimes(curves);
-        var evenTicks = FindEvenTimes(grid, end);
+        var evenTicks = FindEvenlySpacedTicks(grid, end);
         var x = evenTicks is null
-            ? Axis.Between(NameTime(result), 0, end)
-            : new Axis(NameTime(result), 0, end, [.. evenTicks.Select(tick => (tick, ResultText.Short(tick, 6)))]);
+            ? Axis.Between(GetTimeLabel(result), 0, end)
+            : new Axis(GetTimeLabel(result), 0, end, [.. evenTicks.Select(tick => (tick, ResultText.Significant(tick, 6)))]);
         var atRisk = curves.DistinctBy(curve => curve.Group).Select(curve => new RiskLine(
-            NameStyle(result, curves, curve), time => curve.WriteRemaining(result, time), result.Label(curve.Group)));
+            GetCssClass(result, curves, curve), time => curve.WriteRemaining(result, time), result.Label(curve.Group)));
         // Many bands would hide the lines.
         var hasBands = curves.Count <= MaxBands;
         var bandNote = hasBands ? " The shaded bands are pointwise 95 % confidence intervals." : "";
@@ -139,20 +139,20 @@ public static class Figures
         var isStep = result.MinimumCount <= 1 && result.Privacy.Epsilon is null;
         var interpolationNote = isStep ? "" : " Straight lines join the published points.";
         var caption =
-            $"{NameShare(result, curves[0])}.{interpolationNote}{bandNote} "
+            $"{GetCurveTitle(result, curves[0])}.{interpolationNote}{bandNote} "
             + "The numbers below count the patients who are still observed after each time.";
         return new Chart(curves[0].Kind, result.ExplainCounts(caption), x, y, [.. curves.Select(CreateLine)])
         {
             Width = 680,
             AtRisk = [.. atRisk],
-            RiskTimes = evenTicks is null ? [.. SpreadTimes(grid, end)] : [],
+            RiskTimes = evenTicks is null ? [.. ChooseRiskTableTimes(grid, end)] : [],
         };
 
         Line CreateLine(GroupCurve curve)
         {
             var points = curve.Drawn.Select(point => new PlotPoint(point.Time, point.Share));
             var band = curve.Drawn.Select(point => new BandPoint(point.Time, point.Low, point.High));
-            var style = NameStyle(result, curves, curve);
+            var style = GetCssClass(result, curves, curve);
             return new Line([new(0, start), .. points], style, result.NameParts(curve.Name), isStep)
             {
                 Band = hasBands ? [new(0, start, start), .. band] : [],
@@ -161,17 +161,17 @@ public static class Figures
     }
 
     // The dictionary's order gives the colour, so a group keeps it if another one is hidden. Causes differ in dashes.
-    private static string NameStyle(JobResult result, List<GroupCurve> all, GroupCurve curve)
+    private static string GetCssClass(JobResult result, List<GroupCurve> all, GroupCurve curve)
     {
         var group = Array.IndexOf(result.Find<string[]>(ResultRoles.Groups) ?? [], curve.Group);
-        var causes = all.Select(one => one.Cause).Distinct().ToList();
+        var causes = all.Select(groupCurve => groupCurve.Cause).Distinct().ToList();
         var dashes = causes.Count > 1 ? causes.IndexOf(curve.Cause) : group;
-        return $"group group-{Math.Max(0, group) % Styles} dashes-{Math.Max(0, dashes) % Dashes}";
+        return $"group group-{Math.Max(0, group) % ColourCount} dashes-{Math.Max(0, dashes) % DashPatternCount}";
     }
 
     // Numbers at risk exist only at the grid's times. Returns null unless the grid contains all multiples of a round
     // step.
-    private static double[]? FindEvenTimes(double[] grid, double end) => grid
+    private static double[]? FindEvenlySpacedTicks(double[] grid, double end) => grid
         .Where(step => end / step is >= 2 and < 8 && IsRound(step))
         .Select(step =>
             Enumerable.Range(1, (int)(end / step + 1e-9)).Select(k => Math.Round(k * step, 9)).ToArray())
@@ -186,7 +186,7 @@ public static class Figures
     }
 
     // Picks times from the last one backwards, far enough apart that their labels do not overlap.
-    private static List<double> SpreadTimes(double[] times, double end)
+    private static List<double> ChooseRiskTableTimes(double[] times, double end)
     {
         var gap = end / 6.5;
         var ticks = new List<double>();

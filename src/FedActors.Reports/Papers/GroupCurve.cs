@@ -40,8 +40,8 @@ internal sealed record GroupCurve(string Name, bool IsSurvival, ImmutableArray<S
     public string WriteRemaining(JobResult result, double time)
     {
         if (time == 0)
-            return result.WriteCount(Points[0].AtRisk);
+            return result.FormatCount(Points[0].AtRisk);
         var point = Points.FirstOrDefault(point => point.Time == time);
-        return point is null ? ResultText.None : result.WriteCount(point.Remaining);
+        return point is null ? ResultText.Dash : result.FormatCount(point.Remaining);
     }
 }

@@ -17,7 +17,7 @@ internal static class Headline
     private const int MaxGroups = 4;
 
     /// <summary>Returns the sentence, or null if the result has no main estimate.</summary>
-    public static string? Write(JobResult result)
+    public static string? Create(JobResult result)
     {
         if (result.Formula is null && NoisyMetric.FindMain(result) is { } noisy)
             return $"{noisy}.";
@@ -25,26 +25,26 @@ internal static class Headline
             return result.Metrics is { } metrics ? SummariseMetrics(metrics) : null;
         var summary = new ResultEffects(result).Summarise() ?? SummariseTerms(result) ?? SummariseCurves(result);
         var outcome = result.FindRole(ResultRoles.Outcome);
-        return summary is null ? null : $"{ResultText.Capital(outcome)}. {summary}.".TrimStart('.', ' ');
+        return summary is null ? null : $"{ResultText.Capitalize(outcome)}. {summary}.".TrimStart('.', ' ');
     }
 
     /// <summary>Returns a sentence with the numbers of patients, hospitals and events.</summary>
-    public static string CountPatients(JobResult result)
+    public static string DescribePatientCount(JobResult result)
     {
         var hasOutcome = result.Description is null && result.Patients?.Events?.Value >= 0;
         var outcome = SurvivalPoint.Incidence.ListGroups(result).Any() ? "an event of any cause" : "the outcome";
         var events =
-            hasOutcome ? $", {result.WriteRounded(result.Patients!.Events!.Value)} with {outcome}" : "";
+            hasOutcome ? $", {result.FormatRoundedCount(result.Patients!.Events!.Value)} with {outcome}" : "";
         var hospitals = ResultText.Plural(result.CountHospitals(), "hospital");
-        return $"{ResultText.Capital(ResultText.NamePatients(result))} of {hospitals}{events}.";
+        return $"{ResultText.Capitalize(ResultText.DescribePatients(result))} of {hospitals}{events}.";
     }
 
-    /// <summary>As <see cref="CountPatients"/>. If the result describes its patients, the sentence also has their
+    /// <summary>As <see cref="DescribePatientCount"/>. If the result describes its patients, the sentence also has their
     /// records and groups, in the job's own words.</summary>
     public static string DescribePatients(JobResult result, DataDescription description)
     {
         if (result.Description is null)
-            return CountPatients(result);
+            return DescribePatientCount(result);
         var statistics = PublishedStatistics.Read(result);
         var count = $"{statistics.Patients:#,0}";
         var records = statistics.Records == statistics.Patients
@@ -56,7 +56,7 @@ internal static class Headline
     }
 
     /// <summary>Whom the job's filter selects, as a sentence; empty without a filter.</summary>
-    public static string NamePopulation(JobResult result)
+    public static string DescribePopulation(JobResult result)
     {
         if (result.FindRole(ResultRoles.Population) is { Length: > 0 } label)
             return $"Population: {label}.";
@@ -66,14 +66,14 @@ internal static class Headline
     private static string DescribeGroups(JobResult result, PatientStatistics statistics, DataDescription description)
     {
         if (statistics.Groups.IsEmpty
-            || (statistics.Positives is not null && statistics.Groups.Any(one => one.Patients < 0)))
+            || (statistics.Positives is not null && statistics.Groups.Any(targetGroup => targetGroup.Patients < 0)))
             return "";
         var target = result.Label(statistics.Target);
         if (statistics.Positives is not { } positives)
             return $", in {statistics.Groups.Length} groups by “{target}”";
         var negatives = statistics.Groups[0].Patients;
-        var cases = result.WriteRounded(positives);
-        var others = result.WriteRounded(negatives);
+        var cases = result.FormatRoundedCount(positives);
+        var others = result.FormatRoundedCount(negatives);
         var percentage = ResultText.Percent((double)positives / (positives + negatives));
         if (description.Plural.Length > 0)
             return $": {cases} {description.Plural} ({percentage}) and {others} others";
@@ -88,7 +88,7 @@ internal static class Headline
             return null;
         var effect = EffectText.Write(result, leadTerm, ResultText.NamedInterval);
         var condition = isInInteraction ? ", where the terms that interact with it are 0 or at their reference" : "";
-        return $"{ResultText.Capital(result.Ratio ?? "coefficient")} {effect} for "
+        return $"{ResultText.Capitalize(result.Ratio ?? "coefficient")} {effect} for "
             + $"“{result.Label(leadTerm.Name)}”{condition}";
     }
 
@@ -99,19 +99,19 @@ internal static class Headline
         var curves = allCurves.FindAll(curve => curve.Cause == allCurves[0].Cause);
         string? test = null;
         if (result.Tests?.FirstOrDefault() is { P: >= 0 and var p } && allCurves.Count == curves.Count)
-            test = p < 0.001 ? $"Log-rank p {ResultText.Chance(p)}" : $"Log-rank p = {ResultText.Chance(p)}";
+            test = p < 0.001 ? $"Log-rank p {ResultText.FormatPValue(p)}" : $"Log-rank p = {ResultText.FormatPValue(p)}";
         if (curves.Count is 0 or > MaxGroups)
             return test;
         var last = curves.Min(curve => curve.Points.Length) - 1;
         var percentages =
             curves.Select(curve => $"{ResultText.Percent(curve.Points[last].Share)} ({result.NameParts(curve.Name)})");
-        var time = result.NameTime(ResultText.Short(curves[0].Points[last].Time, 6));
+        var time = result.NameTime(ResultText.Significant(curves[0].Points[last].Time, 6));
         var measure = curves[0].IsSurvival ? "Survival" : "Cumulative incidence";
         var sentence = $"{measure} at {time}: {string.Join(" vs ", percentages)}";
         return test is null ? sentence : $"{sentence}. {test}";
     }
 
     private static string? SummariseMetrics(Metrics metrics) => metrics.ListLeading().Select(metric =>
-        $"{MetricInfo.Of(metric).Name} {PaperTables.WriteMetric(metrics, metric, ResultText.NamedInterval)}.")
+        $"{MetricInfo.Of(metric).Name} {PaperTables.FormatMetric(metrics, metric, ResultText.NamedInterval)}.")
         .FirstOrDefault();
 }

@@ -27,14 +27,14 @@ internal sealed class OutcomeTable(JobResult result, ImmutableArray<ArmRow> arms
 
     private string WriteEvents(ArmRow arm)
     {
-        var counts = $"{result.WriteCount(arm.Events)}/{result.WriteCount(arm.Patients)}";
+        var counts = $"{result.FormatCount(arm.Events)}/{result.FormatCount(arm.Patients)}";
         return double.IsFinite(arm.Risk) ? $"{counts} ({WritePercent(arm.Risk)})" : counts;
     }
 
     private static string WriteInterval(ArmRow arm) =>
-        ResultText.Between(new Interval(arm.Low, arm.High), WritePercent) is { Length: > 0 } ends
+        ResultText.FormatInterval(new Interval(arm.Low, arm.High), WritePercent) is { Length: > 0 } ends
             ? ends
-            : ResultText.None;
+            : ResultText.Dash;
 
     private TextTable Write()
     {
@@ -44,21 +44,21 @@ internal sealed class OutcomeTable(JobResult result, ImmutableArray<ArmRow> arms
         {
             rows.Add(
             [
-                HasTwoArms ? ResultText.Capital(outcome) : _effects.NameArm(arm.Arm),
+                HasTwoArms ? ResultText.Capitalize(outcome) : _effects.GetArmLabel(arm.Arm),
                 WriteEvents(arm), WriteEvents(Reference),
-                EffectText.WriteMean(_effects.Find("difference", arm.Arm), factor: 100),
-                EffectText.WriteRatio(_effects.Find("logRatio", arm.Arm)),
+                EffectText.FormatMean(_effects.Find("difference", arm.Arm), factor: 100),
+                EffectText.FormatRatio(_effects.Find("logRatio", arm.Arm)),
                 ResultText.PValue(Fisher?.P ?? _effects.Find("logRatio", arm.Arm).P),
             ]);
             rows.Add(["  95 % CI of the risk, %", WriteInterval(arm), WriteInterval(Reference), "", "", ""]);
         }
         ImmutableArray<string> head =
         [
-            HasTwoArms ? "Outcome" : "Arm", $"{(HasTwoArms ? _effects.NameArm(arms[1].Arm) : "This arm")}, n/N (%)",
-            $"{_effects.NameArm(Reference.Arm)}, n/N (%)", "Risk difference, points (95 % CI)", "Risk ratio (95 % CI)",
+            HasTwoArms ? "Outcome" : "Arm", $"{(HasTwoArms ? _effects.GetArmLabel(arms[1].Arm) : "This arm")}, n/N (%)",
+            $"{_effects.GetArmLabel(Reference.Arm)}, n/N (%)", "Risk difference, points (95 % CI)", "Risk ratio (95 % CI)",
             "p",
         ];
-        var title = $"{ResultText.Capital(outcome)} by “{_effects.Treatment}”";
+        var title = $"{ResultText.Capitalize(outcome)} by “{_effects.Treatment}”";
         return new TextTable("outcome-table", title, head, [.. rows]) { Note = WriteNote(rows) };
     }
 
@@ -69,8 +69,8 @@ internal sealed class OutcomeTable(JobResult result, ImmutableArray<ArmRow> arms
         if (!_effects.AreRisksCrude)
             note += "Difference and ratio come from the model, and are standardised to all analysed patients. Counts, "
                 + $"risks{(Fisher is null ? " and their intervals" : " and p")} are unadjusted. ";
-        if (HasTwoArms && EffectText.WriteNeeded(_effects.Find("difference", arms[1].Arm)) is var needed
-            && needed != ResultText.None)
+        if (HasTwoArms && EffectText.FormatNumberNeededToTreat(_effects.Find("difference", arms[1].Arm)) is var needed
+            && needed != ResultText.Dash)
             note += $"Number needed to treat: {needed}. ";
         if (result.MinimumCount > 1)
             note += $"{result.ExplainCounts()} The percentages are exact. ";

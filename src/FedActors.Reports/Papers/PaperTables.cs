@@ -24,7 +24,7 @@ public static class PaperTables
     /// <summary>The name of the table of all coefficients.</summary>
     internal const string Estimates = "estimates";
 
-    private static readonly Dictionary<string, string> Statistics = new()
+    private static readonly Dictionary<string, string> StatisticLabels = new()
     {
         ["deviance"] = "Deviance",
         ["nullDeviance"] = "Deviance without terms",
@@ -42,7 +42,7 @@ public static class PaperTables
 
     // Result tables that have a custom layout, here or elsewhere in the report, or that are only exported as CSV. All
     // other tables get the generic layout.
-    private static readonly string[] Presented =
+    private static readonly string[] TablesWithCustomLayout =
     [
         SubgroupRow.Table.Name, MarginalRow.Table.Name, ImputedRow.Table.Name, ImputationRow.Table.Name,
         LogRankRow.Table.Name, BalanceRow.Table.Name, ArmSizeRow.Table.Name, HeterogeneityRow.Table.Name,
@@ -54,49 +54,49 @@ public static class PaperTables
 
     /// <summary>The tables for a manuscript. The main answer comes first. Empty for a trained model, because its
     /// report shows its terms for typical steps of the inputs, and its metrics beside other models.</summary>
-    public static IEnumerable<TextTable> List(JobResult result)
+    public static IEnumerable<TextTable> CreateAll(JobResult result)
     {
         if (result.Model is not null)
             return [];
         if (PatientsRow.Table.IsIn(result))
-            return [result.Description is null ? NoisyTable.Write(result) : DescriptionTable.Write(result)];
+            return [result.Description is null ? NoisyTable.Write(result) : DescriptionTable.Create(result)];
         var effects = new ResultEffects(result);
-        var metrics = WriteMetrics(result);
+        var metrics = CreateMetricsTable(result);
         var isValidation = result.Formula is null;
         TextTable?[] tables =
         [
             isValidation ? metrics : null, EvaluationTables.WriteRisks(result),
             OutcomeTable.Write(result),
-            effects.TabulateArms(), effects.TabulateSubgroups(), WriteTerms(result), effects.TabulateContrasts(),
-            WriteMissing(result), WriteCurves(result), WriteMedians(result), WriteBaseline(result),
-            .. result.Tables.Where(table => !Presented.Contains(table.Name)).Select(WritePlainly),
-            WriteTests(result), WriteLogRank(result), isValidation ? null : metrics,
-            WriteBalance(result), WriteHeterogeneity(result), WriteFit(result),
+            effects.TabulateArms(), effects.TabulateSubgroups(), CreateTermsTable(result), effects.TabulateContrasts(),
+            CreateImputationTable(result), CreateCurvesTable(result), CreateMediansTable(result), CreateBaselineTable(result),
+            .. result.Tables.Where(table => !TablesWithCustomLayout.Contains(table.Name)).Select(FormatGeneric),
+            CreateTestsTable(result), CreateLogRankTable(result), isValidation ? null : metrics,
+            CreateBalanceTable(result), CreateHeterogeneityTable(result), CreateFitTable(result),
         ];
         return tables.OfType<TextTable>();
     }
 
-    private static TextTable WritePlainly(ResultTable table)
+    private static TextTable FormatGeneric(ResultTable table)
     {
         var rows = table.ConvertCells(label => label, WritePlainly);
-        return new TextTable($"{table.Name}-table", ResultText.Capital(table.Name), table.Columns, [.. rows])
+        return new TextTable($"{table.Name}-table", ResultText.Capitalize(table.Name), table.Columns, [.. rows])
         {
             Note = "A dash stands for a number that is hidden or does not exist.",
         };
     }
 
     private static string WritePlainly(double value) =>
-        double.IsInteger(value) ? ResultText.Count(value) : ResultText.Short(value, digits: 4);
+        double.IsInteger(value) ? ResultText.Count(value) : ResultText.Significant(value, digits: 4);
 
-    private static TextTable? WriteTerms(JobResult result)
+    private static TextTable? CreateTermsTable(JobResult result)
     {
         if (result.Terms.IsEmpty)
             return null;
-        var table = WriteEstimates(result);
+        var table = CreateEstimatesTable(result);
         if (result.Formula is not null || result.Metrics is null)
             return table;
         return new TextTable(
-            "calibration-table", "Calibration", ["", EffectText.Name(result)], [.. table.Rows.Select(row => row[..2])])
+            "calibration-table", "Calibration", ["", EffectText.GetColumnHeader(result)], [.. table.Rows.Select(row => row[..2])])
         {
             Note = result.Metrics?.CIndex is null
                 ? "A prediction is well calibrated if its intercept is near 0 and its slope is near 1."
@@ -104,14 +104,14 @@ public static class PaperTables
         };
     }
 
-    internal static TextTable WriteEstimates(JobResult result)
+    internal static TextTable CreateEstimatesTable(JobResult result)
     {
         var rows = result.Terms.Select(
             string[] (term) => [result.Label(term.Name), EffectText.Write(result, term), ResultText.PValue(term.P)]);
         var title = result.FindRole(ResultRoles.Outcome) is { Length: > 0 } outcome
             ? $"The model of “{outcome}”"
             : "Estimates";
-        var method = NameMethod(result);
+        var method = DescribeMethod(result);
         var hasBaseline = result.Ratio is not null && result.ListSlopes().Count() < result.Terms.Length;
         var hasDash = result.Terms.Any(term => term.P is null);
         var dashMeaning = result.Privacy.Epsilon is null ? "does not exist" : "the noise hides";
@@ -123,13 +123,13 @@ public static class PaperTables
             hasDash ? $"A dash stands for a number that {dashMeaning}." : "",
             "CI: confidence interval.",
         ];
-        return new TextTable(Estimates, title + method, ["Term", EffectText.Name(result), "p"], [.. rows])
+        return new TextTable(Estimates, title + method, ["Term", EffectText.GetColumnHeader(result), "p"], [.. rows])
         {
             Note = string.Join(' ', notes.Where(note => note.Length > 0)),
         };
     }
 
-    internal static string NameMethod(JobResult result)
+    internal static string DescribeMethod(JobResult result)
     {
         if (BalanceRow.Table.IsIn(result))
             return ", weighted by the propensity score";
@@ -140,24 +140,24 @@ public static class PaperTables
         return "";
     }
 
-    private static TextTable? WriteMissing(JobResult result)
+    private static TextTable? CreateImputationTable(JobResult result)
     {
-        return Write(result, ImputedRow.Table, "Imputed values", ["Variable", "Patients, n (%)"],
-            row => [result.NameParts(row.Column), result.WriteCount(row.Patients) + FormatPercentage(row.Patients)],
+        return CreateTable(result, ImputedRow.Table, "Imputed values", ["Variable", "Patients, n (%)"],
+            row => [result.NameParts(row.Column), result.FormatCount(row.Patients) + FormatPercentage(row.Patients)],
             result.ExplainCounts());
 
         string FormatPercentage(double patients) =>
             double.IsNaN(patients) ? "" : $" ({ResultText.Fixed(100 * patients / result.Patients!.Used, 1)})";
     }
 
-    private static TextTable? WriteTests(JobResult result)
+    private static TextTable? CreateTestsTable(JobResult result)
     {
         if (result.Tests is not { } tests)
             return null;
         var rows = tests.Select(test => new[]
         {
-            ResultText.Capital(result.NameParts(test.Name)),
-            WriteStatistic(test),
+            ResultText.Capitalize(result.NameParts(test.Name)),
+            FormatTestStatistic(test),
             ResultText.Count(test.Df) + (test.ResidualDf is { } residual ? $", {ResultText.Count(residual)}" : ""),
             ResultText.PValue(test.P),
         });
@@ -170,32 +170,32 @@ public static class PaperTables
     }
 
     // An exact test has only its p-value.
-    private static string WriteStatistic(ResultTest test)
+    private static string FormatTestStatistic(ResultTest test)
     {
         if (double.IsNaN(test.Statistic + test.Df))
-            return ResultText.None;
+            return ResultText.Dash;
         var symbol = test.ResidualDf is null ? "χ²" : "F";
-        return $"{symbol} = {ResultText.Short(test.Statistic, 4)}";
+        return $"{symbol} = {ResultText.Significant(test.Statistic, 4)}";
     }
 
     /// <summary>A metric with its interval.</summary>
-    internal static string WriteMetric(Metrics metrics, Metric metric, string opening = ResultText.PlainInterval) =>
+    internal static string FormatMetric(Metrics metrics, Metric metric, string opening = ResultText.PlainInterval) =>
         ResultText.WithInterval(
-            metrics.Of(metric), metrics.FindInterval(metric), value => ResultText.Brief(metric, value), opening);
+            metrics.GetValue(metric), metrics.FindInterval(metric), value => ResultText.FormatMetricBriefly(metric, value), opening);
 
-    internal static TextTable? WriteMetrics(JobResult result)
+    internal static TextTable? CreateMetricsTable(JobResult result)
     {
         if (result.Metrics is not { } metrics)
             return null;
         var rows = metrics.ListLeading()
-            .Select(string[] (metric) => [MetricInfo.Of(metric).Name, WriteMetric(metrics, metric)]).ToList();
+            .Select(string[] (metric) => [MetricInfo.Of(metric).Name, FormatMetric(metrics, metric)]).ToList();
         if (NoisyMetric.FindMain(result) is { } noisy)
         {
             rows[0][0] += ", estimate with noise";
             rows.Insert(0, [$"{noisy.Name} ({noisy.Note})", noisy.Range]);
         }
         if (metrics.AurocWithinHospitals is { } withinHospitalAuroc && result.CountHospitals() > 1)
-            rows.Add(["AUROC within hospitals", ResultText.Score(withinHospitalAuroc)]);
+            rows.Add(["AUROC within hospitals", ResultText.ThreeDecimals(withinHospitalAuroc)]);
         if (metrics.Brier is { } brier)
             rows.Add(["Brier score", ResultText.Number(brier)]);
         if (metrics is { PredictedRisk: { } predicted, ObservedRisk: { } observed })
@@ -205,8 +205,8 @@ public static class PaperTables
             rows.Add(["Observed over expected", ResultText.Ratio(observed / predicted)]);
         }
         if (metrics.RSquared is { } rSquared)
-            rows.Add(["R²", ResultText.Score(rSquared)]);
-        var location = result.SelectedHospitals is { } selected ? $" at {ResultText.Enumerate(selected)}" : "";
+            rows.Add(["R²", ResultText.ThreeDecimals(rSquared)]);
+        var location = result.SelectedHospitals is { } selected ? $" at {ResultText.JoinWithAnd(selected)}" : "";
         var title = result switch
         {
             { Formula: null } => $"Performance{location}",
@@ -216,7 +216,7 @@ public static class PaperTables
         return new TextTable("performance", title, ["Metric", "Value (95 % CI)"], [.. rows]);
     }
 
-    private static TextTable? WriteCurves(JobResult result)
+    private static TextTable? CreateCurvesTable(JobResult result)
     {
         var curves = GroupCurve.List(result);
         if (curves.Count == 0)
@@ -226,11 +226,11 @@ public static class PaperTables
         var stride = (times.Length + 9) / 10;
         var rows = times.Index().Where(time => (times.Length - 1 - time.Index) % stride == 0)
             .Select(string[] (time) =>
-                [ResultText.Short(time.Item, 6), .. curves.Select(curve => FormatPoint(curve, time.Index))]);
-        var title = Figures.NameShare(result, curves[0]);
+                [ResultText.Significant(time.Item, 6), .. curves.Select(curve => FormatPoint(curve, time.Index))]);
+        var title = Figures.GetCurveTitle(result, curves[0]);
         return new TextTable(
             $"{curves[0].Kind}-table", title,
-            [Figures.NameTime(result), .. curves.Select(curve => result.NameParts(curve.Name))], [.. rows])
+            [Figures.GetTimeLabel(result), .. curves.Select(curve => result.NameParts(curve.Name))], [.. rows])
         {
             Note = "In percent, with 95 % intervals.",
         };
@@ -238,16 +238,16 @@ public static class PaperTables
         static string FormatPoint(GroupCurve curve, int k)
         {
             if (curve.Points.ElementAtOrDefault(k) is not { } point)
-                return ResultText.None;
+                return ResultText.Dash;
             var interval = new Interval(point.Low, point.High);
             return ResultText.WithInterval(point.Share, interval, value => ResultText.Fixed(100 * value, 1));
         }
     }
 
-    private static TextTable? WriteMedians(JobResult result)
+    private static TextTable? CreateMediansTable(JobResult result)
     {
-        var table = Write(
-            result, MedianRow.Table, "Median time to the event", ["Group", $"{Figures.NameTime(result)} (95 % CI)"],
+        var table = CreateTable(
+            result, MedianRow.Table, "Median time to the event", ["Group", $"{Figures.GetTimeLabel(result)} (95 % CI)"],
             row => [result.NameParts(row.Group),
                 $"{FormatTime(row.Median)} ({FormatTime(row.Lower)} to {FormatTime(row.Upper)})"]);
         var isReached = MedianRow.Table.Read(result).Any(row => !double.IsNaN(row.Lower));
@@ -255,40 +255,40 @@ public static class PaperTables
         return isReached ? table! with { Note = note } : null;
 
         static string FormatTime(double time) =>
-            double.IsNaN(time) ? ResultText.None : ResultText.Short(time, digits: 4);
+            double.IsNaN(time) ? ResultText.Dash : ResultText.Significant(time, digits: 4);
     }
 
-    private static TextTable? WriteBaseline(JobResult result) => Write(
+    private static TextTable? CreateBaselineTable(JobResult result) => CreateTable(
         result, BaselineRow.Table, "Baseline survival", ["Time", "Baseline survival", "Centre"],
-        row => [ResultText.Short(row.Time, 6), ResultText.Short(row.Survival, 4), ResultText.Short(row.Centre, 6)],
+        row => [ResultText.Significant(row.Time, 6), ResultText.Significant(row.Survival, 4), ResultText.Significant(row.Centre, 6)],
         "A patient’s risk is 1 − baseline survival ^ exp(linear predictor − centre).");
 
-    private static TextTable? WriteLogRank(JobResult result) => Write(
+    private static TextTable? CreateLogRankTable(JobResult result) => CreateTable(
         result, LogRankRow.Table, "Observed and expected events",
         ["Group", "Event", "Patients", "Observed", "Expected"],
         row =>
         [
-            result.NameParts(row.Group), result.NameParts(row.Event), result.WriteCount(row.Patients),
-            result.WriteCount(row.Observed), ResultText.Count(row.Expected),
+            result.NameParts(row.Group), result.NameParts(row.Event), result.FormatCount(row.Patients),
+            result.FormatCount(row.Observed), ResultText.Count(row.Expected),
         ],
         result.ExplainCounts());
 
-    private static TextTable? WriteBalance(JobResult result)
+    private static TextTable? CreateBalanceTable(JobResult result)
     {
-        var table = Write(
+        var table = CreateTable(
             result, BalanceRow.Table, "Balance before and after weighting",
             ["Term", "Untreated", "Treated", "SMD", "Untreated, weighted", "Treated, weighted", "SMD, weighted"],
             row =>
             [
                 result.NameParts(row.Term),
-                ResultText.Short(row.Untreated), ResultText.Short(row.Treated), ResultText.Score(row.SmdBefore),
-                ResultText.Short(row.UntreatedWeighted), ResultText.Short(row.TreatedWeighted),
-                ResultText.Score(row.SmdAfter),
+                ResultText.Significant(row.Untreated), ResultText.Significant(row.Treated), ResultText.ThreeDecimals(row.SmdBefore),
+                ResultText.Significant(row.UntreatedWeighted), ResultText.Significant(row.TreatedWeighted),
+                ResultText.ThreeDecimals(row.SmdAfter),
             ]);
         if (table is null)
             return null;
         var sizes = ArmSizeRow.Table.Read(result)
-            .Select(arm => $"{result.WriteCount(arm.EffectiveSize)} of {result.WriteCount(arm.Rows)} {arm.Group}");
+            .Select(arm => $"{result.FormatCount(arm.EffectiveSize)} of {result.FormatCount(arm.Rows)} {arm.Group}");
         return table with
         {
             Note = "Means, and standardised mean differences (SMD) of treated minus untreated. The effective size is "
@@ -296,30 +296,30 @@ public static class PaperTables
         };
     }
 
-    private static TextTable? WriteHeterogeneity(JobResult result) => Write(
+    private static TextTable? CreateHeterogeneityTable(JobResult result) => CreateTable(
         result, HeterogeneityRow.Table, "Heterogeneity between hospitals",
-        ["Term", $"Random effects: {EffectText.Name(result)}", "tau²", "I²", "Q", "p of Q", "Hospitals"],
+        ["Term", $"Random effects: {EffectText.GetColumnHeader(result)}", "tau²", "I²", "Q", "p of Q", "Hospitals"],
         row =>
         [
             result.NameParts(row.Term), EffectText.Write(result, row.Estimate, row.Low, row.High),
-            ResultText.Short(row.Tau2), ResultText.Percent(row.I2Percent / 100), ResultText.Short(row.Q),
+            ResultText.Significant(row.Tau2), ResultText.Percent(row.I2Percent / 100), ResultText.Significant(row.Q),
             ResultText.PValue(row.POfQ), ResultText.Count(row.Hospitals),
         ]);
 
-    private static TextTable? WriteFit(JobResult result)
+    private static TextTable? CreateFitTable(JobResult result)
     {
         var note = StatisticRow.Fit.Read(result).Any(IsCount) ? result.ExplainCounts() : "";
-        return Write(result, StatisticRow.Fit, "The fit", ["Statistic", "Value"],
-            row => [Statistics.GetValueOrDefault(row.Statistic, row.Statistic), FormatValue(row)], note);
+        return CreateTable(result, StatisticRow.Fit, "The fit", ["Statistic", "Value"],
+            row => [StatisticLabels.GetValueOrDefault(row.Statistic, row.Statistic), FormatValue(row)], note);
 
         static bool IsCount(StatisticRow row) => row.Statistic == "events";
 
         string FormatValue(StatisticRow row) =>
-            IsCount(row) ? result.WriteCount(row.Value) : ResultText.Short(row.Value, 6);
+            IsCount(row) ? result.FormatCount(row.Value) : ResultText.Significant(row.Value, 6);
     }
 
     // Null if the result has no such rows.
-    private static TextTable? Write<TRow>(
+    private static TextTable? CreateTable<TRow>(
         JobResult result, TableSchema<TRow> schema, string title, ImmutableArray<string> headers,
         Func<TRow, string[]> formatCells, string note = "")
     {

@@ -11,118 +11,118 @@ namespace FedActors.Reports.Papers;
 internal static class PerformanceTables
 {
     /// <summary>Returns the non-empty tables. Each omits the columns that have no value.</summary>
-    public static IEnumerable<TextTable> List(JobResult result)
+    public static IEnumerable<TextTable> CreateAll(JobResult result)
     {
         var rows = PerformanceRow.Table.Read(result);
-        var overallRows = rows.Where(IsOfAll).ToList();
+        var overallRows = rows.Where(IsOverall).ToList();
         // Several labels have a table of their own.
         if (!LabelRow.Table.IsIn(result) && overallRows.FindAll(HasClass) is [_, ..] classes)
-            yield return WriteClasses(result, classes);
+            yield return CreateClassTable(result, classes);
         if (overallRows.Count == rows.Length)
             yield break;
-        yield return WriteSubgroups(result, [.. rows.Where(row => !HasClass(row))], rows.Any(HasClass));
-        if (rows.Where(row => HasClass(row) && !IsOfAll(row)).ToList() is [_, ..] classBySubgroupRows)
-            yield return WriteBoth(result, classBySubgroupRows);
+        yield return CreateSubgroupTable(result, [.. rows.Where(row => !HasClass(row))], rows.Any(HasClass));
+        if (rows.Where(row => HasClass(row) && !IsOverall(row)).ToList() is [_, ..] classBySubgroupRows)
+            yield return CreateClassBySubgroupTable(result, classBySubgroupRows);
     }
 
-    private static bool IsOfAll(PerformanceRow row) => row is { Subgroup: PerformanceRow.All, Level: "" };
+    private static bool IsOverall(PerformanceRow row) => row is { Subgroup: PerformanceRow.All, Level: "" };
 
     private static bool HasClass(PerformanceRow row) => row.Class.Length > 0;
 
-    private static TextTable WriteClasses(JobResult result, List<PerformanceRow> rows)
+    private static TextTable CreateClassTable(JobResult result, List<PerformanceRow> rows)
     {
         var columns = ListColumns(result, rows, "AUROC");
-        var lines = rows.Select(row => WriteLine(row.Class, row, columns));
-        return new TextTable("classes", "Each class", ["Class", .. columns.Select(one => one.Head)], [.. lines])
+        var lines = rows.Select(row => CreateRow(row.Class, row, columns));
+        return new TextTable("classes", "Each class", ["Class", .. columns.Select(column => column.Head)], [.. lines])
         {
             Note = "The AUROC compares one class with all others. The sensitivity is the share of its patients for "
-                + $"whom it was the most probable class. {ExplainFigures(result)}",
+                + $"whom it was the most probable class. {ExplainMetrics(result)}",
         };
     }
 
-    private static TextTable WriteSubgroups(JobResult result, List<PerformanceRow> rows, bool hasClasses)
+    private static TextTable CreateSubgroupTable(JobResult result, List<PerformanceRow> rows, bool hasClasses)
     {
         var columns = ListColumns(result, rows, hasClasses ? "Macro AUROC" : "AUROC");
         var lines = new List<string[]>();
         foreach (var levels in rows.GroupBy(row => row.Subgroup))
         {
-            if (IsOfAll(levels.First()))
+            if (IsOverall(levels.First()))
             {
-                lines.Add(WriteLine("All", levels.First(), columns));
+                lines.Add(CreateRow("All", levels.First(), columns));
                 continue;
             }
-            lines.Add(WriteHeading(ResultText.Capital(result.Label(levels.Key)), columns));
-            lines.AddRange(levels.Select(row => WriteLine($"  {NameLevel(result, row)}", row, columns)));
+            lines.Add(CreateHeadingRow(ResultText.Capitalize(result.Label(levels.Key)), columns));
+            lines.AddRange(levels.Select(row => CreateRow($"  {GetLevelLabel(result, row)}", row, columns)));
         }
         var macroNote = hasClasses ? " The macro AUROC leaves out a class that no patient of the group has." : "";
-        return new TextTable("by-subgroup", "Each subgroup", ["", .. columns.Select(one => one.Head)], [.. lines])
+        return new TextTable("by-subgroup", "Each subgroup", ["", .. columns.Select(column => column.Head)], [.. lines])
         {
             Note = "Small groups differ by chance, so compare their intervals. An AUROC is also lower in a group whose "
-                + $"patients are more alike.{macroNote} {ExplainFigures(result)}",
+                + $"patients are more alike.{macroNote} {ExplainMetrics(result)}",
         };
     }
 
-    private static TextTable WriteBoth(JobResult result, List<PerformanceRow> rows)
+    private static TextTable CreateClassBySubgroupTable(JobResult result, List<PerformanceRow> rows)
     {
         var columns = ListColumns(result, rows, "AUROC");
         var lines = new List<string[]>();
-        foreach (var classes in rows.GroupBy(row => $"{result.Label(row.Subgroup)}: {NameLevel(result, row)}"))
+        foreach (var classes in rows.GroupBy(row => $"{result.Label(row.Subgroup)}: {GetLevelLabel(result, row)}"))
         {
-            lines.Add(WriteHeading(ResultText.Capital(classes.Key), columns));
-            lines.AddRange(classes.Select(row => WriteLine($"  {row.Class}", row, columns)));
+            lines.Add(CreateHeadingRow(ResultText.Capitalize(classes.Key), columns));
+            lines.AddRange(classes.Select(row => CreateRow($"  {row.Class}", row, columns)));
         }
-        string[] head = ["", .. columns.Select(one => one.Head)];
+        string[] head = ["", .. columns.Select(column => column.Head)];
         return new TextTable("classes-by-subgroup", "Each class in each subgroup", [.. head], [.. lines])
         {
-            Note = ExplainFigures(result),
+            Note = ExplainMetrics(result),
         };
     }
 
-    private static string NameLevel(JobResult result, PerformanceRow row) =>
+    private static string GetLevelLabel(JobResult result, PerformanceRow row) =>
         result.Labels?.GetValueOrDefault($"{row.Subgroup}={row.Level}") ?? row.Level;
 
-    private static string ExplainFigures(JobResult result) => result.Privacy.Epsilon is null
+    private static string ExplainMetrics(JobResult result) => result.Privacy.Epsilon is null
         ? result.ExplainCounts("Brackets hold 95 % confidence intervals. A dash stands for a figure that does not "
             + "exist, or whose group is too small.")
         : "The figures contain noise, and the 95 % confidence intervals in brackets include it. A dash stands for a "
             + "figure that the noise leaves unknown.";
 
-    private static string[] WriteHeading(string title, List<Column> columns) => [title, .. columns.Select(_ => "")];
+    private static string[] CreateHeadingRow(string title, List<Column> columns) => [title, .. columns.Select(_ => "")];
 
-    private static string[] WriteLine(string title, PerformanceRow row, List<Column> columns) =>
+    private static string[] CreateRow(string title, PerformanceRow row, List<Column> columns) =>
         [title, .. columns.Select(column => column.Write(row))];
 
     private static List<Column> ListColumns(JobResult result, List<PerformanceRow> rows, string aurocLabel)
     {
         Column[] builtInColumns =
         [
-            new("Patients", row => row.Patients, result.WriteCount) { IsCount = true },
-            new("With the outcome", row => row.Events, result.WriteCount) { IsCount = true },
-            new(aurocLabel, row => row.Auroc, value => ResultText.Score(value), row =>
+            new("Patients", row => row.Patients, result.FormatCount) { IsCount = true },
+            new("With the outcome", row => row.Events, result.FormatCount) { IsCount = true },
+            new(aurocLabel, row => row.Auroc, value => ResultText.ThreeDecimals(value), row =>
                 new(row.AurocLow, row.AurocHigh)),
             new("Sensitivity", row => row.Sensitivity, ResultText.Percent,
                 row => new(row.SensitivityLow, row.SensitivityHigh)),
             new("Specificity", row => row.Specificity, ResultText.Percent,
                 row => new(row.SpecificityLow, row.SpecificityHigh)),
             // Where a sensitivity exists, the accuracy adds nothing.
-            new("Accuracy", row => rows.Exists(one => one.Sensitivity >= 0) ? double.NaN : row.Accuracy,
+            new("Accuracy", row => rows.Exists(performanceRow => performanceRow.Sensitivity >= 0) ? double.NaN : row.Accuracy,
                 ResultText.Percent, row => new(row.AccuracyLow, row.AccuracyHigh)),
             new("Mean predicted risk", row => row.PredictedRisk, ResultText.Percent),
             new("Observed risk", row => row.ObservedRisk, ResultText.Percent),
-            new("RMSE", row => row.Rmse, value => ResultText.Short(value), row => new(row.RmseLow, row.RmseHigh)),
-            new("C-index", row => row.CIndex, value => ResultText.Score(value),
+            new("RMSE", row => row.Rmse, value => ResultText.Significant(value), row => new(row.RmseLow, row.RmseHigh)),
+            new("C-index", row => row.CIndex, value => ResultText.ThreeDecimals(value),
                 row => new(row.CIndexLow, row.CIndexHigh)),
         ];
         var customColumns = Enumerable.Range(0, rows[0].Own.Length / 3)
-            .Select(metric => DescribeOwn(rows[0], 3 * metric));
+            .Select(metric => CreateCustomMetricColumn(rows[0], 3 * metric));
         return [.. builtInColumns.Concat(customColumns)
             .Where(column => rows.Exists(row => double.IsFinite(column.Read(row))))];
     }
 
     // A script's custom metric occupies three values: its mean, and the lower and upper bound of its interval.
-    private static Column DescribeOwn(PerformanceRow first, int at) => new(
-        ResultText.Capital(first.Own[at].Column.Split('.')[0]), row => row.Own[at].Value,
-        value => ResultText.Short(value), row => new(row.Own[at + 1].Value, row.Own[at + 2].Value));
+    private static Column CreateCustomMetricColumn(PerformanceRow first, int index) => new(
+        ResultText.Capitalize(first.Own[index].Column.Split('.')[0]), row => row.Own[index].Value,
+        value => ResultText.Significant(value), row => new(row.Own[index + 1].Value, row.Own[index + 2].Value));
 
     /// <param name="GetInterval">Null if the metric has no confidence interval.</param>
     private sealed record Column(

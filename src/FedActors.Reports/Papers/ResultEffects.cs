@@ -18,27 +18,27 @@ internal sealed class ResultEffects
 {
     private readonly JobResult _result;
     private readonly ImmutableArray<SubgroupRow> _subgroups;
-    private readonly Dictionary<string, JobResult.Term> _byName;
+    private readonly Dictionary<string, JobResult.Term> _effectsByName;
 
     public ResultEffects(JobResult result)
     {
         _result = result;
         _subgroups = SubgroupRow.Table.Read(result);
-        _byName = (result.Effects ?? []).DistinctBy(effect => effect.Name).ToDictionary(effect => effect.Name);
+        _effectsByName = (result.Effects ?? []).DistinctBy(effect => effect.Name).ToDictionary(effect => effect.Name);
         var subgroupNames = _subgroups.Select(row => row.Name).ToHashSet();
         var otherEffects = (result.Effects ?? []).Where(effect => !subgroupNames.Contains(effect.Name)).ToList();
-        OfArms = otherEffects.FindAll(effect => effect.Name.Contains(':'));
-        Contrasts = [.. otherEffects.Except(OfArms)];
+        ArmEffects = otherEffects.FindAll(effect => effect.Name.Contains(':'));
+        Contrasts = [.. otherEffects.Except(ArmEffects)];
     }
 
-    public List<JobResult.Term> OfArms { get; }
+    public List<JobResult.Term> ArmEffects { get; }
 
     public List<JobResult.Term> Contrasts { get; }
 
     public string Treatment => _result.FindRole(ResultRoles.Treatment);
 
     /// <summary>What the mean of an arm is called.</summary>
-    public string Mean => this switch
+    public string MeanLabel => this switch
     {
         { IsRisk: true } => "risk",
         { Horizon.Length: > 0 } => "restricted mean",
@@ -46,13 +46,13 @@ internal sealed class ResultEffects
     };
 
     /// <summary>The column headers for <see cref="SubgroupLine.Arms"/>.</summary>
-    public string[] SubgroupArms => [NameArm(Overall.Arm), NameArm(Overall.ReferenceArm)];
+    public string[] SubgroupArmHeaders => [GetArmLabel(Overall.Arm), GetArmLabel(Overall.ReferenceArm)];
 
     /// <summary>What the cells of <see cref="SubgroupLine.Arms"/> count.</summary>
-    public string SubgroupCounts => CountsEvents ? "events/patients" : "patients";
+    public string SubgroupCounts => HasEventCounts ? "events/patients" : "patients";
 
     /// <summary>Whether the subgroups have events. Any of their counts can be hidden.</summary>
-    public bool CountsEvents => ArmRow.Table.IsIn(_result) || _result.Patients?.Events is not null
+    public bool HasEventCounts => ArmRow.Table.IsIn(_result) || _result.Patients?.Events is not null
         || _subgroups.Any(row => double.IsFinite(row.Events.Value));
 
     /// <summary>Whether the model only repeats the observed risk of each arm, as far as both are shown.</summary>
@@ -71,26 +71,26 @@ internal sealed class ResultEffects
     private string Offset => _result.FindRole(ResultRoles.Offset);
 
     // An offset is usually log follow-up time. The label mentions it, so that the mean is not mistaken for a rate.
-    private string MeanWithOffset => Offset.Length == 0 ? Mean : $"{Mean} at each patient’s own offset";
+    private string MeanWithOffset => Offset.Length == 0 ? MeanLabel : $"{MeanLabel} at each patient’s own offset";
 
-    private string Reference => ArmEffectName.Parse(OfArms[0].Name).Arm;
+    private string ReferenceArm => ArmEffectName.Parse(ArmEffects[0].Name).Arm;
 
     /// <summary>Returns an effect of an arm, or a term without values if the result lacks that effect.</summary>
     /// <param name="kind">Such as <c>difference</c>.</param>
     public JobResult.Term Find(string kind, string arm) =>
-        _byName.GetValueOrDefault($"{kind}:{arm}") ?? JobResult.Term.Hide(kind);
+        _effectsByName.GetValueOrDefault($"{kind}:{arm}") ?? JobResult.Term.Hide(kind);
 
     /// <summary>Returns the display label of an arm's effect, or of any other named statistic.</summary>
-    public string Name(string effectName)
+    public string GetLabel(string effectName)
     {
-        if (!OfArms.Exists(effect => effect.Name == effectName))
+        if (!ArmEffects.Exists(effect => effect.Name == effectName))
             return _result.NameParts(effectName);
         var (kind, level) = ArmEffectName.Parse(effectName);
-        var versus = $"{NameArm(level)} vs {_result.NameArm(Reference)}";
+        var versus = $"{GetArmLabel(level)} vs {_result.NameArm(ReferenceArm)}";
         return (kind, IsRisk) switch
         {
-            ("mean", true) => $"Risk, % ({NameArm(level)})",
-            ("mean", false) => $"{ResultText.Capital(MeanWithOffset)} ({NameArm(level)})",
+            ("mean", true) => $"Risk, % ({GetArmLabel(level)})",
+            ("mean", false) => $"{ResultText.Capitalize(MeanWithOffset)} ({GetArmLabel(level)})",
             ("difference", true) => $"Risk difference, percentage points ({versus})",
             ("difference", false) => $"Difference ({versus})",
             (_, true) => $"Risk ratio ({versus})",
@@ -101,13 +101,13 @@ internal sealed class ResultEffects
     /// <summary>Null if the job has no effects of arms.</summary>
     public TextTable? TabulateArms()
     {
-        if (OfArms.Count == 0)
+        if (ArmEffects.Count == 0)
             return null;
-        var rows = OfArms.ConvertAll(
-            string[] (effect) => [Name(effect.Name), WriteCell(MakeExact(effect)), WriteP(effect)]);
+        var rows = ArmEffects.ConvertAll(
+            string[] (effect) => [GetLabel(effect.Name), FormatEstimate(WithExactInterval(effect)), WriteP(effect)]);
         if (IsRisk)
-            rows.AddRange(ListDifferences().Select(string[] (one) =>
-                [$"Number needed to treat ({NameArm(one.Level)})", EffectText.WriteNeeded(one.Effect), ""]));
+            rows.AddRange(ListDifferences().Select(string[] (item) =>
+                [$"Number needed to treat ({GetArmLabel(item.Level)})", EffectText.FormatNumberNeededToTreat(item.Effect), ""]));
         var outcome = _result.FindRole(ResultRoles.Outcome);
         var title = Horizon.Length > 0
             ? $"Restricted mean time without “{outcome}”, up to {_result.NameTime(Horizon)}"
@@ -127,9 +127,9 @@ internal sealed class ResultEffects
     /// <summary>Null if the job has none.</summary>
     public TextTable? TabulateContrasts() => Contrasts.Count == 0
         ? null
-        : new TextTable("contrasts-table", "Contrasts", ["Contrast", EffectText.Name(_result), "p"],
+        : new TextTable("contrasts-table", "Contrasts", ["Contrast", EffectText.GetColumnHeader(_result), "p"],
             [.. Contrasts.Select(
-                string[] (one) => [one.Name, EffectText.Write(_result, one), ResultText.PValue(one.P)])]);
+                string[] (term) => [term.Name, EffectText.Write(_result, term), ResultText.PValue(term.P)])]);
 
     /// <summary>Null if the job has none.</summary>
     public TextTable? TabulateSubgroups()
@@ -139,7 +139,7 @@ internal sealed class ResultEffects
         var rows = ListSubgroups().Select(string[] (row) =>
             [row.Label, .. row.Arms, row.Effect is null ? "" : EffectText.Write(_result, row.Effect), row.Interaction])
             .ToList();
-        ImmutableArray<string> headers = ["Subgroup", .. SubgroupArms, EffectText.Name(_result), "p for interaction"];
+        ImmutableArray<string> headers = ["Subgroup", .. SubgroupArmHeaders, EffectText.GetColumnHeader(_result), "p for interaction"];
         return new TextTable("subgroups-table", $"“{_result.FindRole(ResultRoles.Outcome)}” in subgroups", headers,
             [.. rows])
         {
@@ -155,14 +155,14 @@ internal sealed class ResultEffects
     {
         foreach (var subgroup in _subgroups.Where(row => row.Name != SubgroupRow.All).GroupBy(row => row.Subgroup))
         {
-            var test = _result.Tests?.FirstOrDefault(one => one.Name == $"interaction: {subgroup.Key}");
+            var test = _result.Tests?.FirstOrDefault(resultTest => resultTest.Name == $"interaction: {subgroup.Key}");
             var heading = _result.Labels?.GetValueOrDefault(ResultRoles.NameSubgroup(subgroup.Key)) ?? subgroup.Key;
             yield return new SubgroupLine(heading, Effect: null, ["", ""], ResultText.PValue(test?.P));
             foreach (var row in subgroup)
-                yield return ReadRow($"  {_result.Label(row.Name)}", row);
+                yield return CreateSubgroupLine($"  {_result.Label(row.Name)}", row);
         }
         if (!_subgroups.IsEmpty)
-            yield return ReadRow("All patients", Overall);
+            yield return CreateSubgroupLine("All patients", Overall);
     }
 
     /// <summary>The first difference between arms, or else the effect of the subgroups' treatment; null without both.
@@ -173,12 +173,12 @@ internal sealed class ResultEffects
             return SummariseSubgroups();
         var unit = IsRisk ? " %" : $" {_result.FindRole(ResultRoles.TimeUnit)}".TrimEnd();
         var changeUnit = IsRisk ? " percentage points" : unit;
-        var change = EffectText.WriteMean(difference, IsRisk ? 100 : 1, changeUnit + ResultText.NamedInterval);
-        return $"{ResultText.Capital(MeanWithOffset)} {FormatArm(level)} vs {FormatArm(Reference)}, "
+        var change = EffectText.FormatMean(difference, IsRisk ? 100 : 1, changeUnit + ResultText.NamedInterval);
+        return $"{ResultText.Capitalize(MeanWithOffset)} {FormatArm(level)} vs {FormatArm(ReferenceArm)}, "
             + $"a difference of {change}";
 
         string FormatArm(string arm) =>
-            $"{WriteCell(_byName[$"mean:{arm}"]).Split(' ').First()}{unit} ({NameArm(arm)})";
+            $"{FormatEstimate(_effectsByName[$"mean:{arm}"]).Split(' ').First()}{unit} ({GetArmLabel(arm)})";
     }
 
     private string ExplainOffset() => Offset.Length == 0
@@ -187,15 +187,15 @@ internal sealed class ResultEffects
 
     private string? SummariseSubgroups()
     {
-        if (_subgroups.IsEmpty || _byName[SubgroupRow.All].Low is null)
+        if (_subgroups.IsEmpty || _effectsByName[SubgroupRow.All].Low is null)
             return null;
-        var effect = EffectText.Write(_result, _byName[SubgroupRow.All], ResultText.NamedInterval);
-        return $"{ResultText.Capital(_result.Ratio ?? "difference")} {effect}, {string.Join(" vs ", SubgroupArms)}";
+        var effect = EffectText.Write(_result, _effectsByName[SubgroupRow.All], ResultText.NamedInterval);
+        return $"{ResultText.Capitalize(_result.Ratio ?? "difference")} {effect}, {string.Join(" vs ", SubgroupArmHeaders)}";
     }
 
     /// <summary>Returns an arm's label. An ambiguous label, such as "yes" or "B", is prefixed with the treatment.
     /// </summary>
-    public string NameArm(string level)
+    public string GetArmLabel(string level)
     {
         var label = _result.NameArm(level);
         return label is "yes" or "no" || label.Length == 1 ? $"{Treatment}: {label}" : label;
@@ -205,30 +205,30 @@ internal sealed class ResultEffects
     private bool DiffersFromObservedRisk(ArmRow arm) => Math.Abs(Find("mean", arm.Arm).Estimate - arm.Risk ?? 0) > 1e-6;
 
     private IEnumerable<(string Level, JobResult.Term Effect)> ListDifferences() =>
-        from effect in OfArms
+        from effect in ArmEffects
         let effectName = ArmEffectName.Parse(effect.Name)
         where effectName.Kind == "difference"
         select (effectName.Arm, effect);
 
-    private string WriteCell(JobResult.Term effect) => effect.Name.StartsWith("logRatio", StringComparison.Ordinal)
-        ? EffectText.WriteRatio(effect)
-        : EffectText.WriteMean(effect, IsRisk ? 100 : 1);
+    private string FormatEstimate(JobResult.Term effect) => effect.Name.StartsWith("logRatio", StringComparison.Ordinal)
+        ? EffectText.FormatRatio(effect)
+        : EffectText.FormatMean(effect, IsRisk ? 100 : 1);
 
-    private static string WriteP(JobResult.Term effect) => effect.P is { } p ? ResultText.Chance(p) : "";
+    private static string WriteP(JobResult.Term effect) => effect.P is { } p ? ResultText.FormatPValue(p) : "";
 
     // Replaces the Wald interval of a crude risk by the exact interval. Wald's is far too low with few events.
-    private JobResult.Term MakeExact(JobResult.Term effect) =>
+    private JobResult.Term WithExactInterval(JobResult.Term effect) =>
         AreRisksCrude && ArmRow.Table.Read(_result).FirstOrDefault(arm => effect.Name == $"mean:{arm.Arm}") is { } exact
             ? effect with { Low = exact.Low, High = exact.High }
             : effect;
 
-    private SubgroupLine ReadRow(string label, SubgroupRow row) => new(
-        label, _byName[row.Name],
-        [WriteCounts(row.Events, row.Patients), WriteCounts(row.ReferenceEvents, row.ReferencePatients)]);
+    private SubgroupLine CreateSubgroupLine(string label, SubgroupRow row) => new(
+        label, _effectsByName[row.Name],
+        [FormatCounts(row.Events, row.Patients), FormatCounts(row.ReferenceEvents, row.ReferencePatients)]);
 
-    private string WriteCounts(NamedValue events, NamedValue patients) => CountsEvents
-        ? $"{_result.WriteCount(events.Value)}/{_result.WriteCount(patients.Value)}"
-        : _result.WriteCount(patients.Value);
+    private string FormatCounts(NamedValue events, NamedValue patients) => HasEventCounts
+        ? $"{_result.FormatCount(events.Value)}/{_result.FormatCount(patients.Value)}"
+        : _result.FormatCount(patients.Value);
 
     // The name of an effect of an arm, such as "difference:B".
     private sealed record ArmEffectName(string Kind, string Arm)

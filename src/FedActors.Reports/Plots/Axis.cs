@@ -11,7 +11,7 @@ public sealed record Axis(
     string Name, double From, double To, ImmutableArray<(double At, string Text)> Ticks, bool IsLog = false)
 {
     /// <summary>Returns a value's relative position: 0 at the start of the axis, 1 at its end.</summary>
-    public double PlaceOf(double value) => IsLog
+    public double GetRelativePosition(double value) => IsLog
         ? Math.Log(value / From) / Math.Log(To / From)
         : (value - From) / (To - From);
 

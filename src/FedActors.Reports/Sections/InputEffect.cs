@@ -38,13 +38,13 @@ internal sealed record InputEffect(JobResult.Term Term, string Name, string Per,
         var input = variable.Value.Column?.Name ?? variable.Name;
         if (variable.HasLevels)
             return new InputEffect(term, $"{input} = {variable.Value.Levels[factor.Index]}",
-                $"instead of {design.Matrix.NameReference(variable)}");
+                $"instead of {design.Matrix.GetReferenceLevelName(variable)}");
         if (column.IsIndicator || feature.Share is not null)
             return new InputEffect(term, input, "yes instead of no");
         var step = feature.Scale;
         var unit = variable.Value.Column is { Unit: not "" and var declared } ? $" ({declared})" : "";
         var change = step < 0.2 ? Math.Pow(10, Math.Round(Math.Log10(step))) : 1;
-        var per = $"{ResultText.Short(change)} more{unit}";
-        return new InputEffect(term, input, per, step, $"{ResultText.Short(step)} more") { Unit = change };
+        var per = $"{ResultText.Significant(change)} more{unit}";
+        return new InputEffect(term, input, per, step, $"{ResultText.Significant(step)} more") { Unit = change };
     }
 }

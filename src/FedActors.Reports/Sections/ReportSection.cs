@@ -55,13 +55,13 @@ public abstract class ReportSection : ComponentBase
     /// <summary>A model answers once for each record, so its tests count records.</summary>
     protected string Tested => HasSeveralRecords && Outcome != OutcomeKind.Nothing ? "records" : Words.Case;
 
-    protected string FormatMain(double value) => ResultText.Brief(MainMetric, value);
+    protected string FormatMain(double value) => ResultText.FormatMetricBriefly(MainMetric, value);
 
     /// <summary>An axis with room for the main metric of these models.</summary>
     protected Axis ChooseAxis(IEnumerable<EvaluatedMetrics> models)
     {
-        var values = models.SelectMany(IEnumerable<double> (one) =>
-            one.FindInterval(MainMetric) is var (low, high) ? [one.Of(MainMetric), low, high] : [one.Of(MainMetric)]);
+        var values = models.SelectMany(IEnumerable<double> (metrics) =>
+            metrics.FindInterval(MainMetric) is var (low, high) ? [metrics.GetValue(MainMetric), low, high] : [metrics.GetValue(MainMetric)]);
         return Axis.Around("", values, MainMetric.Minimum, MainMetric.Maximum, ticks: 2);
     }
 }

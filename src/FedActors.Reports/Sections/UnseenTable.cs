@@ -9,9 +9,9 @@ namespace FedActors.Reports.Sections;
 public sealed class UnseenTable(RunSummary run, IReadOnlyList<UnseenHospital> hospitals)
 {
     // All means are over the same hospitals, so that a reader can compare them.
-    private readonly List<UnseenHospital> _measured = [.. hospitals.Where(one => HasMain(one.Federated))];
+    private readonly List<UnseenHospital> _measured = [.. hospitals.Where(unseenHospital => HasMain(unseenHospital.Federated))];
 
-    public Metric Metric { get; } = hospitals.First(one => one.Federated.Failed is null).Federated.List()[0];
+    public Metric Metric { get; } = hospitals.First(hospital => hospital.Federated.Failed is null).Federated.List()[0];
 
     public string MetricName => MetricInfo.Of(Metric).Name;
 
@@ -19,25 +19,25 @@ public sealed class UnseenTable(RunSummary run, IReadOnlyList<UnseenHospital> ho
     public string[] Heads => ["Tested on", "Federated (95 % CI)", .. IsCompared ? (string[])["Alone", "Pooled"] : []];
 
     /// <summary>The mean of the federated models' metric; NaN if no hospital has it.</summary>
-    public double Mean => Average(one => one.Federated);
+    public double Mean => Average(hospital => hospital.Federated);
 
-    private bool IsCompared => hospitals.Any(one => one.Alone.Failed is null || one.Pooled.Failed is null);
+    private bool IsCompared => hospitals.Any(hospital => hospital.Alone.Failed is null || hospital.Pooled.Failed is null);
 
     /// <summary>One row for each hospital, and then their mean.</summary>
     public IEnumerable<UnseenRow> ListRows()
     {
-        foreach (var one in hospitals)
+        foreach (var hospital in hospitals)
         {
-            var value = one.Federated.Of(Metric);
-            var federated = ResultText.WithInterval(value, one.Federated.FindInterval(Metric), Write);
-            var alone = one.Alone.Of(Metric);
-            string[] cells = [$"{one.Federated.N:#,0}", federated, Write(alone), Write(one.Pooled.Of(Metric))];
-            yield return new UnseenRow(one.Hospital, cells[..Heads.Length], one.Federated, alone);
+            var value = hospital.Federated.GetValue(Metric);
+            var federated = ResultText.WithInterval(value, hospital.Federated.FindInterval(Metric), Write);
+            var alone = hospital.Alone.GetValue(Metric);
+            string[] cells = [$"{hospital.Federated.N:#,0}", federated, Write(alone), Write(hospital.Pooled.GetValue(Metric))];
+            yield return new UnseenRow(hospital.Hospital, cells[..Heads.Length], hospital.Federated, alone);
         }
-        if (_measured.Average(one => one.Federated) is not { } mean)
+        if (_measured.Average(hospital => hospital.Federated) is not { } mean)
             yield break;
-        var meanAlone = Average(one => one.Alone);
-        string[] means = ["", Write(Mean), Write(meanAlone), Write(Average(one => one.Pooled))];
+        var meanAlone = Average(hospital => hospital.Alone);
+        string[] means = ["", Write(Mean), Write(meanAlone), Write(Average(hospital => hospital.Pooled))];
         yield return new UnseenRow($"Mean of {_measured.Count:#,0}", means[..Heads.Length], mean, meanAlone)
         {
             IsSummary = true,
@@ -52,15 +52,15 @@ public sealed class UnseenTable(RunSummary run, IReadOnlyList<UnseenHospital> ho
     /// <summary>What a reader of the rows must know, one or two sentences each.</summary>
     public IEnumerable<string> ListRemarks()
     {
-        if (double.IsFinite(Mean + run.Federated.Of(Metric)) && run.Patients.HeldOut > 0)
+        if (double.IsFinite(Mean + run.Federated.GetValue(Metric)) && run.Patients.HeldOut > 0)
             yield return $"The {MetricName} is {Write(Mean)} at an unseen hospital, on average. It is "
-                + $"{Write(run.Federated.Of(Metric))} on the mixed held-out patients of hospitals that took part.";
+                + $"{Write(run.Federated.GetValue(Metric))} on the mixed held-out patients of hospitals that took part.";
         if (IsCompared)
             yield return "Alone: the mean of the models that the other hospitals train alone. Pooled: one model of "
                 + "their data in one place.";
-        foreach (var one in hospitals.Except(_measured))
-            yield return $"{one.Hospital} has no {MetricName}, and is not in the mean. "
-                + (one.Federated.Failed ?? "No two of its patients have outcomes that differ.");
+        foreach (var unseenHospital in hospitals.Except(_measured))
+            yield return $"{unseenHospital.Hospital} has no {MetricName}, and is not in the mean. "
+                + (unseenHospital.Federated.Failed ?? "No two of its patients have outcomes that differ.");
         if (run.Privacy.Mode != PrivacySummary.Off)
             yield return "Only the federated models have noise, and each has the job's whole epsilon. No ledger was "
                 + "charged for them, and their tests have no noise. Only a simulation may do this.";
@@ -69,9 +69,9 @@ public sealed class UnseenTable(RunSummary run, IReadOnlyList<UnseenHospital> ho
     private static bool HasMain(Metrics metrics) => double.IsFinite(metrics.Main ?? double.NaN);
 
     private double Average(Func<UnseenHospital, Metrics> model) =>
-        _measured.Select(one => model(one).Of(Metric)).DefaultIfEmpty(double.NaN).Average();
+        _measured.Select(hospital => model(hospital).GetValue(Metric)).DefaultIfEmpty(double.NaN).Average();
 
-    private string Write(double value) => ResultText.Brief(Metric, value);
+    private string Write(double value) => ResultText.FormatMetricBriefly(Metric, value);
 }
 
 /// <param name="Cells">One for each of <see cref="UnseenTable.Heads"/>.</param>

@@ -29,7 +29,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
 
     // Each exact statistic is an equation about the patients. A security review reconstructed rows from results of this
     // size.
-    private const int ManyFigures = 1000;
+    private const int RiskyResultSize = 1000;
 
     public StudyAccess Access { get; } = StudyAccess.Derive(plan, jobs, minCount);
 
@@ -41,7 +41,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
 
     private bool MayShowHospitals => ExploresHospitals || jobs.Any(job => job.Limits.ShowsHospitals);
 
-    private string Colluding => colluders == 1 ? "at most 1 hospital helps" : $"at most {colluders} hospitals help";
+    private string CollusionClause => colluders == 1 ? "at most 1 hospital helps" : $"at most {colluders} hospitals help";
 
     /// <summary>The level, what it means, and each special risk.</summary>
     /// <param name="before">What the officer has approved so far; null if there is nothing to compare.</param>
@@ -52,7 +52,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
         if (before is not null && HasExactSums && !before.Hospitals.SequenceEqual(Hospitals))
             risks = risks.Append(MarkAsNew(new Fact("OTHER HOSPITALS",
                 "Two results without noise, over other hospitals, reveal the totals of those by which they differ.")));
-        List<string> paragraphs = [StateLevel()];
+        List<string> paragraphs = [DescribeLevel()];
         if (before is not null && before.Access.Level != Access.Level)
             paragraphs.Add($"So far, the level was {EnumText.Of(before.Access.Level)}.");
         if (Access.Level == AccessLevel.Trusted)
@@ -63,7 +63,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     }
 
     /// <summary>What an officer must not miss about the study.</summary>
-    public IEnumerable<Fact> ListRisks() => [.. Access.Needs.Select(DescribeNeed).OfType<Fact>(), .. ListRisksOfJobs()];
+    public IEnumerable<Fact> ListRisks() => [.. Access.Needs.Select(DescribeRequirement).OfType<Fact>(), .. ListRisksOfJobs()];
 
     public PageSection DescribeReaders() => new("Who can read what", [],
     [
@@ -73,7 +73,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
             : "The nodes of the study's hospitals. Each total has noise."),
         new("The hub", "It reads the jobs, with any files or score that they bring. Totals and results are encrypted "
             + $"against it, unless one of the {plan.Hospitals.Length} hospitals runs it or helps it."),
-        new("One hospital's sums", DescribeOwnSums()),
+        new("One hospital's sums", DescribeLocalSumReaders()),
     ]);
 
     public IEnumerable<string> ListRemainingRisks()
@@ -95,7 +95,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     {
         if (plan.Budget is { } budget)
             yield return new("Differential privacy",
-                $"All jobs with noise together stay within {budget}, if {Colluding} the hub.");
+                $"All jobs with noise together stay within {budget}, if {CollusionClause} the hub.");
         if (HasExactSums)
             yield return new("Small counts", plan.MinimumCount > 1
                 ? $"{new SmallCounts(plan.MinimumCount).Explanation} Estimates are exact, so that is no guarantee."
@@ -104,28 +104,28 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
 
     private static Fact MarkAsNew(Fact risk) => risk with { Text = $"NEW. {risk.Text}" };
 
-    private static Fact NameRisk(string risk, IReadOnlyCollection<string> jobs, string text) =>
+    private static Fact CreateRisk(string risk, IReadOnlyCollection<string> jobs, string text) =>
         new(risk, jobs.Count == 0 ? text : $"{text} This applies to job {string.Join(", job ", jobs)}.");
 
-    private string StateLevel() => Access.Level switch
+    private string DescribeLevel() => Access.Level switch
     {
-        AccessLevel.Private => $"Epsilon bounds what this study reveals about a patient, if {Colluding} the hub.",
+        AccessLevel.Private => $"Epsilon bounds what this study reveals about a patient, if {CollusionClause} the hub.",
         AccessLevel.Planned => "Estimates are exact, and have no mathematical guarantee. Readers can derive small "
             + "counts, and partner hospitals see event times. Both can learn about single patients, even whole rows.",
         _ => "These people and hospitals can reconstruct all rows of the listed columns, and nobody sees their "
             + "questions beforehand. Approve only if you would give them these rows under a pseudonym.",
     };
 
-    private Fact? DescribeNeed(AccessRequirement requirement) => requirement.Feature switch
+    private Fact? DescribeRequirement(AccessRequirement requirement) => requirement.Feature switch
     {
-        AccessFeature.Exploring => NameRisk("EXPLORING", requirement.Jobs, DescribeExploring()),
-        AccessFeature.TrainingWithoutNoise => NameRisk("TRAINING WITHOUT NOISE", requirement.Jobs,
+        AccessFeature.Exploring => CreateRisk("EXPLORING", requirement.Jobs, DescribeExploring()),
+        AccessFeature.TrainingWithoutNoise => CreateRisk("TRAINING WITHOUT NOISE", requirement.Jobs,
             $"{AnalysisLimits.RowsWarning} It is trained by gradient steps without noise, so its readers may "
                 + "recover every row."),
-        AccessFeature.Script => NameRisk("SCRIPT", requirement.Jobs,
+        AccessFeature.Script => CreateRisk("SCRIPT", requirement.Jobs,
             "The researchers' own code reads the patients, and decides what goes into the sums. It can put whole rows "
                 + "or images there. Let somebody who knows Python read its source, which the hospital's page shows."),
-        AccessFeature.MissingHospitals => NameRisk("MISSING HOSPITALS", requirement.Jobs,
+        AccessFeature.MissingHospitals => CreateRisk("MISSING HOSPITALS", requirement.Jobs,
             "A sum without noise may lack a hospital, also from the start. The hub and one hospital can then subtract "
                 + "two sums, and so read each hospital's own."),
         _ => null,
@@ -149,31 +149,31 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
                     + "officer sees first. The duration or the failure of a crafted job can reveal a patient's value. "
                     + "Epsilon does not cover that. Such a job may bring its own network and start weights.");
         if (MayShowHospitals)
-            yield return NameRisk("BY HOSPITAL", Name(job => job.Limits.ShowsHospitals), DescribeOwnFigures());
-        if (Name(job => !job.HasNoise && job.Limits.MaxCells > ManyFigures) is [_, ..] largeJobs)
-            yield return NameRisk("MANY FIGURES", largeJobs,
-                $"A result can have more than {ManyFigures:#,0} exact figures. Hundreds of coefficients, or a curve "
+            yield return CreateRisk("BY HOSPITAL", ListJobNames(job => job.Limits.ShowsHospitals), DescribePerHospitalResults());
+        if (ListJobNames(job => !job.HasNoise && job.Limits.MaxCells > RiskyResultSize) is [_, ..] largeJobs)
+            yield return CreateRisk("MANY FIGURES", largeJobs,
+                $"A result can have more than {RiskyResultSize:#,0} exact figures. Hundreds of coefficients, or a curve "
                     + "with hundreds of times, can reveal whole rows. Check that the study's purpose needs them.");
-        if (Name(job => job.HasNoise && job.Limits.RunsNetwork) is [_, ..] networks)
-            yield return NameRisk("NETWORK", networks,
+        if (ListJobNames(job => job.HasNoise && job.Limits.RunsNetwork) is [_, ..] networks)
+            yield return CreateRisk("NETWORK", networks,
                 "A crafted network can be slower if one patient has a certain value, so its duration can reveal that "
                 + "value. Your node avoids the known slow operations, but that is no proof. Nobody can see it on this "
                 + "page, and epsilon does not cover it.");
-        if (Name(job => job.HasNoise && job.Job.Terms.StartFrom is not null) is [_, ..] warmStarts)
-            yield return NameRisk(
+        if (ListJobNames(job => job.HasNoise && job.Job.Terms.StartFrom is not null) is [_, ..] warmStarts)
+            yield return CreateRisk(
                 "EARLIER MODEL", warmStarts, "A job's noise does not protect the model that the job starts from.");
-        if (Name(job => job.HasNoise && !job.Job.Terms.Files.IsEmpty) is [_, ..] jobsWithFiles)
-            yield return NameRisk("START WEIGHTS", jobsWithFiles,
+        if (ListJobNames(job => job.HasNoise && !job.Job.Terms.Files.IsEmpty) is [_, ..] jobsWithFiles)
+            yield return CreateRisk("START WEIGHTS", jobsWithFiles,
                 "Epsilon does not cover what start weights already hold, for example from an earlier training on "
                 + "your patients. The hub can read the files that a job brings.");
-        if (Name(job =>
+        if (ListJobNames(job =>
             !job.HasNoise && job.Job.Terms is not { StartFrom: null, Weights: null }) is [_, ..] jobsWithGivenModel)
-            yield return NameRisk("GIVEN MODEL", jobsWithGivenModel,
+            yield return CreateRisk("GIVEN MODEL", jobsWithGivenModel,
                 "A job without noise uses a model that this page cannot show. A crafted one can single out patients. "
                     + "The node cannot check where weights come from that a job brings as a file.");
     }
 
-    private string DescribeOwnFigures()
+    private string DescribePerHospitalResults()
     {
         var text = "Results show each hospital's own figures. Or they have a random intercept, from which readers may "
             + "compute such figures.";
@@ -187,10 +187,10 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
         return text;
     }
 
-    private List<string> Name(Func<StudyJob, bool> hasRisk) =>
+    private List<string> ListJobNames(Func<StudyJob, bool> hasRisk) =>
         [.. jobs.Where(hasRisk).Select(job => job.Job.ShortName).Distinct()];
 
-    private string DescribeOwnSums()
+    private string DescribeLocalSumReaders()
     {
         if (Access.Has(AccessFeature.MissingHospitals))
             return "The hub together with any one hospital, because a sum may lack hospitals.";

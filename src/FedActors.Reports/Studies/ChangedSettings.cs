@@ -24,12 +24,12 @@ internal sealed class ChangedSettings(ExpressionDescriber describer)
     public IEnumerable<Fact> List(JobContext job, AnalysisKind kind) =>
         [.. ListChanged(kind.ReadOwnSettings(job)), .. ListChanged(job.Settings), .. ListChanged(job.Terms)];
 
-    private static string Spell(string key) => key.Replace('-', ' ');
+    private static string KeyToWords(string key) => key.Replace('-', ' ');
 
-    private static string Name(SettingField field) => field.Caption?.Words ?? ResultText.Capital(Spell(field.Key));
+    private static string GetCaption(SettingField field) => field.Caption?.Words ?? ResultText.Capitalize(KeyToWords(field.Key));
 
-    private static string NameChoice(MemberInfo? choice, string key) =>
-        choice?.GetCustomAttribute<CaptionAttribute>()?.Words ?? Spell(key);
+    private static string GetChoiceCaption(MemberInfo? choice, string key) =>
+        choice?.GetCustomAttribute<CaptionAttribute>()?.Words ?? KeyToWords(key);
 
     // The setting clip = auto is stored in two properties: Clip = 1 and DerivesClip.
     private static bool IsDefaultClip(object record, SettingField field) =>
@@ -45,7 +45,7 @@ internal sealed class ChangedSettings(ExpressionDescriber describer)
         var defaults = SettingFields.ConstructorOf(type).Invoke([.. arguments]);
         var facts = new List<Fact>();
         if (SettingChoice.Find(type) is { } choice)
-            facts.Add(new(ResultText.Capital(Spell(choice.Key)), NameChoice(type, choice.Name(record)!)));
+            facts.Add(new(ResultText.Capitalize(KeyToWords(choice.Key)), GetChoiceCaption(type, choice.Name(record)!)));
         if (record is IFinishedSection section && section.ReadModel() is { } model)
             facts.AddRange(DescribeModel(model));
         foreach (var field in fields.Where(field => field.Caption?.Words != CaptionAttribute.Elsewhere))
@@ -54,7 +54,7 @@ internal sealed class ChangedSettings(ExpressionDescriber describer)
             if (IsRecord(value))
                 facts.AddRange(ListChanged(value));
             else if (!IsDefault(field, value, defaults) && !IsDefaultClip(record, field))
-                facts.Add(new(Name(field), Write(value, field)));
+                facts.Add(new(GetCaption(field), FormatValue(value, field)));
         }
         return facts;
     }
@@ -63,36 +63,36 @@ internal sealed class ChangedSettings(ExpressionDescriber describer)
     private IEnumerable<Fact> DescribeModel(ModelMetadata model)
     {
         var design = model.Design;
-        var modelDescriber = describer.Add(design.Variables);
-        yield return new("The tested model predicts", Join(design.Target.Columns.Select(describer.Name)));
+        var modelDescriber = describer.WithVariables(design.Variables);
+        yield return new("The tested model predicts", Join(design.Target.Columns.Select(describer.DescribeName)));
         if (design.Formula is { } formula)
-            yield return new("Its formula", modelDescriber.Write(formula));
+            yield return new("Its formula", modelDescriber.Describe(formula));
         if (!design.Inputs.IsEmpty)
-            yield return new("Its inputs", Join(design.Inputs.Select(modelDescriber.Name)));
+            yield return new("Its inputs", Join(design.Inputs.Select(modelDescriber.DescribeName)));
         if (!design.LeftOut.IsEmpty)
-            yield return new("Terms that it leaves out", Join(design.LeftOut.Select(modelDescriber.Write)));
+            yield return new("Terms that it leaves out", Join(design.LeftOut.Select(modelDescriber.Describe)));
         // The job usually repeats the model's variables, and then defines them itself.
         if (design.Variables.All(describer.Scope.Contains))
             yield break;
-        foreach (var variable in design.Variables.Select(modelDescriber.Define))
+        foreach (var variable in design.Variables.Select(modelDescriber.DefineVariable))
             yield return variable with { Text = variable.Text.TrimEnd('.') };
     }
 
     // The instance "defaults" holds the default of each property that is not a constructor parameter.
     private bool IsDefault(SettingField field, object? value, object defaults)
     {
-        var text = Write(value, field);
+        var text = FormatValue(value, field);
         if (field.Setting?.Default is { } declaredDefault && value is not (TimeSpan or string or bool))
             return text == declaredDefault || IsSameNumber(text, declaredDefault);
         if (field.Parameter is not { } parameter)
-            return text == Write(field.Property.GetValue(defaults), field);
+            return text == FormatValue(field.Property.GetValue(defaults), field);
         if (!parameter.HasDefaultValue)
             return value is "" or ICollection { Count: 0 };
-        return text == Write(parameter.DefaultValue, field);
+        return text == FormatValue(parameter.DefaultValue, field);
     }
 
-    private static bool IsSameNumber(string one, string other) =>
-        double.TryParse(one, CultureInfo.InvariantCulture, out var first)
+    private static bool IsSameNumber(string text, string other) =>
+        double.TryParse(text, CultureInfo.InvariantCulture, out var first)
         && double.TryParse(other, CultureInfo.InvariantCulture, out var second) && first == second;
 
     private static bool IsRecord([NotNullWhen(true)] object? value) =>
@@ -100,30 +100,30 @@ internal sealed class ChangedSettings(ExpressionDescriber describer)
 
     private static string Join(IEnumerable<string> items) => string.Join(", ", items.DefaultIfEmpty("none"));
 
-    private string Write(object? value, SettingField field) => value switch
+    private string FormatValue(object? value, SettingField field) => value switch
     {
         _ when field.IsWord(value) => field.Setting!.Word!,
         null => "not given",
         bool isOn => isOn ? "yes" : "no",
-        Enum name => NameChoice(name.GetType().GetField($"{name}"), EnumText.Of(name)),
+        Enum name => GetChoiceCaption(name.GetType().GetField($"{name}"), EnumText.Of(name)),
         TimeSpan time => string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds} seconds"),
-        string text => WriteText(text, field.Caption?.Text),
-        IEnumerable items => Join(items.Cast<object>().Select(item => Write(item, field))),
-        _ when IsRecord(value) => WriteEntry(ListChanged(value)),
+        string text => FormatText(text, field.Caption?.Text),
+        IEnumerable items => Join(items.Cast<object>().Select(item => FormatValue(item, field))),
+        _ when IsRecord(value) => FormatListEntry(ListChanged(value)),
         _ => Convert.ToString(value, CultureInfo.InvariantCulture)!,
     };
 
-    private string WriteText(string text, SettingText? kind) => kind switch
+    private string FormatText(string text, SettingText? kind) => kind switch
     {
         SettingText.Column when text == ListedColumns.All => "all columns",
-        SettingText.Column => describer.Name(text),
-        SettingText.Expression => describer.Write(ExpressionText.QuoteIfDeclared(text, describer.Declared)),
-        SettingText.Formula => describer.Write(text),
+        SettingText.Column => describer.DescribeName(text),
+        SettingText.Expression => describer.Describe(ExpressionText.QuoteIfDeclared(text, describer.Declared)),
+        SettingText.Formula => describer.Describe(text),
         _ => Quotation.Quote(text),
     };
 
     // The first property names an entry of a list.
-    private static string WriteEntry(List<Fact> facts)
+    private static string FormatListEntry(List<Fact> facts)
     {
         var details = facts.Skip(1).Select(fact => $"{fact.Name}: {fact.Text}");
         return $"{facts.FirstOrDefault()?.Text} ({string.Join("; ", details)})";

@@ -33,37 +33,37 @@ internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary D
     public ImmutableArray<NamedExpression> Scope { get; init; } = [];
 
     // The study's variables come first, so each keeps its number in all jobs.
-    private ImmutableArray<NamedExpression> Numbered { get; init; } = [];
+    private ImmutableArray<NamedExpression> NumberedVariables { get; init; } = [];
 
     /// <summary>Returns a describer that also has these variables in scope.</summary>
-    public ExpressionDescriber Add(ImmutableArray<NamedExpression> variables) =>
-        this with { Scope = variables.AddRange(Scope), Numbered = [.. Numbered.Union(variables)] };
+    public ExpressionDescriber WithVariables(ImmutableArray<NamedExpression> variables) =>
+        this with { Scope = variables.AddRange(Scope), NumberedVariables = [.. NumberedVariables.Union(variables)] };
 
     /// <summary>Describes the column or derived variable with this name.</summary>
-    public string Name(string name) => FindVariable(name) is { } variable
-        ? $"variable {Numbered.IndexOf(variable) + 1} {Quote(variable.Name)}"
+    public string DescribeName(string name) => FindVariable(name) is { } variable
+        ? $"variable {NumberedVariables.IndexOf(variable) + 1} {Quote(variable.Name)}"
         : Labels.Quote(name);
 
     /// <summary>Describes a variable's definition, including its label, unit and step.</summary>
-    public Fact Define(NamedExpression variable)
+    public Fact DefineVariable(NamedExpression variable)
     {
-        var text = $"{Quote(variable.Name)}{WriteLabel(variable)} is derived as {Write(variable.Is)}";
+        var text = $"{Quote(variable.Name)}{DescribeLabel(variable)} is derived as {Describe(variable.Is)}";
         if (variable.Unit.Length > 0)
             text += $", in the unit {Quote(variable.Unit)}";
         if (variable.Step is { } step)
             text += FormattableString.Invariant($", with cuts in steps of {step}");
-        return new Fact($"Variable {Numbered.IndexOf(variable) + 1}", $"{text}.");
+        return new Fact($"Variable {NumberedVariables.IndexOf(variable) + 1}", $"{text}.");
     }
 
     /// <summary>Describes a population together with its inclusion condition.</summary>
     public Fact DefinePopulation(NamedExpression population)
     {
-        var patients = population.Is.Length == 0 ? "all patients" : $"the patients for whom {Write(population.Is)}";
-        return new Fact("Population", $"{Quote(population.Name)}{WriteLabel(population)} has {patients}.");
+        var patients = population.Is.Length == 0 ? "all patients" : $"the patients for whom {Describe(population.Is)}";
+        return new Fact("Population", $"{Quote(population.Name)}{DescribeLabel(population)} has {patients}.");
     }
 
     /// <summary>Parses a filter, formula or definition, and describes it in English.</summary>
-    public string Write(string text)
+    public string Describe(string text)
     {
         try
         {
@@ -76,7 +76,7 @@ internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary D
         }
     }
 
-    private static string WriteLabel(NamedExpression named) =>
+    private static string DescribeLabel(NamedExpression named) =>
         named.Label.Length == 0 ? "" : $" (labelled {Quote(named.Label)})";
 
     private static Syntax Unwrap(Syntax syntax) => syntax is { Token.Text: "(" or "I", Arguments: [var inner] }
@@ -85,7 +85,7 @@ internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary D
 
     private static ImmutableArray<Syntax> ListItems(Syntax list) => list.Calls("c") ? list.Arguments : [list];
 
-    private static string WriteList(Syntax list, Func<Syntax, string> write)
+    private static string DescribeList(Syntax list, Func<Syntax, string> write)
     {
         return $"({string.Join(", ", ListItems(list).Select(DescribeItem))})";
 
@@ -94,14 +94,14 @@ internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary D
             : write(item);
     }
 
-    private static string WriteLevel(Syntax value) => Quote(Binder.ReadText(value));
+    private static string DescribeLevel(Syntax value) => Quote(Binder.ReadText(value));
 
-    private static string WriteNumber(Syntax value) => $"{value}" switch
+    private static string DescribeNumber(Syntax value) => $"{value}" switch
     {
         "Inf" => "infinity",
         "-Inf" => "-infinity",
         var digits when double.IsFinite(ReadNumber(value)) => digits,
-        _ => WriteLevel(value),
+        _ => DescribeLevel(value),
     };
 
     private static double ReadNumber(Syntax value)
@@ -113,7 +113,7 @@ internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary D
     private static bool IsTrue(Syntax value) => Binder.ReadText(value) is "TRUE" or "true" or "1";
 
     // Matches arguments to parameters as R does: first by name, then by position. A missing argument is null.
-    private static Syntax?[] Match(Syntax call, params string[] names)
+    private static Syntax?[] MatchArguments(Syntax call, params string[] names)
     {
         var unnamed = new Queue<Syntax>(call.Arguments.Where(argument => argument.Label.Length == 0));
         return Array.ConvertAll(names, Take);
@@ -133,19 +133,19 @@ internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary D
         ParsingBudget.Check();
         return syntax switch
         {
-            { IsCall: true, Token.Kind: TokenKind.Name } => WriteFunction(syntax),
-            { IsCall: true } => WriteOperator(syntax),
+            { IsCall: true, Token.Kind: TokenKind.Name } => DescribeFunction(syntax),
+            { IsCall: true } => DescribeOperator(syntax),
             { IsName: true, Token.Text: "NA" } => "missing",
             { IsName: true, Token.Text: "Inf" } => "infinity",
-            { IsName: true } => Name(syntax.Token.Text),
-            _ => WriteNumber(syntax with { Label = "" }),
+            { IsName: true } => DescribeName(syntax.Token.Text),
+            _ => DescribeNumber(syntax with { Label = "" }),
         };
     }
 
     // Where a column is expected, NA is a column name (such as sodium) rather than the missing value.
-    private string WriteColumn(Syntax syntax) => syntax.IsName ? Name(syntax.Token.Text) : Write(syntax);
+    private string DescribeColumn(Syntax syntax) => syntax.IsName ? DescribeName(syntax.Token.Text) : Write(syntax);
 
-    private string WriteOperator(Syntax call) => (call.Token.Text, call.Arguments) switch
+    private string DescribeOperator(Syntax call) => (call.Token.Text, call.Arguments) switch
     {
         ("(", [var inner]) => $"({Write(inner)})",
         ("[", [var spline, var part]) => $"part {Write(part)} of {Write(spline)}",
@@ -154,15 +154,15 @@ internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary D
         ("~", [var outcome, { Token: { Kind: TokenKind.Number, Text: "1" } }]) => $"{Write(outcome)}, without terms",
         ("~", [var outcome, var terms]) => $"{Write(outcome)} explained by {Write(terms)}",
         ("|", [{ Token.Kind: TokenKind.Number }, var group]) => $"a random intercept for {Write(group)}",
-        ("&", _) => WriteLogic(call, " and "),
-        ("|", _) => WriteLogic(call, " or "),
+        ("&", _) => DescribeLogicalOperator(call, " and "),
+        ("|", _) => DescribeLogicalOperator(call, " or "),
         ("%in%", [var column, var list]) =>
-            $"{WriteColumn(column)} is one of {WriteList(list, value => WriteValue(column, value))}",
-        ("==" or "!=" or "<" or "<=" or ">" or ">=", [var left, var right]) => Compare(left, call.Token.Text, right),
+            $"{DescribeColumn(column)} is one of {DescribeList(list, value => DescribeValue(column, value))}",
+        ("==" or "!=" or "<" or "<=" or ">" or ">=", [var left, var right]) => DescribeComparison(left, call.Token.Text, right),
         var (symbol, operands) => string.Join($" {symbol} ", operands.Select(Write)),
     };
 
-    private string WriteLogic(Syntax call, string conjunction)
+    private string DescribeLogicalOperator(Syntax call, string conjunction)
     {
         var other = call.Calls("&") ? "|" : "&";
         var operands = call.Arguments.Select(Unwrap)
@@ -170,10 +170,10 @@ internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary D
         return string.Join(conjunction, operands);
     }
 
-    private string Compare(Syntax left, string symbol, Syntax right)
+    private string DescribeComparison(Syntax left, string symbol, Syntax right)
     {
         if (!left.IsName && right.IsName)
-            return Compare(right, Binder.Mirror(symbol), left);
+            return DescribeComparison(right, Binder.MirrorOperator(symbol), left);
         var verb = symbol switch
         {
             "==" => "is",
@@ -183,64 +183,64 @@ internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary D
             ">" => "is above",
             _ => "is at least",
         };
-        return $"{WriteColumn(left)} {verb} {WriteValue(left, right)}";
+        return $"{DescribeColumn(left)} {verb} {DescribeValue(left, right)}";
     }
 
     // Formats a value by the column's type: 01 and 1 are different categories, but the same number.
-    private string WriteValue(Syntax column, Syntax value)
+    private string DescribeValue(Syntax column, Syntax value)
     {
         if (!column.IsName)
-            return WriteLevel(value);
+            return DescribeLevel(value);
         var name = column.Token.Text;
         return Declared.Find(name)?.Type switch
         {
-            ColumnType.Number => WriteNumber(value),
+            ColumnType.Number => DescribeNumber(value),
             ColumnType.Boolean => IsTrue(value) ? "yes" : "no",
             ColumnType.Category when FindVariable(name) is null => Labels.QuoteValue(name, Binder.ReadText(value)),
-            null when $"{value}" == Binder.ReadText(value) => WriteNumber(value),
-            _ => WriteLevel(value),
+            null when $"{value}" == Binder.ReadText(value) => DescribeNumber(value),
+            _ => DescribeLevel(value),
         };
     }
 
-    private string WriteFunction(Syntax call) => (call.Token.Text, call.Arguments) switch
+    private string DescribeFunction(Syntax call) => (call.Token.Text, call.Arguments) switch
     {
-        ("is.na", [var column]) => $"({WriteColumn(column)} is missing)",
+        ("is.na", [var column]) => $"({DescribeColumn(column)} is missing)",
         ("ifelse", [var test, var yes, var no]) => $"(if {Write(Unwrap(test))} then {Write(yes)} else {Write(no)})",
         ("Surv", [var time, var status]) => $"survival (time {Write(time)}, event {Write(status)})",
         ("Surv", [var start, var time, var status]) =>
             $"survival (start {Write(start)}, time {Write(time)}, event {Write(status)})",
-        ("cut", _) when WriteCut(call) is { } intervals => intervals,
+        ("cut", _) when DescribeCut(call) is { } intervals => intervals,
         var (name, _) when Functions.TryGetValue(name, out var description) =>
-            $"{description} ({WriteArguments(call)})",
-        var (name, _) => $"{name}({WriteArguments(call)})",
+            $"{description} ({DescribeArguments(call)})",
+        var (name, _) => $"{name}({DescribeArguments(call)})",
     };
 
-    private string WriteArguments(Syntax call) => call.Token.Text switch
+    private string DescribeArguments(Syntax call) => call.Token.Text switch
     {
-        "factor" or "as.factor" when Match(call, "x", "levels") is [{ } input, { } levels] =>
-            $"{Write(input)}, missing unless one of {WriteList(levels, WriteLevel)}",
-        "relevel" when Match(call, "x", "ref") is [{ } input, { } first] =>
-            $"{Write(input)}, with the reference {WriteLevel(first)}",
-        "ns" when Match(call, "x", "knots", "Boundary.knots") is [{ } input, { } knots, { } boundaryKnots] =>
-            $"{WriteColumn(input)}, with knots {WriteList(knots, WriteNumber)} "
-                + $"within {WriteList(boundaryKnots, WriteNumber)}",
+        "factor" or "as.factor" when MatchArguments(call, "x", "levels") is [{ } input, { } levels] =>
+            $"{Write(input)}, missing unless one of {DescribeList(levels, DescribeLevel)}",
+        "relevel" when MatchArguments(call, "x", "ref") is [{ } input, { } first] =>
+            $"{Write(input)}, with the reference {DescribeLevel(first)}",
+        "ns" when MatchArguments(call, "x", "knots", "Boundary.knots") is [{ } input, { } knots, { } boundaryKnots] =>
+            $"{DescribeColumn(input)}, with knots {DescribeList(knots, DescribeNumber)} "
+                + $"within {DescribeList(boundaryKnots, DescribeNumber)}",
         _ => string.Join(", ", call.Arguments.Select(Write)),
     };
 
     // The labels belong to the sorted breaks. Null if the call lacks an argument.
-    private string? WriteCut(Syntax call)
+    private string? DescribeCut(Syntax call)
     {
-        var arguments = Match(call, "x", "breaks", "labels", "include.lowest", "right");
+        var arguments = MatchArguments(call, "x", "breaks", "labels", "include.lowest", "right");
         if (arguments is not [{ } input, { } list, var labels, var lowest, var right])
             return null;
         var breaks = ListItems(list).SelectMany(IntegerRange.Expand).Take(Binder.MaxLevels + 1).OrderBy(ReadNumber);
         var end = right is null || IsTrue(right) ? "upper" : "lower";
-        var text = $"{WriteColumn(input)}, cut at ({string.Join(", ", breaks.Select(WriteNumber))}), "
+        var text = $"{DescribeColumn(input)}, cut at ({string.Join(", ", breaks.Select(DescribeNumber))}), "
             + $"each with its {end} end";
         if (lowest is not null && IsTrue(lowest))
             text += ", including both outer ends";
         if (labels is not null)
-            text += $", named {WriteList(labels, WriteLevel)}";
+            text += $", named {DescribeList(labels, DescribeLevel)}";
         return $"the intervals of ({text})";
     }
 }

@@ -19,7 +19,7 @@ public sealed class PageSection(string heading, IEnumerable<string> paragraphs, 
     public ImmutableArray<string> Paragraphs { get; } = [.. paragraphs.Select(Clean)];
 
     public ImmutableArray<Fact> Facts { get; } =
-        [.. (facts ?? []).Select(one => new Fact(Clean(one.Name), Clean(one.Text)))];
+        [.. (facts ?? []).Select(fact => new Fact(Clean(fact.Name), Clean(fact.Text)))];
 
     /// <summary>Source code, which follows the paragraphs.</summary>
     public ImmutableArray<SourceLine> Source { get; init; } = [];

@@ -15,38 +15,38 @@ public sealed class StudyChanges(StudyDescription before, StudyDescription after
 
     private static string Join<T>(IEnumerable<T> items) => string.Join("; ", items);
 
-    private static IEnumerable<Fact> Name(string name, string text) => text is "" or "." ? [] : [new Fact(name, text)];
+    private static IEnumerable<Fact> FactUnlessEmpty(string name, string text) => text is "" or "." ? [] : [new Fact(name, text)];
 
-    private static IEnumerable<Fact> Compare(string name, string previous, string current) => previous == current
+    private static IEnumerable<Fact> FactIfChanged(string name, string previous, string current) => previous == current
         ? []
-        : [new Fact(name, $"Now {Say(current)}. Before: {Say(previous)}.")];
+        : [new Fact(name, $"Now {QuoteOrNone(current)}. Before: {QuoteOrNone(previous)}.")];
 
-    private static string Say(string text) => text.Length == 0 ? "none" : Quotation.QuoteProse(text);
+    private static string QuoteOrNone(string text) => text.Length == 0 ? "none" : Quotation.QuoteProse(text);
 
     private static string JoinNames(IEnumerable<NamedExpression> named) =>
-        Join(named.Select(one => Quotation.Quote(one.Name)));
+        Join(named.Select(expression => Quotation.Quote(expression.Name)));
 
     private static string Describe(ExploratoryJobs explore) =>
         explore.Jobs == 0 ? "" : $"{explore.Jobs} jobs: {string.Join(", ", explore.Analyses)}";
 
     // Returns the plan's columns that the other plan does not cover. The column hospital is a special case, because no
     // pattern covers it.
-    private static IEnumerable<string> ListBeyond(StudyPlan plan, StudyPlan other) => plan.Columns.Where(
+    private static IEnumerable<string> ListColumnsNotIn(StudyPlan plan, StudyPlan other) => plan.Columns.Where(
         column => (plan with { Columns = [column] }).ListsHospital() ? !other.ListsHospital() : !other.Covers(column));
 
-    private static Fact Mark(string kind, Fact fact) => new(kind, $"{fact.Name}: {fact.Text}");
+    private static Fact WithKind(string kind, Fact fact) => new(kind, $"{fact.Name}: {fact.Text}");
 
     private IEnumerable<Fact> ListAdded()
     {
         var jobs = after.Planned.ExceptBy(before.Planned.Select(job => job.Run.Hash), job => job.Run.Hash).ToList();
         return
         [
-            .. Name("New people", Join(New.People.Except(Old.People).Select(after.NamePerson))),
-            .. Name("New hospitals", Join(New.Hospitals.Except(Old.Hospitals))),
-            .. Name("New columns", after.NameColumns(ListBeyond(New, Old))),
-            .. New.Variables.Except(Old.Variables).Select(one => Mark("New variable", after.DescribeVariable(one))),
+            .. FactUnlessEmpty("New people", Join(New.People.Except(Old.People).Select(after.GetDisplayName))),
+            .. FactUnlessEmpty("New hospitals", Join(New.Hospitals.Except(Old.Hospitals))),
+            .. FactUnlessEmpty("New columns", after.DescribeColumns(ListColumnsNotIn(New, Old))),
+            .. New.Variables.Except(Old.Variables).Select(expression => WithKind("New variable", after.DescribeVariable(expression))),
             .. New.Populations.Except(Old.Populations)
-                .Select(one => after.DescribePopulation(one) with { Name = "New population" }),
+                .Select(expression => after.DescribePopulation(expression) with { Name = "New population" }),
             .. jobs.SelectMany(DescribeJob),
         ];
     }
@@ -54,10 +54,10 @@ public sealed class StudyChanges(StudyDescription before, StudyDescription after
     private IEnumerable<Fact> DescribeJob(StudyJob job)
     {
         var name = job.Job.ShortName;
-        if (before.Planned.FirstOrDefault(one => one.Job.ShortName == name) is not { } previous)
-            return [Mark("New job", after.Describe(job))];
-        var oldParts = before.ListParts(previous);
-        var newParts = after.ListParts(job);
+        if (before.Planned.FirstOrDefault(studyJob => studyJob.Job.ShortName == name) is not { } previous)
+            return [WithKind("New job", after.Describe(job))];
+        var oldParts = before.ListSentences(previous);
+        var newParts = after.ListSentences(job);
         var added = string.Join(' ', newParts.Except(oldParts));
         var removed = string.Join(' ', oldParts.Except(newParts));
         var unchanged = string.Join(' ', newParts.Intersect(oldParts));
@@ -66,36 +66,36 @@ public sealed class StudyChanges(StudyDescription before, StudyDescription after
         [
             new("Changed job",
                 isEquivalent ? $"{name}. Only its spelling, its declarations or the minimum count differ." : name),
-            .. Name("It now has", added),
-            .. Name("It no longer has", removed),
-            .. Name("It still has", unchanged),
+            .. FactUnlessEmpty("It now has", added),
+            .. FactUnlessEmpty("It no longer has", removed),
+            .. FactUnlessEmpty("It still has", unchanged),
         ];
     }
 
     private IEnumerable<Fact> ListChanged() =>
     [
-        .. Compare("Title", Old.Title, New.Title),
-        .. Compare("Purpose", Old.Purpose, New.Purpose),
-        .. Compare("Ethics vote", Old.Ethics, New.Ethics),
-        .. Compare("Responsible", Old.Legal.Controller, New.Legal.Controller),
-        .. Compare("Legal basis", Old.Legal.Basis, New.Legal.Basis),
-        .. Compare("Permit", Old.Legal.Permit, New.Legal.Permit),
-        .. Compare("Contact", Old.Legal.Contact, New.Legal.Contact),
-        .. Compare("Last day", $"{Old.Ends:yyyy-MM-dd}", $"{New.Ends:yyyy-MM-dd}"),
-        .. Compare("Minimum count", $"{Old.MinimumCount}", $"{New.MinimumCount}"),
-        .. Compare("Exploring without noise", Describe(Old.Explore), Describe(New.Explore)),
-        .. Compare("Privacy budget", $"{Old.Budget}", $"{New.Budget}"),
-        .. Compare("Unplanned jobs", $"{Old.UnplannedJobs}", $"{New.UnplannedJobs}"),
+        .. FactIfChanged("Title", Old.Title, New.Title),
+        .. FactIfChanged("Purpose", Old.Purpose, New.Purpose),
+        .. FactIfChanged("Ethics vote", Old.Ethics, New.Ethics),
+        .. FactIfChanged("Responsible", Old.Legal.Controller, New.Legal.Controller),
+        .. FactIfChanged("Legal basis", Old.Legal.Basis, New.Legal.Basis),
+        .. FactIfChanged("Permit", Old.Legal.Permit, New.Legal.Permit),
+        .. FactIfChanged("Contact", Old.Legal.Contact, New.Legal.Contact),
+        .. FactIfChanged("Last day", $"{Old.Ends:yyyy-MM-dd}", $"{New.Ends:yyyy-MM-dd}"),
+        .. FactIfChanged("Minimum count", $"{Old.MinimumCount}", $"{New.MinimumCount}"),
+        .. FactIfChanged("Exploring without noise", Describe(Old.Explore), Describe(New.Explore)),
+        .. FactIfChanged("Privacy budget", $"{Old.Budget}", $"{New.Budget}"),
+        .. FactIfChanged("Unplanned jobs", $"{Old.UnplannedJobs}", $"{New.UnplannedJobs}"),
     ];
 
     private IEnumerable<Fact> ListRemoved() =>
     [
-        .. Name("Removed hospitals", Join(Old.Hospitals.Except(New.Hospitals))),
-        .. Name("Removed people", Join(Old.People.Except(New.People).Select(before.NamePerson))),
-        .. Name("Removed columns", before.NameColumns(ListBeyond(Old, New))),
-        .. Name("Removed variables", JoinNames(Old.Variables.Except(New.Variables))),
-        .. Name("Removed populations", JoinNames(Old.Populations.Except(New.Populations))),
-        .. Name("Removed jobs",
+        .. FactUnlessEmpty("Removed hospitals", Join(Old.Hospitals.Except(New.Hospitals))),
+        .. FactUnlessEmpty("Removed people", Join(Old.People.Except(New.People).Select(before.GetDisplayName))),
+        .. FactUnlessEmpty("Removed columns", before.DescribeColumns(ListColumnsNotIn(Old, New))),
+        .. FactUnlessEmpty("Removed variables", JoinNames(Old.Variables.Except(New.Variables))),
+        .. FactUnlessEmpty("Removed populations", JoinNames(Old.Populations.Except(New.Populations))),
+        .. FactUnlessEmpty("Removed jobs",
             Join(Old.Jobs.Select(job => job.Terms.Name).Except(New.Jobs.Select(job => job.Terms.Name)))),
     ];
 }

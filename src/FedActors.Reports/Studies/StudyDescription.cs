@@ -27,11 +27,11 @@ public sealed class StudyDescription(
     public AccessLevelText Access => access;
 
     /// <summary>Returns a person's display name. The default is the person's name in the federation.</summary>
-    public Func<string, string> NamePerson { get; init; } = name => name;
+    public Func<string, string> GetDisplayName { get; init; } = name => name;
 
     private ColumnLabels Labels => field ??= new(dictionary);
 
-    private ExpressionDescriber Words => field ??= new ExpressionDescriber(Labels, dictionary).Add(plan.Variables);
+    private ExpressionDescriber Describer => field ??= new ExpressionDescriber(Labels, dictionary).WithVariables(plan.Variables);
 
     /// <summary>Summarises the facts that the data officer's decision depends on, short enough for one
     /// screen.</summary>
@@ -39,11 +39,11 @@ public sealed class StudyDescription(
     public IEnumerable<Fact> Summarise(string patients)
     {
         var legal = plan.Legal;
-        yield return new("Who asks", $"{string.Join("; ", plan.People.Select(NamePerson))}. "
-            + $"Responsible: {Say(legal.Controller)}. Contact: {Say(legal.Contact)}.");
-        yield return new("Why", plan.Title.Length > 0 ? $"{Say(plan.Title)}: {Say(plan.Purpose)}" : Say(plan.Purpose));
-        yield return new("Legal basis", $"{Say(legal.Basis)}. Permit: {Say(legal.Permit)}. "
-            + $"Ethics vote: {Say(plan.Ethics)}. FedActors cannot check these.");
+        yield return new("Who asks", $"{string.Join("; ", plan.People.Select(GetDisplayName))}. "
+            + $"Responsible: {QuoteOrNotStated(legal.Controller)}. Contact: {QuoteOrNotStated(legal.Contact)}.");
+        yield return new("Why", plan.Title.Length > 0 ? $"{QuoteOrNotStated(plan.Title)}: {QuoteOrNotStated(plan.Purpose)}" : QuoteOrNotStated(plan.Purpose));
+        yield return new("Legal basis", $"{QuoteOrNotStated(legal.Basis)}. Permit: {QuoteOrNotStated(legal.Permit)}. "
+            + $"Ethics vote: {QuoteOrNotStated(plan.Ethics)}. FedActors cannot check these.");
         yield return new("Which data", $"{patients} Jobs read only the columns that are listed below.");
         yield return new("What leaves", $"Masked sums over the patients, for {DescribeJobs()}, until "
             + $"{plan.Ends:yyyy-MM-dd}. They are added up over {string.Join(", ", plan.Hospitals)}.");
@@ -56,9 +56,9 @@ public sealed class StudyDescription(
         var variables = plan.Variables.Select(DescribeVariable);
         var populations = plan.Populations.Select(DescribePopulation);
         var encoders = EncodedColumns.List(dictionary.Entries.Where(IsRead))
-            .Select(encoded => new Fact($"Encoder of {encoded.NameColumns()}", encoded.Encoder));
+            .Select(encoded => new Fact($"Encoder of {encoded.FormatColumns()}", encoded.Encoder));
         return new PageSection("The data", [Quotation.Legend],
-            [new("Columns", NameColumns(plan.Columns)), .. encoders, .. variables, .. populations]);
+            [new("Columns", DescribeColumns(plan.Columns)), .. encoders, .. variables, .. populations]);
 
         // The study may list single columns of a pattern.
         bool IsRead(DeclaredColumn entry) => plan.Covers(entry.Name)
@@ -66,7 +66,7 @@ public sealed class StudyDescription(
     }
 
     /// <summary>The columns by their labels. A pattern also covers columns that the hospital adds later.</summary>
-    public string NameColumns(IEnumerable<string> columns)
+    public string DescribeColumns(IEnumerable<string> columns)
     {
         var names = new List<string>();
         foreach (var column in columns)
@@ -88,28 +88,28 @@ public sealed class StudyDescription(
         return $"{string.Join("; ", names.Distinct())}.";
     }
 
-    public Fact DescribeVariable(NamedExpression variable) => Words.Define(variable);
+    public Fact DescribeVariable(NamedExpression variable) => Describer.DefineVariable(variable);
 
-    public Fact DescribePopulation(NamedExpression population) => Words.DefinePopulation(population);
+    public Fact DescribePopulation(NamedExpression population) => Describer.DefinePopulation(population);
 
     public PageSection DescribePlannedJobs() => new("The planned jobs", [], planned.Select(Describe));
 
     /// <summary>All settings of a job that differ from their defaults, except for its name and its dictionary.
     /// </summary>
-    public Fact Describe(StudyJob job) => new(job.Job.ShortName, string.Join(' ', ListParts(job)));
+    public Fact Describe(StudyJob job) => new(job.Job.ShortName, string.Join(' ', ListSentences(job)));
 
     /// <summary>The sentences of <see cref="Describe"/>. They define the job's population and each of its variables,
     /// so an officer needs no earlier page and trusts no name.</summary>
-    public List<string> ListParts(StudyJob job)
+    public List<string> ListSentences(StudyJob job)
     {
         var settings = job.Job.Settings;
-        var describer = (Words with { Declared = job.Job.Columns, Scope = [] }).Add(settings.Variables);
+        var describer = (Describer with { Declared = job.Job.Columns, Scope = [] }).WithVariables(settings.Variables);
         var work = job.Limits.Work.DefaultIfEmpty($"runs the analysis {settings.Analysis}");
         var facts = new List<Fact>();
         if (settings.Population is { } population)
             facts.Add(describer.DefinePopulation(population));
         if (settings.Where.Length > 0)
-            facts.Add(new("Filter", $"only the patients for whom {describer.Write(settings.Where)}."));
+            facts.Add(new("Filter", $"only the patients for whom {describer.Describe(settings.Where)}."));
         if (job.Run.Model is ITableModel { Facts: { Network: not null } model })
             facts.AddRange(DescribeNetwork(model, describer));
         if (job.Run.Model is ITableModel { Facts: { Script: not null, Layout: var layout } })
@@ -117,9 +117,9 @@ public sealed class StudyDescription(
         var changedSettings = new ChangedSettings(describer).List(job.Job, analyses.Find(settings.Analysis)!);
         facts.AddRange(changedSettings.Select(setting => setting with { Text = $"{setting.Text}." }));
         facts.AddRange(job.Job.Terms.Files.Select(DescribeFile));
-        facts.AddRange(settings.Variables.Select(describer.Define));
-        var sentences = work.Select(one => $"{ResultText.Capital(one)}.");
-        return [.. sentences, .. facts.Select(one => $"{one.Name}: {one.Text}")];
+        facts.AddRange(settings.Variables.Select(describer.DefineVariable));
+        var sentences = work.Select(text => $"{ResultText.Capitalize(text)}.");
+        return [.. sentences, .. facts.Select(fact => $"{fact.Name}: {fact.Text}")];
     }
 
     /// <summary>Says which jobs may run although they are not planned.</summary>
@@ -135,7 +135,7 @@ public sealed class StudyDescription(
 
     /// <summary>The kinds of sum that the planned jobs send, in a sentence.</summary>
     public static string DescribeSums(IEnumerable<StudyJob> jobs) =>
-        $"{ResultText.Capital(string.Join("; ", jobs.SelectMany(job => job.Limits.Sums).Distinct()))}.";
+        $"{ResultText.Capitalize(string.Join("; ", jobs.SelectMany(job => job.Limits.Sums).Distinct()))}.";
 
     private static IEnumerable<Fact> DescribeNetwork(ModelMetadata model, ExpressionDescriber describer)
     {
@@ -158,14 +158,14 @@ public sealed class StudyDescription(
         {
             var size = $"{ResultText.Plural(image.Shape[0], "channel")} of {string.Join(" × ", image.Shape.Skip(1))}";
             var window = image.FindWindow() is var (low, high) ? $", in the window from {low} to {high}" : "";
-            return $"{describer.Name(image.Column)}, as {size}{window}";
+            return $"{describer.DescribeName(image.Column)}, as {size}{window}";
         }
     }
 
     private static Fact DescribeFile(AttachedFile file) =>
         new($"File {Quotation.Quote(file.Name)}", $"{file.Bytes:#,0} bytes, SHA-256 {file.Sha256}.");
 
-    private static string Say(string text) => text.Length == 0 ? NotStated : Quotation.QuoteProse(text);
+    private static string QuoteOrNotStated(string text) => text.Length == 0 ? NotStated : Quotation.QuoteProse(text);
 
     private string DescribeExploring() => plan.Explore.Jobs == 0
         ? "Any other job without noise waits for a decision, and counts towards the access level."

@@ -11,7 +11,7 @@ internal sealed class DescriptionTable
     private const double MaxSkew = 0.2;
 
     // More columns do not fit into a title.
-    private const int MaxNamed = 3;
+    private const int MaxColumnsInTitle = 3;
 
     private readonly JobResult _result;
     private readonly PatientsRow _patients;
@@ -23,7 +23,7 @@ internal sealed class DescriptionTable
     {
         _isBrief = isBrief;
         _result = result;
-        _rows = new TableOneRows(result.WriteCount);
+        _rows = new TableOneRows(result.FormatCount);
         _byColumn = PatientsRow.Table.Read(result).ToLookup(row => row.Column);
         _patients = _byColumn[""].Single();
     }
@@ -32,18 +32,18 @@ internal sealed class DescriptionTable
     private bool HasTests => !_isBrief && _result.Tests is not null && DifferenceRow.Table.IsIn(_result);
 
     // The number of patients overall, followed by that of each group.
-    private double[] Sizes => [.. _patients.Figures];
+    private double[] GroupSizes => [.. _patients.Figures];
 
-    public static TextTable Write(JobResult result) => new DescriptionTable(result, isBrief: false).Write();
+    public static TextTable Create(JobResult result) => new DescriptionTable(result, isBrief: false).Write();
 
     /// <summary>As trial reports print it: without tests, and with either the mean or the median of a number.</summary>
-    public static TextTable WriteBrief(JobResult result)
+    public static TextTable CreateBrief(JobResult result)
     {
         var writer = new DescriptionTable(result, isBrief: true);
         var table = writer.Write();
         var columns = writer._byColumn.Select(rows => rows.Key).Where(column => column.Length > 0).ToList();
-        var subject = columns.Count is > 0 and <= MaxNamed
-            ? ResultText.Capital(ResultText.Enumerate(columns.Select(result.Label)))
+        var subject = columns.Count is > 0 and <= MaxColumnsInTitle
+            ? ResultText.Capitalize(ResultText.JoinWithAnd(columns.Select(result.Label)))
             : "Characteristics of the patients";
         return table with { Name = "brief-table-1", Title = subject + TableOneRows.NameDivision(result) };
     }
@@ -52,14 +52,14 @@ internal sealed class DescriptionTable
     {
         foreach (var column in _byColumn.Where(rows => rows.Key.Length > 0))
             AddColumn(column.Key, column.First().Statistic);
-        var groups = TableOneRows.NameGroups(_result, _patients).Zip(Sizes, _rows.NameGroup);
+        var groups = TableOneRows.NameGroups(_result, _patients).Zip(GroupSizes, _rows.NameGroup);
         string[] tests = HasTests ? ["p", "Test", "SMD"] : [];
         return _rows.ToTable(
             "table-1", TableOneRows.NameTable(_result), [.. groups, .. tests]) with
-        { Note = WriteNote() };
+        { Note = BuildNote() };
     }
 
-    private string WriteNote()
+    private string BuildNote()
     {
         List<string> sentences = [TableOneRows.Legend];
         if (HasTests)
@@ -78,7 +78,7 @@ internal sealed class DescriptionTable
     {
         var title = TableOneRows.NameWithUnit(_result.Label(column), _result.FindUnit(column));
         if (statistic == "share")
-            AddYesOrNo(column, title);
+            AddBinary(column, title);
         else if (statistic == "mean")
             AddNumbers(column, title);
         else
@@ -87,23 +87,23 @@ internal sealed class DescriptionTable
             _rows.AddMissing(Read(column, "missing"));
     }
 
-    private void AddYesOrNo(string column, string title)
+    private void AddBinary(string column, string title)
     {
-        var nonMissing = Sizes.Zip(Read(column, "missing"), (patients, missing) => patients - missing);
+        var nonMissing = GroupSizes.Zip(Read(column, "missing"), (patients, missing) => patients - missing);
         // The difference of two rounded counts is not the denominator of the share.
         if (_result.MinimumCount > 1 || (_isBrief && ReadOverall(column, "missing") == 0))
-            _rows.AddShares(title, ReadShares(column, "yes"));
+            _rows.AddShares(title, ReadProportions(column, "yes"));
         else
-            _rows.AddFractions(title, ReadShares(column, "yes"), nonMissing);
-        AddTest(column, FindDifference(column), "Fisher", "chi-square");
+            _rows.AddFractions(title, ReadProportions(column, "yes"), nonMissing);
+        AddTest(column, FormatSmd(column), "Fisher", "chi-square");
     }
 
     private void AddCategory(string column, string title)
     {
         _rows.AddCategory(title);
-        AddTest(column, FindDifference(column), "Fisher", "chi-square");
+        AddTest(column, FormatSmd(column), "Fisher", "chi-square");
         foreach (var row in _byColumn[column].Where(row => row.Statistic == "patients"))
-            _rows.AddValue(_result.NameValue(column, row.Value), ReadShares(column, row.Value));
+            _rows.AddValue(_result.NameValue(column, row.Value), ReadProportions(column, row.Value));
     }
 
     private void AddNumbers(string name, string title)
@@ -115,7 +115,7 @@ internal sealed class DescriptionTable
         }
         var means = Read(name, "mean").Zip(Read(name, "deviation"), (mean, sd) => new MeanAndDeviation(mean, sd));
         _rows.AddMeans(title, [.. means]);
-        AddTest(name, FindDifference(name), "Welch");
+        AddTest(name, FormatSmd(name), "Welch");
         if (_isBrief || !_byColumn[name].Any(row => row.Statistic == "median"))
             return;
         AddMedians(name, "  ");
@@ -125,7 +125,7 @@ internal sealed class DescriptionTable
     private void AddMedians(string name, string prefix)
     {
         var quartiles = Read(name, "lower quartile").Zip(Read(name, "median"), Read(name, "upper quartile"))
-            .Select(one => new Quartiles(one.First, one.Second, one.Third));
+            .Select(item => new Quartiles(item.First, item.Second, item.Third));
         _rows.AddMedians(prefix, [.. quartiles], ReadOverall(name, "deviation"));
     }
 
@@ -140,18 +140,18 @@ internal sealed class DescriptionTable
         {
             if (tests.FirstOrDefault(test => test.Name == $"{column}: {name}") is not { } matchingTest)
                 continue;
-            _rows.Extend(1 + Sizes.Length, [ResultText.PValue(matchingTest.P), name, smd]);
+            _rows.Extend(1 + GroupSizes.Length, [ResultText.PValue(matchingTest.P), name, smd]);
             return;
         }
     }
 
-    private string FindDifference(string column)
+    private string FormatSmd(string column)
     {
         var row = DifferenceRow.Table.Read(_result).FirstOrDefault(row => row.Column == column);
-        return ResultText.Score(row?.Smd);
+        return ResultText.ThreeDecimals(row?.Smd);
     }
 
-    private IEnumerable<CountAndShare> ReadShares(string column, string value) =>
+    private IEnumerable<CountAndShare> ReadProportions(string column, string value) =>
         Read(column, "patients", value)
             .Zip(Read(column, "share", value), (count, share) => new CountAndShare(count, share));
 
@@ -161,6 +161,6 @@ internal sealed class DescriptionTable
     private double[] Read(string column, string statistic, string value = "")
     {
         var row = _byColumn[column].FirstOrDefault(row => row.Value == value && row.Statistic == statistic);
-        return [.. row?.Figures ?? Sizes.Select(_ => double.NaN)];
+        return [.. row?.Figures ?? GroupSizes.Select(_ => double.NaN)];
     }
 }

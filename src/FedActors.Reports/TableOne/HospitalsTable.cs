@@ -20,7 +20,7 @@ public sealed class HospitalsTable
 
     /// <summary>Describes the records that train or test the model. With many hospitals, only all together.</summary>
     /// <param name="target">The label of the target column; empty to use the column's name.</param>
-    public static TextTable Write(Cohort cohort, ModelDesign design, string target)
+    public static TextTable Create(Cohort cohort, ModelDesign design, string target)
     {
         var groups = ListGroups(cohort, design);
         var table = new HospitalsTable([.. groups.Select(group => cohort.Together(group.Parts))]);
@@ -28,10 +28,10 @@ public sealed class HospitalsTable
         foreach (var column in design.Target.Columns)
         {
             var hasLabel = column == design.Target.Name && target.Length > 0;
-            table.Add(new DeclaredColumn(column, kind), hasLabel ? target : column);
+            table.AddColumnRows(new DeclaredColumn(column, kind), hasLabel ? target : column);
         }
         foreach (var input in design.Columns.Take(MaxInputs))
-            table.Add(input, input.Name);
+            table.AddColumnRows(input, input.Name);
         var note = $"Only a simulation has this table. Its counts are exact. {TableOneRows.Legend}";
         if (design.Columns.Length > MaxInputs)
             note += $" Columns that are not in this table: {ResultText.Count(design.Columns.Length - MaxInputs)}.";
@@ -42,15 +42,15 @@ public sealed class HospitalsTable
     private static List<Group> ListGroups(Cohort cohort, ModelDesign design)
     {
         var hospitals = cohort.Hospitals
-            .Select(one => new Group(
-                $"{one.Hospital}", [one.Train.Usable(design), one.Validation.Usable(design), one.Test.Usable(design)]))
-            .Append(new Group("test only", [cohort.OfNoHospital.Usable(design)]))
+            .Select(hospital => new Group(
+                $"{hospital.Hospital}", [hospital.Train.KeepUsable(design), hospital.Validation.KeepUsable(design), hospital.Test.KeepUsable(design)]))
+            .Append(new Group("test only", [cohort.OfNoHospital.KeepUsable(design)]))
             .Where(group => group.Parts.Any(records => records.Rows.Length > 0)).ToList();
         var allPatients = new Group("all", [.. hospitals.SelectMany(group => group.Parts)]);
         return hospitals.Count <= MaxHospitals + 1 ? [allPatients, .. hospitals] : [allPatients];
     }
 
-    private void Add(DeclaredColumn input, string name)
+    private void AddColumnRows(DeclaredColumn input, string name)
     {
         var table = _groups[0].Table;
         var column = table.Find(input.Name)!;
@@ -59,7 +59,7 @@ public sealed class HospitalsTable
         if (isCategory)
             AddCategory(name, column, nonMissingCounts);
         else if (Enumerable.Range(0, table.Rows).All(row => column.IsMissing(row) || column.Number(row) is 0 or 1))
-            _rows.AddShares(name, CountShares(row => ReadNumber(row) == 1, nonMissingCounts));
+            _rows.AddShares(name, CountProportions(row => ReadNumber(row) == 1, nonMissingCounts));
         else
             _rows.AddMeans(TableOneRows.NameWithUnit(name, input.Unit), [.. _groups.Select(Summarise)]);
         double[] missing = [.. _groups.Zip(nonMissingCounts, (records, count) => (double)records.Count - count)];
@@ -70,7 +70,7 @@ public sealed class HospitalsTable
 
         bool HasValue(int row) => isCategory ? !column.IsMissing(row) : !double.IsNaN(ReadNumber(row));
 
-        MeanAndDeviation Summarise(PatientRecords records) => ComputeMean(records.Rows.Select(ReadNumber));
+        MeanAndDeviation Summarise(PatientRecords records) => ComputeMeanAndDeviation(records.Rows.Select(ReadNumber));
     }
 
     private void AddCategory(string name, Column column, int[] nonMissingCounts)
@@ -81,20 +81,20 @@ public sealed class HospitalsTable
         if (values.Count == 2)
         {
             var rarer = values.Last();
-            _rows.AddShares($"{name}: {Name(rarer)}", CountShares(row => ReadValue(row) == rarer, nonMissingCounts));
+            _rows.AddShares($"{name}: {Name(rarer)}", CountProportions(row => ReadValue(row) == rarer, nonMissingCounts));
             return;
         }
         _rows.AddCategory(name);
         // Do not collapse a single remaining value into "others", because that saves no row.
         var shown = values.Count <= MaxValues + 1 ? values : values[..MaxValues];
         // Grades and stages have an order.
-        var ordered = shown.OrderBy(value => Column.NumberOf(Name(value)))
+        var ordered = shown.OrderBy(value => Column.ParseNumber(Name(value)))
             .ThenBy(Name, StringComparer.OrdinalIgnoreCase);
         foreach (var value in ordered)
-            _rows.AddValue(Name(value), CountShares(row => ReadValue(row) == value, nonMissingCounts));
+            _rows.AddValue(Name(value), CountProportions(row => ReadValue(row) == value, nonMissingCounts));
         if (shown.Count < values.Count)
             _rows.AddValue(
-                $"{ResultText.Count(values.Count - shown.Count)} others", CountShares(IsOther, nonMissingCounts));
+                $"{ResultText.Count(values.Count - shown.Count)} others", CountProportions(IsOther, nonMissingCounts));
 
         bool IsOther(int row) => !column.IsMissing(row) && !shown.Contains(ReadValue(row));
 
@@ -104,7 +104,7 @@ public sealed class HospitalsTable
             column.IsText ? column.Words[(int)value] : value.ToString(CultureInfo.InvariantCulture);
     }
 
-    private IEnumerable<CountAndShare> CountShares(Func<int, bool> predicate, int[] nonMissingCounts) =>
+    private IEnumerable<CountAndShare> CountProportions(Func<int, bool> predicate, int[] nonMissingCounts) =>
         _groups.Select(records => CountPatients(records, predicate))
             .Zip(nonMissingCounts, (count, total) => new CountAndShare(count, (double)count / total));
 
@@ -124,7 +124,7 @@ public sealed class HospitalsTable
     }
 
     // Welford's method.
-    private static MeanAndDeviation ComputeMean(IEnumerable<double> values)
+    private static MeanAndDeviation ComputeMeanAndDeviation(IEnumerable<double> values)
     {
         var count = 0;
         var mean = 0.0;

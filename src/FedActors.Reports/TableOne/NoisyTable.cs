@@ -34,7 +34,7 @@ internal static class NoisyTable
             var width = Find("mean high").All - Find("mean low").All;
             yield return [$"{name}, mean (CI)",
                 .. WriteCells("mean", "", value => ResultText.Estimate(value, width))];
-            yield return ["  SD", .. Read("deviation").Select(value => ResultText.Short(value, digits: 2))];
+            yield return ["  SD", .. Read("deviation").Select(value => ResultText.Significant(value, digits: 2))];
         }
         else if (shares.Count > 1)
             yield return [$"{name}, % (CI)", .. rows[0].Figures.Select(_ => "")];
@@ -53,6 +53,6 @@ internal static class NoisyTable
 
         IEnumerable<string> WriteCells(string statistic, string value, Func<double, string> write) =>
             Read(statistic, value).Zip(Read($"{statistic} low", value), Read($"{statistic} high", value))
-                .Select(one => ResultText.WithInterval(one.First, new Interval(one.Second, one.Third), write));
+                .Select(item => ResultText.WithInterval(item.First, new Interval(item.Second, item.Third), write));
     }
 }

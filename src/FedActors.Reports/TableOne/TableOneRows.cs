@@ -14,7 +14,7 @@ internal sealed class TableOneRows(Func<double, string> writeCount)
 
     private readonly List<List<string>> _rows = [];
 
-    public bool HasDash => _rows.Exists(row => row.Contains(ResultText.None));
+    public bool HasDash => _rows.Exists(row => row.Contains(ResultText.Dash));
 
     /// <summary>The title of a description.</summary>
     public static string NameTable(JobResult result) => $"The patients{NameDivision(result)}";
@@ -58,7 +58,7 @@ internal sealed class TableOneRows(Func<double, string> writeCount)
     public void AddMedians(string lead, IReadOnlyList<Quartiles> figures, double deviation)
     {
         var values =
-            figures.SelectMany(one => new[] { one.Lower, one.Median, one.Upper }).Where(double.IsFinite).ToList();
+            figures.SelectMany(item => new[] { item.Lower, item.Median, item.Upper }).Where(double.IsFinite).ToList();
         var max = Math.Clamp(ChooseDecimals(deviation), 1, 9);
         var decimals = Enumerable.Range(0, max)
             .FirstOrDefault(digits => values.TrueForAll(value => Math.Round(value, digits) == value), max);
@@ -98,7 +98,7 @@ internal sealed class TableOneRows(Func<double, string> writeCount)
     private static string WriteMean(MeanAndDeviation figure, int decimals)
     {
         if (double.IsNaN(figure.Mean + figure.Deviation))
-            return ResultText.None;
+            return ResultText.Dash;
         return $"{ResultText.Fixed(figure.Mean, decimals)} ({ResultText.Fixed(figure.Deviation, decimals)})";
     }
 

@@ -16,18 +16,18 @@ namespace FedActors.Reports.Word;
 internal sealed partial class EmfImage
 {
     // EMF coordinates are integers, so each pixel is divided into several logical units.
-    private const int Units = 10;
+    private const int UnitsPerPixel = 10;
 
     // In pixels. A text may reach a little beyond the figure's box.
     private const int Border = 6;
 
-    private const int FontSize = 13, Pen = 1, Brush = 2, Font = 3;
+    private const int FontSize = 13, PenHandle = 1, BrushHandle = 2, FontHandle = 3;
     // Stock objects have the highest bit set: NULL_BRUSH, NULL_PEN and SYSTEM_FONT.
     private const int NoBrush = int.MinValue + 5, NoPen = int.MinValue + 8, SystemFont = int.MinValue + 13;
 
     // The widths of Arial's characters from space to tilde, in thousandths of the font size. EMF needs the advance of
     // each character.
-    private static readonly int[] LetterWidths =
+    private static readonly int[] CharacterWidths =
     [
         278, 278, 355, 556, 556, 889, 667, 191, 333, 333, 389, 584, 278, 333, 278, 278, 556, 556, 556, 556, 556, 556,
         556, 556, 556, 556, 278, 278, 584, 584, 584, 556, 1015, 667, 667, 722, 722, 667, 611, 778, 722, 278, 500, 667,
@@ -43,18 +43,18 @@ internal sealed partial class EmfImage
     public EmfImage(string svg)
     {
         // A label may hold characters that XML forbids.
-        var root = XElement.Parse(Forbidden().Replace(svg, " "));
+        var root = XElement.Parse(InvalidXmlCharacterPattern().Replace(svg, " "));
         var elements = root.Descendants().ToLookup(element => element.Name.LocalName);
         _style = new SvgStyle(elements["style"].Single().Value);
         var viewBoxSize = new Queue<string>(root.Attribute("viewBox")!.Value.Split(' ').Skip(2));
-        Width = Read(viewBoxSize.Dequeue()) + 2 * Border;
-        Height = Read(viewBoxSize.Dequeue()) + 2 * Border;
+        Width = ParseNumber(viewBoxSize.Dequeue()) + 2 * Border;
+        Height = ParseNumber(viewBoxSize.Dequeue()) + 2 * Border;
 
         const int AnisotropicMapMode = 8, TransparentBackground = 1;
-        Add(Record.SetMapMode, AnisotropicMapMode);
-        Add(Record.SetWindowExtent, Scale(Width), Scale(Height));
-        Add(Record.SetViewportExtent, (int)Width, (int)Height);
-        Add(Record.SetBackgroundMode, TransparentBackground);
+        AddRecord(Record.SetMapMode, AnisotropicMapMode);
+        AddRecord(Record.SetWindowExtent, ToLogicalUnits(Width), ToLogicalUnits(Height));
+        AddRecord(Record.SetViewportExtent, (int)Width, (int)Height);
+        AddRecord(Record.SetBackgroundMode, TransparentBackground);
         var paths = elements["path"].ToLookup(path => _style.Find(path, "fill-opacity") is not null);
         DrawBands([.. paths[true]]);
         foreach (var path in paths[false])
@@ -64,7 +64,7 @@ internal sealed partial class EmfImage
         foreach (var text in elements["text"].Where(text => text.Value.Length > 0))
             DrawText(text);
         const int PaletteEntries = 0, PaletteOffset = 16, EndRecordSize = 20;
-        Add(Record.End, PaletteEntries, PaletteOffset, EndRecordSize);
+        AddRecord(Record.End, PaletteEntries, PaletteOffset, EndRecordSize);
     }
 
     private enum Record
@@ -114,39 +114,39 @@ internal sealed partial class EmfImage
         return MemoryMarshal.AsBytes(words.AsSpan()).ToArray();
     }
 
-    private static double Read(string number) => double.Parse(number, CultureInfo.InvariantCulture);
+    private static double ParseNumber(string number) => double.Parse(number, CultureInfo.InvariantCulture);
 
     private static double Read(XElement element, string name) => (double?)element.Attribute(name) ?? 0;
 
-    private static int Scale(double pixels) => (int)Math.Round(Units * pixels);
+    private static int ToLogicalUnits(double pixels) => (int)Math.Round(UnitsPerPixel * pixels);
 
-    private static int Place(double pixels) => Scale(pixels + Border);
+    private static int ToCoordinate(double pixels) => ToLogicalUnits(pixels + Border);
 
-    private static int[] Pack(string text, int words)
+    private static int[] PackUtf16(string text, int words)
     {
         var packed = new int[words];
         Encoding.Unicode.GetBytes(text, MemoryMarshal.AsBytes(packed.AsSpan()));
         return packed;
     }
 
-    private static int MeasureLetter(char letter) => letter switch
+    private static int GetCharacterWidth(char letter) => letter switch
     {
-        >= ' ' and <= '~' => LetterWidths[letter - ' '],
-        '\u00a0' => LetterWidths[0],
+        >= ' ' and <= '~' => CharacterWidths[letter - ' '],
+        '\u00a0' => CharacterWidths[0],
         '“' or '”' or '’' => 333,
         '←' or '→' or >= '\u2e80' => 1000,
         _ => char.IsUpper(letter) ? 722 : 584,
     };
 
     // Parses an SVG path into polylines. Each move command starts a new polyline.
-    private static List<List<PlotPoint>> Trace(XElement path)
+    private static List<List<PlotPoint>> ParsePolylines(XElement path)
     {
         var lines = new List<List<PlotPoint>>();
         var position = new PlotPoint(0, 0);
-        foreach (Match step in Step().Matches(path.Attribute("d")!.Value))
+        foreach (Match step in PathCommandPattern().Matches(path.Attribute("d")!.Value))
         {
             var command = step.Value[0];
-            var numbers = new Queue<double>(step.Groups[1].Captures.Select(number => Read(number.Value)));
+            var numbers = new Queue<double>(step.Groups[1].Captures.Select(number => ParseNumber(number.Value)));
             var origin = char.IsLower(command) ? position : new PlotPoint(0, 0);
             var x = command is 'V' or 'v' ? position.X : origin.X + numbers.Dequeue();
             var y = command is 'H' or 'h' ? position.Y : origin.Y + numbers.Dequeue();
@@ -158,11 +158,11 @@ internal sealed partial class EmfImage
         return lines;
     }
 
-    private void Add(Record record, params int[] words) =>
+    private void AddRecord(Record record, params int[] words) =>
         _records.Add([(int)record, sizeof(int) * (2 + words.Length), .. words]);
 
-    private void AddPoints(Record record, List<PlotPoint> points) => Add(
-        record, [.. Bounds, points.Count, .. points.SelectMany(point => new[] { Place(point.X), Place(point.Y) })]);
+    private void AddPoints(Record record, List<PlotPoint> points) => AddRecord(
+        record, [.. Bounds, points.Count, .. points.SelectMany(point => new[] { ToCoordinate(point.X), ToCoordinate(point.Y) })]);
 
     // EMF has no transparency, so a colour is mixed with the white paper. Red is its lowest byte.
     private int ReadColour(XElement element, string property, double opacity = 1)
@@ -171,19 +171,19 @@ internal sealed partial class EmfImage
         return channels.Select((channel, k) => (int)(255 - opacity * (255 - channel)) << 8 * k).Sum();
     }
 
-    private void Use(int handle, int stockObject, Action draw)
+    private void DrawWithObject(int handle, int stockObject, Action draw)
     {
-        Add(Record.SelectObject, handle);
+        AddRecord(Record.SelectObject, handle);
         draw();
-        Add(Record.SelectObject, stockObject);
-        Add(Record.DeleteObject, handle);
+        AddRecord(Record.SelectObject, stockObject);
+        AddRecord(Record.DeleteObject, handle);
     }
 
     private void Fill(int colour, Action draw)
     {
-        Add(Record.SelectObject, NoPen);
-        Add(Record.CreateBrush, Brush, 0, colour, 0);
-        Use(Brush, NoBrush, draw);
+        AddRecord(Record.SelectObject, NoPen);
+        AddRecord(Record.CreateBrush, BrushHandle, 0, colour, 0);
+        DrawWithObject(BrushHandle, NoBrush, draw);
     }
 
     private void Stroke(IEnumerable<List<PlotPoint>> lines, int colour, double width, double[] dashes)
@@ -198,8 +198,8 @@ internal sealed partial class EmfImage
         };
         // EMR_EXTCREATEPEN: handle, four fields of an absent bitmap, style, width, solid brush, colour, hatch, and no
         // custom dashes.
-        Add(Record.CreatePen, Pen, 0, 0, 0, 0, WithWidthAndFlatEnds + pattern, Scale(width), 0, colour, 0, 0, 0);
-        Use(Pen, NoPen, () =>
+        AddRecord(Record.CreatePen, PenHandle, 0, 0, 0, 0, WithWidthAndFlatEnds + pattern, ToLogicalUnits(width), 0, colour, 0, 0, 0);
+        DrawWithObject(PenHandle, NoPen, () =>
         {
             foreach (var line in lines.Where(line => line.Count > 1))
                 AddPoints(Record.Polyline, line);
@@ -212,17 +212,17 @@ internal sealed partial class EmfImage
         foreach (var band in bands)
         {
             var colour = ReadColour(band, "fill", _style.FindNumbers(band, "fill-opacity").Single());
-            Fill(colour, () => Trace(band).ForEach(step => AddPoints(Record.Polygon, step)));
+            Fill(colour, () => ParsePolylines(band).ForEach(step => AddPoints(Record.Polygon, step)));
         }
         foreach (var band in bands)
         {
-            var edges = Trace(band).SelectMany(step => step.Chunk(2)).Select(edge => edge.ToList());
+            var edges = ParsePolylines(band).SelectMany(step => step.Chunk(2)).Select(edge => edge.ToList());
             Stroke(edges, ReadColour(band, "fill", opacity: 0.5), width: 0.7, dashes: []);
         }
     }
 
     private void DrawLine(XElement path) => Stroke(
-        Trace(path), ReadColour(path, "stroke"), _style.FindNumbers(path, "stroke-width").FirstOrDefault(1),
+        ParsePolylines(path), ReadColour(path, "stroke"), _style.FindNumbers(path, "stroke-width").FirstOrDefault(1),
         _style.FindNumbers(path, "stroke-dasharray"));
 
     private void DrawDot(XElement circle)
@@ -231,7 +231,7 @@ internal sealed partial class EmfImage
         var y = Read(circle, "cy");
         var radius = Read(circle, "r");
         Fill(ReadColour(circle, "fill"),
-            () => Add(Record.Ellipse, Place(x - radius), Place(y - radius), Place(x + radius), Place(y + radius)));
+            () => AddRecord(Record.Ellipse, ToCoordinate(x - radius), ToCoordinate(y - radius), ToCoordinate(x + radius), ToCoordinate(y + radius)));
     }
 
     private void DrawText(XElement element)
@@ -240,25 +240,25 @@ internal sealed partial class EmfImage
         var text = element.Value;
         var isBold = _style.Find(element, "font-weight") == "bold";
         var size = (isBold ? 1.09 : 1) * FontSize / 1000;
-        int[] advances = [.. text.Select(letter => Scale(size * MeasureLetter(letter)))];
+        int[] advances = [.. text.Select(letter => ToLogicalUnits(size * GetCharacterWidth(letter)))];
         var shift = _style.Find(element, "text-anchor") switch
         {
             "end" => advances.Sum(),
             "middle" => advances.Sum() / 2,
             _ => 0,
         };
-        var x = Place(Read(element, "x") + Read(element, "dx")) - shift;
-        var y = Place(Read(element, "y") + Read(element, "dy"));
-        var letters = Pack(text, (text.Length + 1) / 2);
+        var x = ToCoordinate(Read(element, "x") + Read(element, "dx")) - shift;
+        var y = ToCoordinate(Read(element, "y") + Read(element, "dy"));
+        var letters = PackUtf16(text, (text.Length + 1) / 2);
 
-        Add(Record.SetTextAlign, OnBaseline);
-        Add(Record.SetTextColour, ReadColour(element, "fill"));
+        AddRecord(Record.SetTextAlign, OnBaseline);
+        AddRecord(Record.SetTextColour, ReadColour(element, "fill"));
         // LogFont: height, width, escapement, orientation, weight, character set, quality and face name.
-        Add(Record.CreateFont,
+        AddRecord(Record.CreateFont,
         // EMR_EXTTEXTOUTW: bounds, graphics mode, two scales, position, length and offset of the text, options, an
         // empty clipping rectangle, and the offset of the advances.
-            [Font, -Scale(FontSize), 0, 0, 0, isBold ? 700 : 400, AnyCharacters, 0, .. Pack("Arial", words: 73)]);
-        Use(Font, SystemFont, () => Add(Record.Text,
+            [FontHandle, -ToLogicalUnits(FontSize), 0, 0, 0, isBold ? 700 : 400, AnyCharacters, 0, .. PackUtf16("Arial", words: 73)]);
+        DrawWithObject(FontHandle, SystemFont, () => AddRecord(Record.Text,
         [
             .. Bounds, 1, 0, 0, x, y, text.Length, TextOffset, 0, 0, 0, -1, -1,
             TextOffset + sizeof(int) * letters.Length, .. letters, .. advances,
@@ -267,9 +267,9 @@ internal sealed partial class EmfImage
 
     // An SVG path command with its numbers: M10,20 or h-3.5.
     [GeneratedRegex(@"[MLHVmlhv](?:[ ,]*(-?[\d.]+))+")]
-    private static partial Regex Step();
+    private static partial Regex PathCommandPattern();
 
     // A reference to a control character or a non-character: &#x1B; or &#xFFFE;.
     [GeneratedRegex(@"&#x(1?[0-9A-F]|FFF[EF]);")]
-    private static partial Regex Forbidden();
+    private static partial Regex InvalidXmlCharacterPattern();
 }

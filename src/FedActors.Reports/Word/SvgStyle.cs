@@ -10,7 +10,7 @@ internal sealed partial class SvgStyle(string sheet)
     // One rule for each selector and declaration, sorted by ascending specificity.
     private readonly List<Rule> _rules =
     [
-        .. from Match block in Block().Matches(Comment().Replace(sheet, ""))
+        .. from Match block in RuleBlockPattern().Matches(CommentPattern().Replace(sheet, ""))
            from selector in block.Groups[1].Value.Split(',', StringSplitOptions.TrimEntries)
            from declaration in block.Groups[2].Value.Split(';', StringSplitOptions.TrimEntries)
            where declaration.Length > 0
@@ -37,11 +37,11 @@ internal sealed partial class SvgStyle(string sheet)
 
     // A CSS rule: "path.band, .dot { fill: #123456; }". Group 1 is the selectors, and group 2 the declarations.
     [GeneratedRegex(@"([^{}]+)\{([^}]*)\}")]
-    private static partial Regex Block();
+    private static partial Regex RuleBlockPattern();
 
     // A CSS comment: /* text */.
     [GeneratedRegex(@"/\*.*?\*/", RegexOptions.Singleline)]
-    private static partial Regex Comment();
+    private static partial Regex CommentPattern();
 
     private sealed record Rule(string Tag, string[] Classes, string Property, string Value);
 }

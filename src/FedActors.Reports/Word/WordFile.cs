@@ -19,10 +19,10 @@ public sealed class WordFile
     private const int NameWidth = 2500;
 
     // Leaves room for the caption below the figure.
-    private const int FigureHeight = PageHeight - 2 * Margin - 1100;
+    private const int MaxFigureHeight = PageHeight - 2 * Margin - 1100;
 
     // Limits how far a figure is enlarged. Word measures pictures in English metric units (EMU).
-    private const int Pixel = 12, EmuPerTwentieth = 635;
+    private const int MaxTwipsPerPixel = 12, EmuPerTwip = 635;
 
     // A longer table may go on over the end of a page.
     private const int MaxRowsTogether = 30;
@@ -36,25 +36,25 @@ public sealed class WordFile
     private readonly Body _body = new();
     private readonly List<byte[]> _pictures = [];
 
-    public WordFile(string title) => _body.Append(WriteParagraph(title, TitleStyle));
+    public WordFile(string title) => _body.Append(CreateParagraph(title, TitleStyle));
 
     public void Add(PageSection section)
     {
         if (section.IsEmpty())
             return;
         AddHeading(section.Heading);
-        _body.Append(section.Paragraphs.Select(text => WriteParagraph(text)));
+        _body.Append(section.Paragraphs.Select(text => CreateParagraph(text)));
         if (section.Facts.IsEmpty)
             return;
         int[] widths = [NameWidth, TextWidth - NameWidth];
-        var table = BeginTable(widths, hasInnerRules: true);
-        table.Append(section.Facts.Select(fact => WriteRow([fact.Name, fact.Text], widths)));
+        var table = CreateTable(widths, hasInnerRules: true);
+        table.Append(section.Facts.Select(fact => CreateRow([fact.Name, fact.Text], widths)));
         _body.Append(table);
     }
 
-    public void AddHeading(string text) => _body.Append(WriteParagraph(text, HeadingStyle));
+    public void AddHeading(string text) => _body.Append(CreateParagraph(text, HeadingStyle));
 
-    public void AddParagraph(string text) => _body.Append(WriteParagraph(text));
+    public void AddParagraph(string text) => _body.Append(CreateParagraph(text));
 
     /// <summary>A job's text, tables and figures, without its title. The mark begins the note of its table.</summary>
     public void Add(PaperSection section)
@@ -64,7 +64,7 @@ public sealed class WordFile
         foreach (var table in section.Tables)
             Add(table with { Note = $"{section.Mark} {table.Note}" });
         if (section.Methods.Length > 0)
-            _body.Append(WriteParagraph(section.Methods, NoteStyle));
+            _body.Append(CreateParagraph(section.Methods, NoteStyle));
         foreach (var caution in section.Cautions)
             AddParagraph(section.Tables.IsEmpty ? $"{caution} {section.Mark}" : caution);
         foreach (var figure in section.Figures)
@@ -76,11 +76,11 @@ public sealed class WordFile
     {
         var picture = new EmfImage(PageRenderer.Render(figure));
         _pictures.Add(picture.ToBytes());
-        var scale = Math.Min(Pixel, Math.Min(TextWidth / picture.Width, FigureHeight / picture.Height));
-        var drawing = Draw(_pictures.Count, figure.Name,
-            (long)(EmuPerTwentieth * scale * picture.Width), (long)(EmuPerTwentieth * scale * picture.Height));
+        var scale = Math.Min(MaxTwipsPerPixel, Math.Min(TextWidth / picture.Width, MaxFigureHeight / picture.Height));
+        var drawing = CreateDrawing(_pictures.Count, figure.Name,
+            (long)(EmuPerTwip * scale * picture.Width), (long)(EmuPerTwip * scale * picture.Height));
         _body.Append(new Paragraph(new ParagraphProperties(new KeepNext()), new Run(drawing)));
-        _body.Append(WriteParagraph(figure.Caption, NoteStyle));
+        _body.Append(CreateParagraph(figure.Caption, NoteStyle));
     }
 
     /// <summary>A table as a journal prints it: its title above, three rules, and its note below.</summary>
@@ -88,18 +88,18 @@ public sealed class WordFile
     {
         foreach (var (index, part) in table.Split().Index())
         {
-            _body.Append(WriteParagraph(index == 0 ? table.Title : $"{table.Title} (continued)", CaptionStyle));
+            _body.Append(CreateParagraph(index == 0 ? table.Title : $"{table.Title} (continued)", CaptionStyle));
             var widths = ChooseWidths(part);
-            var wordTable = BeginTable(widths, hasInnerRules: false);
-            wordTable.Append(WriteFigures([.. part.Head], widths, isHeader: true, keepsNext: true));
+            var wordTable = CreateTable(widths, hasInnerRules: false);
+            wordTable.Append(CreateDataRow([.. part.Head], widths, isHeader: true, keepsNext: true));
             foreach (var row in part.Rows)
             {
                 var keepsNext = part.Rows.Length <= MaxRowsTogether || !row[0].StartsWith(' ');
-                wordTable.Append(WriteFigures(row, widths, isHeader: false, keepsNext));
+                wordTable.Append(CreateDataRow(row, widths, isHeader: false, keepsNext));
             }
             _body.Append(wordTable);
         }
-        _body.Append(WriteParagraph(table.Note, NoteStyle));
+        _body.Append(CreateParagraph(table.Note, NoteStyle));
     }
 
     public byte[] ToBytes()
@@ -112,7 +112,7 @@ public sealed class WordFile
             foreach (var (index, picture) in _pictures.Index())
             {
                 using var content = new MemoryStream(picture);
-                main.AddImagePart(ImagePartType.Emf, NamePicture(index + 1)).FeedData(content);
+                main.AddImagePart(ImagePartType.Emf, GetPictureId(index + 1)).FeedData(content);
             }
             var body = (Body)_body.CloneNode(deep: true);
             body.Append(new SectionProperties(
@@ -123,16 +123,16 @@ public sealed class WordFile
         return bytes.ToArray();
     }
 
-    private static Paragraph WriteParagraph(string text, string? style = null) =>
-        new(new Run(new Text(Join(text))))
+    private static Paragraph CreateParagraph(string text, string? style = null) =>
+        new(new Run(new Text(WithNonBreakingSpaces(text))))
         {
             ParagraphProperties = style is null ? null : new ParagraphProperties(new ParagraphStyleId { Val = style }),
         };
 
-    private static string NamePicture(int number) => $"picture{number}";
+    private static string GetPictureId(int number) => $"picture{number}";
 
     // As XML, because the SDK's classes for pictures have the same names in four namespaces.
-    private static DocumentFormat.OpenXml.Wordprocessing.Drawing Draw(int number, string name, long width, long height)
+    private static DocumentFormat.OpenXml.Wordprocessing.Drawing CreateDrawing(int number, string name, long width, long height)
     {
         const string Schemas = "http://schemas.openxmlformats.org";
         return new($"""
@@ -144,7 +144,7 @@ public sealed class WordFile
                 <a:graphic><a:graphicData uri="{Schemas}/drawingml/2006/picture"><pic:pic>
                   <pic:nvPicPr><pic:cNvPr id="{number}" name="{name}"/><pic:cNvPicPr/></pic:nvPicPr>
                   <pic:blipFill>
-                    <a:blip r:embed="{NamePicture(number)}"/><a:stretch><a:fillRect/></a:stretch>
+                    <a:blip r:embed="{GetPictureId(number)}"/><a:stretch><a:fillRect/></a:stretch>
                   </pic:blipFill>
                   <pic:spPr>
                     <a:xfrm><a:off x="0" y="0"/><a:ext cx="{width}" cy="{height}"/></a:xfrm>
@@ -156,18 +156,18 @@ public sealed class WordFile
             """);
     }
 
-    private static Table BeginTable(int[] widths, bool hasInnerRules)
+    private static Table CreateTable(int[] widths, bool hasInnerRules)
     {
-        var borders = new TableBorders(Rule<TopBorder>(), Rule<BottomBorder>());
+        var borders = new TableBorders(CreateBorder<TopBorder>(), CreateBorder<BottomBorder>());
         if (hasInnerRules)
-            borders.Append(Rule<InsideHorizontalBorder>());
+            borders.Append(CreateBorder<InsideHorizontalBorder>());
         return new Table(
             new TableProperties(
-                Measure<TableWidth>(widths.Sum()), borders, new TableLayout { Type = TableLayoutValues.Fixed }),
+                CreateWidth<TableWidth>(widths.Sum()), borders, new TableLayout { Type = TableLayoutValues.Fixed }),
             new TableGrid(widths.Select(width => new GridColumn { Width = $"{width}" })));
     }
 
-    private static T Rule<T>() where T : BorderType, new() =>
+    private static T CreateBorder<T>() where T : BorderType, new() =>
         new() { Val = BorderValues.Single, Size = 4, Color = "888888" };
 
     // No word may break, and no estimate with its interval. The remaining room goes to the columns whose texts would
@@ -176,10 +176,10 @@ public sealed class WordFile
     {
         const int CharacterWidth = 88, Padding = 260;
         var columns = table.Head.Select((head, k) => table.Rows.Select(row => row[k]).Append(head).ToList()).ToList();
-        var minWidths = columns.ConvertAll(cells => Padding + CharacterWidth * cells.Max(MeasureUnbroken));
+        var minWidths = columns.ConvertAll(cells => Padding + CharacterWidth * cells.Max(GetUnbreakableLength));
         // In a table that is too wide, an interval may break, but no number or word.
         if (minWidths.Sum() > TextWidth)
-            minWidths = columns.ConvertAll(cells => Padding + CharacterWidth * cells.Max(MeasureLongestWord));
+            minWidths = columns.ConvertAll(cells => Padding + CharacterWidth * cells.Max(GetLongestWordLength));
         var extraWidths = columns.Zip(
             minWidths, (cells, minWidth) => 2 * Padding + CharacterWidth * cells.Max(cell => cell.Length) - minWidth);
         var spareWidth = Math.Max(0, TextWidth - minWidths.Sum());
@@ -188,47 +188,47 @@ public sealed class WordFile
         return [.. widths.Select(width => (int)(width * TextWidth / widths.Sum()))];
     }
 
-    private static int MeasureUnbroken(string cell)
+    private static int GetUnbreakableLength(string cell)
     {
         var isNumeric = !cell.Replace(" to ", "").Any(char.IsLetter);
-        return isNumeric ? cell.Length : MeasureLongestWord(cell);
+        return isNumeric ? cell.Length : GetLongestWordLength(cell);
     }
 
     // Letters are wider than digits.
-    private static int MeasureLongestWord(string cell) => Join(cell).Split(' ', '-').Max(word => word.Length) * 9 / 8;
+    private static int GetLongestWordLength(string cell) => WithNonBreakingSpaces(cell).Split(' ', '-').Max(word => word.Length) * 9 / 8;
 
     // Uses non-breaking spaces to keep signs such as % and < on the same line as their number.
-    private static string Join(string text) => PageSection.Clean(text)
+    private static string WithNonBreakingSpaces(string text) => PageSection.Clean(text)
         .Replace(" %", "\u00a0%").Replace("< ", "<\u00a0").Replace("(n = ", "(n\u00a0=\u00a0")
         .Replace("% CI)", "%\u00a0CI)");
 
-    private static TableRow WriteFigures(string[] cells, int[] widths, bool isHeader, bool keepsNext)
+    private static TableRow CreateDataRow(string[] cells, int[] widths, bool isHeader, bool keepsNext)
     {
         var row = new TableRow(new TableRowProperties(isHeader ? new TableHeader() : new CantSplit()));
         foreach (var (column, text) in cells.Index())
         {
-            var paragraph = WriteParagraph(text, CellStyle);
+            var paragraph = CreateParagraph(text, CellStyle);
             paragraph.ParagraphProperties!.KeepNext = new KeepNext { Val = keepsNext };
             if (text.StartsWith(' '))
                 paragraph.ParagraphProperties.Indentation = new Indentation { Left = "200" };
             if (column > 0)
                 paragraph.ParagraphProperties.Justification = new Justification { Val = JustificationValues.Right };
-            var properties = new TableCellProperties(Measure<TableCellWidth>(widths[column]));
+            var properties = new TableCellProperties(CreateWidth<TableCellWidth>(widths[column]));
             if (isHeader)
             {
                 paragraph.GetFirstChild<Run>()!.RunProperties = new RunProperties(new Bold());
-                properties.Append(new TableCellBorders(Rule<BottomBorder>()));
+                properties.Append(new TableCellBorders(CreateBorder<BottomBorder>()));
             }
             row.Append(new TableCell(properties, paragraph));
         }
         return row;
     }
 
-    private static T Measure<T>(int width) where T : TableWidthType, new() =>
+    private static T CreateWidth<T>(int width) where T : TableWidthType, new() =>
         new() { Width = $"{width}", Type = TableWidthUnitValues.Dxa };
 
-    private static TableRow WriteRow(string[] cells, int[] widths) => new(cells.Zip(widths, (text, width) =>
-        new TableCell(new TableCellProperties(Measure<TableCellWidth>(width)), WriteParagraph(text))));
+    private static TableRow CreateRow(string[] cells, int[] widths) => new(cells.Zip(widths, (text, width) =>
+        new TableCell(new TableCellProperties(CreateWidth<TableCellWidth>(width)), CreateParagraph(text))));
 
     // Sizes are in half points.
     private static Styles DefineStyles()

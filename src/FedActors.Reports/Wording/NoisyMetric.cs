@@ -33,7 +33,7 @@ public sealed record NoisyMetric(string Name, string Range, string Note)
     private static string WriteRange(Metric metric, double low, double high)
     {
         if (metric.Maximum == 1 && high > HighestShare)
-            return $"{ResultText.Brief(metric, Math.Min(low, HighestShare))} or more";
-        return $"{ResultText.Brief(metric, low)} to {ResultText.Brief(metric, high)}";
+            return $"{ResultText.FormatMetricBriefly(metric, Math.Min(low, HighestShare))} or more";
+        return $"{ResultText.FormatMetricBriefly(metric, low)} to {ResultText.FormatMetricBriefly(metric, high)}";
     }
 }

@@ -17,10 +17,10 @@ public static class ResultText
     /// <summary>Opens an interval in a sentence.</summary>
     public const string NamedInterval = " (95 % CI ";
 
-    public const string None = "–";
+    public const string Dash = "–";
 
     /// <summary>The used patients of a result, as a phrase.</summary>
-    public static string NamePatients(JobResult result) => result.Patients switch
+    public static string DescribePatients(JobResult result) => result.Patients switch
     {
         { Noise: not null, Used: >= 0 and var used } => $"about {Count(used)} patients",
         { Noise: null, Used: var used } => $"{Count(used)} patients",
@@ -28,31 +28,31 @@ public static class ResultText
     };
 
     /// <summary>A published count of this result. A hidden one reads "≤7", or has a dash if noise hides it.</summary>
-    public static string WriteCount(this JobResult result, double count) =>
+    public static string FormatCount(this JobResult result, double count) =>
         result.SmallCounts.Minimum > 1 ? result.SmallCounts.Write(count) : Count(count);
 
-    /// <summary>As <see cref="WriteCount"/>, with "about" if the count is rounded. For a sentence, and for a count
+    /// <summary>As <see cref="FormatCount"/>, with "about" if the count is rounded. For a sentence, and for a count
     /// that stands beside an exact one.</summary>
-    public static string WriteRounded(this JobResult result, double count) =>
+    public static string FormatRoundedCount(this JobResult result, double count) =>
         result.SmallCounts.Minimum > 1 ? result.SmallCounts.WriteRounded(count) : Count(count);
 
     /// <summary>All patients of the hospitals' data. That count is exact only if the job has used them all.</summary>
-    public static string WriteTotal(this JobResult result) =>
+    public static string FormatTotalPatients(this JobResult result) =>
         result.Patients is { HeldOut.Value: 0, Validation: null, LeftOut.IsEmpty: true }
-            ? result.WriteCount(result.Patients.Total)
-            : result.WriteRounded(result.Patients!.Total);
+            ? result.FormatCount(result.Patients.Total)
+            : result.FormatRoundedCount(result.Patients!.Total);
 
     /// <summary>The dropped patients of a result with differential privacy, with twice their noise.</summary>
-    public static string WriteDropped(this JobResult result) =>
+    public static string FormatDroppedPatients(this JobResult result) =>
         $"{Count(result.Patients?.Dropped)} ± {Count(2 * result.Patients?.DroppedNoise)}";
 
     /// <summary>Formats the number of evaluated patients, with "about" if the count is noisy or rounded.</summary>
-    public static string WriteTested(this JobResult result)
+    public static string FormatEvaluatedPatients(this JobResult result)
     {
         var patients = result.Evaluation?.Patients ?? PublishedCount.Hidden;
         var isRounded = result.MinimumCount > 1 && patients > 0 && patients.Value != result.Patients?.Used;
         var qualifier = isRounded || result.Privacy.Epsilon is not null ? "about " : "";
-        return qualifier + result.WriteCount(patients);
+        return qualifier + result.FormatCount(patients);
     }
 
     /// <summary>Appends the explanation of how small counts were rounded to a table's note.</summary>
@@ -63,7 +63,7 @@ public static class ResultText
     public static string Plural(long count, string noun) => $"{count:#,0} {noun}{(count == 1 ? "" : "s")}";
 
     /// <summary>Such as "a, b and c"; empty without an item.</summary>
-    public static string Enumerate<T>(IEnumerable<T> items)
+    public static string JoinWithAnd<T>(IEnumerable<T> items)
     {
         var list = items.ToList();
         return list.Count < 2 ? string.Concat(list) : $"{string.Join(", ", list[..^1])} and {list[^1]}";
@@ -71,7 +71,7 @@ public static class ResultText
 
     /// <summary>The text with a capital first letter, unless it begins with a name such as eGFR, p53 or β-blocker.
     /// </summary>
-    public static string Capital(string text)
+    public static string Capitalize(string text)
     {
         var word = text.Split(' ', 2)[0];
         var isName = word.Any(letter => char.IsUpper(letter) || char.IsDigit(letter));
@@ -81,21 +81,21 @@ public static class ResultText
     }
 
     /// <summary>A metric with the few digits of a report.</summary>
-    public static string Brief(Metric metric, double value)
+    public static string FormatMetricBriefly(Metric metric, double value)
     {
         if (MetricInfo.Of(metric).IsPercent)
             return Percent(value);
-        return HasUnit(metric) ? Short(value) : Score(value);
+        return HasUnit(metric) ? Significant(value) : ThreeDecimals(value);
     }
 
     /// <summary>Four decimals.</summary>
-    public static string Number(double? value) => Formatted(value, "0.0000");
+    public static string Number(double? value) => FormatOrDash(value, "0.0000");
 
     /// <summary>About <paramref name="digits"/> significant digits: 0.0964, 14.1, 655, 12,345.</summary>
-    public static string Short(double value, int digits = 3)
+    public static string Significant(double value, int digits = 3)
     {
         if (!double.IsFinite(value))
-            return None;
+            return Dash;
         var exponent = value == 0 ? 0 : (int)Math.Floor(Math.Log10(Math.Abs(value)));
         return exponent < -4 || exponent > 9
             ? NumberText.Of(value, digits)
@@ -104,7 +104,7 @@ public static class ResultText
     }
 
     /// <summary>Three decimals. A few hundred patients do not justify more.</summary>
-    public static string Score(double? value) => Formatted(value, "0.000");
+    public static string ThreeDecimals(double? value) => FormatOrDash(value, "0.000");
 
     /// <summary>A fixed number of decimals, and commas between thousands.</summary>
     /// <param name="decimals">0 to 9. Other numbers count as the nearer end.</param>
@@ -114,18 +114,18 @@ public static class ResultText
     /// <summary>A ratio of odds or hazards: two decimals near 1.</summary>
     public static string Ratio(double ratio) => ratio is >= 0.095 and < 9.995
         ? ratio.ToString("0.00", CultureInfo.InvariantCulture)
-        : Short(ratio, ratio < 1 ? 2 : 3);
+        : Significant(ratio, ratio < 1 ? 2 : 3);
 
     /// <summary>A p value, as journals print it.</summary>
-    public static string Chance(double p) => p < 0.001
+    public static string FormatPValue(double p) => p < 0.001
         ? "< 0.001"
         : p.ToString(p < 0.0995 ? "0.000" : "0.00", CultureInfo.InvariantCulture);
 
     /// <summary>Formats a proportion from the job's settings as a percentage, without rounding.</summary>
-    public static string Choice(double proportion) => $"{NumberText.Of(100 * proportion, 12)} %";
+    public static string ExactPercent(double proportion) => $"{NumberText.Of(100 * proportion, 12)} %";
 
     /// <summary>Both ends of an interval: <c>0.990 to 0.998</c>. Empty if there is none.</summary>
-    public static string Between(Interval? interval, Func<double, string> text) =>
+    public static string FormatInterval(Interval? interval, Func<double, string> text) =>
         interval is { } bounds && double.IsFinite(bounds.Low) && double.IsFinite(bounds.High)
             ? $"{text(bounds.Low)} to {text(bounds.High)}"
             : "";
@@ -136,37 +136,37 @@ public static class ResultText
         double value, Interval? interval, Func<double, string> format, string opening = PlainInterval)
     {
         if (!double.IsFinite(value))
-            return None;
-        return Between(interval, format) is { Length: > 0 } bounds
+            return Dash;
+        return FormatInterval(interval, format) is { Length: > 0 } bounds
             ? $"{format(value)}{opening}{bounds})"
             : format(value);
     }
 
     /// <summary>Formats an estimate. The narrower its confidence interval, the more decimals are shown.</summary>
     public static string Estimate(double value, double width) =>
-        width is > 1e-6 and < 1e9 ? Fixed(value, (int)Math.Ceiling(1.3 - Math.Log10(width))) : Short(value);
+        width is > 1e-6 and < 1e9 ? Fixed(value, (int)Math.Ceiling(1.3 - Math.Log10(width))) : Significant(value);
 
     /// <param name="proportion">In [0, 1].</param>
     public static string Percent(double? proportion) => Percent(proportion ?? double.NaN);
 
     /// <inheritdoc cref="Percent(double?)"/>
     public static string Percent(double proportion) =>
-        double.IsFinite(proportion) ? (100 * proportion).ToString("0.0", CultureInfo.InvariantCulture) + " %" : None;
+        double.IsFinite(proportion) ? (100 * proportion).ToString("0.0", CultureInfo.InvariantCulture) + " %" : Dash;
 
     /// <summary>A metric with its usual number of decimals.</summary>
-    public static string Of(Metric metric, double value)
+    public static string FormatMetric(Metric metric, double value)
     {
         if (MetricInfo.Of(metric).IsPercent)
             return Percent(value);
         // An error metric such as RMSE has the target's unit, so its magnitude can be anything.
-        return HasUnit(metric) && Math.Abs(value) is < 0.1 or >= 1000 ? Short(value, 4) : Number(value);
+        return HasUnit(metric) && Math.Abs(value) is < 0.1 or >= 1000 ? Significant(value, 4) : Number(value);
     }
 
     /// <summary>A count. A mean of counts has one decimal.</summary>
-    public static string Count(double? count) => Formatted(count, "#,0.#");
+    public static string Count(double? count) => FormatOrDash(count, "#,0.#");
 
     /// <summary>A privacy bound, rounded up to four significant digits, so that the printed bound also holds.</summary>
-    public static string Bound(double bound)
+    public static string PrivacyBound(double bound)
     {
         if (!double.IsFinite(bound))
             return "unbounded";
@@ -201,9 +201,9 @@ public static class ResultText
     private static bool HasUnit(Metric metric) =>
         metric == Metric.Rmse || metric.Maximum - metric.Minimum is < 0.1 or (> 10 and < double.PositiveInfinity);
 
-    private static string Formatted(double? value, string format) =>
-        value is { } number && double.IsFinite(number) ? number.ToString(format, CultureInfo.InvariantCulture) : None;
+    private static string FormatOrDash(double? value, string format) =>
+        value is { } number && double.IsFinite(number) ? number.ToString(format, CultureInfo.InvariantCulture) : Dash;
 
     /// <summary>A p-value; a dash if there is none.</summary>
-    public static string PValue(double? p) => p is >= 0 and var probability ? Chance(probability) : None;
+    public static string PValue(double? p) => p is >= 0 and var probability ? FormatPValue(probability) : Dash;
 }

@@ -35,7 +35,7 @@ public static class EnvironmentSection
         var python = reader.Text("python");
         if (Path.GetFileName(python) != python)
             python = Path.GetFullPath(python, reader.Folder);
-        var defaults = new PythonEnvironment(name, python, $"{reader.File}: {reader.PathOf()}");
+        var defaults = new PythonEnvironment(name, python, $"{reader.File}: {reader.GetPath()}");
         var environment = defaults with
         {
             Gpus = (int)reader.Integer("gpus", 0, 64, defaults.Gpus),

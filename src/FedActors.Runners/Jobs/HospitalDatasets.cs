@@ -53,7 +53,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         var stored = snapshots.Open(snapshot);
         var patients = job.Job.HasNoise
             ? OpenWithoutPatients(hospital, job, stored, snapshot)
-            : ListenForFindings(Open(hospital, job, stored), job.Job, snapshot);
+            : WithFindingHandlers(Open(hospital, job, stored), job.Job, snapshot);
         var openJob = await trainers.Jobs.AddAsync(job, patients.Trainer);
         if (patients.Trainer is NetworkTrainer network)
             await StartAsync(network.Runner, openJob, cancellationToken);
@@ -109,7 +109,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
 
         JobPatients ReadAfterCharge()
         {
-            var patients = ListenForFindings(Read(hospital, run, snapshot), run.Job, hash);
+            var patients = WithFindingHandlers(Read(hospital, run, snapshot), run.Job, hash);
             LocalChecks.Run(run, patients);
             patients = patients with { OnFinding = Log, Defer = work => deferred = work };
             // With differential privacy, a trainer holds no patients. Each sum takes them from its step's view.
@@ -162,19 +162,19 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
             Excluded = localData.Excluded,
             WantsAdvice = true,
             OnEvaluated = (evaluatedModel, weights, predictions) =>
-                KeepEvaluation(evaluatedModel, weights, predictions, isHeldOut: evaluatedModel.OnlyEvaluates
+                StoreEvaluation(evaluatedModel, weights, predictions, isHeldOut: evaluatedModel.OnlyEvaluates
                     || localData.Test.Count > 0),
         };
     }
 
-    private ModelPatients ListenForFindings(ModelPatients patients, JobContext job, Digest snapshot) => patients with
+    private ModelPatients WithFindingHandlers(ModelPatients patients, JobContext job, Digest snapshot) => patients with
     {
-        OnFinding = finding => KeepFinding(job, snapshot, finding),
+        OnFinding = finding => StoreFinding(job, snapshot, finding),
         IsChecked = finding => snapshots.Findings.IsChecked(snapshot, finding),
     };
 
     // Only a hospital with a finding writes a file. So a write failure must have no effect that the hub can observe.
-    private void KeepFinding(JobContext job, Digest snapshot, LocalFinding finding)
+    private void StoreFinding(JobContext job, Digest snapshot, LocalFinding finding)
     {
         try
         {
@@ -188,12 +188,12 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
     }
 
     // A failure here may depend on the patients. So it must change nothing that the hub can see.
-    private void KeepEvaluation(ITableModel job, GlobalModel weights, Predictions predictions, bool isHeldOut)
+    private void StoreEvaluation(ITableModel job, GlobalModel weights, Predictions predictions, bool isHeldOut)
     {
         try
         {
             var model = $"{weights.As(job.Facts.Layout).ParametersHash}";
-            snapshots.KeepEvaluation(job.Job.Name, LocalEvaluation.Measure(model, predictions, isHeldOut));
+            snapshots.SaveEvaluation(job.Job.Name, LocalEvaluation.Measure(model, predictions, isHeldOut));
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

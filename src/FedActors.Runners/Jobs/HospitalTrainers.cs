@@ -41,7 +41,7 @@ public sealed class HospitalTrainers : IAsyncDisposable
         var trainers = new HospitalTrainers(runnerOptions, TimeProvider.System);
         var data = new HospitalDatasets(trainers, new SnapshotStore(snapshots), runnerOptions.Log);
         var notes = new List<string>();
-        var findings = datasets.Select(one => HospitalDatasets.Check(one, holdoutKey, notes)).ToImmutableArray();
+        var findings = datasets.Select(options => HospitalDatasets.Check(options, holdoutKey, notes)).ToImmutableArray();
         return new LoadedTrainer(
             data, findings) { Notes = [.. notes, .. runnerOptions.Environments.SelectMany(Describe)] };
     }
@@ -98,11 +98,11 @@ public sealed class HospitalTrainers : IAsyncDisposable
         if (environment.Gpus == 0 && !GpuPool.FindOnThisMachine().Cards.IsEmpty)
             yield return $"This machine has a GPU, but jobs in the environment '{environment.Name}' see none. To give "
                 + "them one, write gpus = 1 there.";
-        if (Sandbox.DescribeGap(environment) is { } gap)
+        if (Sandbox.DescribeMissingIsolation(environment) is { } gap)
             yield return gap;
     }
 
     private PythonEnvironment FindEnvironment(string name) =>
-        _settings.Environments.FirstOrDefault(one => one.Name == name)
+        _settings.Environments.FirstOrDefault(environment => environment.Name == name)
             ?? throw new FaultException(EnvironmentCheck.DescribeMissing(name));
 }

@@ -14,7 +14,7 @@ public sealed record EnvironmentReport(Fault? Fault, string Versions);
 public static class EnvironmentCheck
 {
     /// <summary>Whether this machine can isolate a process.</summary>
-    public static bool HasSandbox => Sandbox.IsHere;
+    public static bool HasSandbox => Sandbox.IsAvailable;
 
     /// <summary>Applies <see cref="EnvironmentRules"/>, and imports PyTorch and the readers of images.</summary>
     public static async Task<EnvironmentReport> RunAsync(
@@ -66,7 +66,7 @@ public static class EnvironmentCheck
         }
         catch (WorkerException e)
         {
-            var reason = $"Its process {e.Message}. {await worker.LastWords}".Trim();
+            var reason = $"Its process {e.Message}. {await worker.LastErrorLine}".Trim();
             throw new FaultException(EnvironmentRules.Refuse(environment, reason));
         }
     }

@@ -103,7 +103,7 @@ internal sealed class ImageReader(PythonEnvironment environment, ImmutableArray<
     {
         var paths = Directory.Exists(path) ? Directory.GetFiles(path, "*", new EnumerationOptions()) : [path];
         var files = paths.Order(StringComparer.Ordinal)
-            .Select(one => new FileInfo(File.ResolveLinkTarget(one, returnFinalTarget: true)?.FullName ?? one))
+            .Select(text => new FileInfo(File.ResolveLinkTarget(text, returnFinalTarget: true)?.FullName ?? text))
             .ToList();
         if (files.Exists(file => file.Length == 0) || files.Sum(file => file.Length) > MaxBytes)
             return [];

@@ -26,25 +26,25 @@ public sealed record RunnerJob(NetworkDescription Network, string GraphPath, Imm
 public sealed class PythonRunner : INetworkRunner
 {
     // Another job may wait for the GPU.
-    private static readonly TimeSpan IdleWithGpu = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan GpuIdleTimeout = TimeSpan.FromSeconds(20);
 
     private readonly PythonEnvironment _environment;
     private readonly RunnerJob _job;
     private readonly Action<string> _log;
     private readonly ImageReader _reader;
-    private readonly Timer _idle;
+    private readonly Timer _idleTimer;
     private readonly CancellationTokenSource _closing = new();
 
     // The first lock guards the weights in the worker for a whole operation. The second guards a single request. They
     // are separate because a training operation reads images between its requests.
-    private readonly SemaphoreSlim _weightsTurn = new(1);
-    private readonly SemaphoreSlim _requestTurn = new(1);
+    private readonly SemaphoreSlim _weightsLock = new(1);
+    private readonly SemaphoreSlim _requestLock = new(1);
 
     private readonly ConcurrentDictionary<(int File, string Name), float[]?> _cache = [];
     private long _freeCacheBytes;
     private WorkerProcess? _process;
     private RunnerShapes? _shapes;
-    private int[] _encoded = [];
+    private int[] _encodedLengths = [];
     private float[]? _sentWeights;
 
     /// <param name="log">Receives messages about unreadable files and worker failures. They contain no patient
@@ -55,17 +55,17 @@ public sealed class PythonRunner : INetworkRunner
         _job = job;
         _log = log;
         _reader = new ImageReader(environment, job.Folders, log);
-        _idle = new Timer(_ => _ = StopAsync());
-        _freeCacheBytes = Math.Min(Memory, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes) / 8;
+        _idleTimer = new Timer(_ => _ = StopAsync());
+        _freeCacheBytes = Math.Min(MemoryLimit, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes) / 8;
     }
 
-    private long Memory => ProcessLimits.ChooseMemory(_environment);
+    private long MemoryLimit => ProcessLimits.ChooseMemory(_environment);
 
     /// <inheritdoc/>
     public async ValueTask<RunnerShapes> StartAsync(CancellationToken cancellationToken)
     {
         if (_shapes is null)
-            await AcquireAsync(LoadAsync, cancellationToken);
+            await RunExclusivelyAsync(EnsureLoadedAsync, cancellationToken);
         return _shapes!;
     }
 
@@ -76,14 +76,14 @@ public sealed class PythonRunner : INetworkRunner
             return values;
         await StartAsync(cancellationToken);
         var isMask = file == _job.Network.Images.Length;
-        values = await AcquireAsync(
+        values = await RunExclusivelyAsync(
             linkedCancellation =>
                 _reader.ReadAsync(_job.Network.Files[file], isMask, name, linkedCancellation), cancellationToken);
-        if (values is not null && _encoded.ElementAtOrDefault(file) is > 0 and var length)
+        if (values is not null && _encodedLengths.ElementAtOrDefault(file) is > 0 and var length)
         {
             var pixels = values;
             values = new float[length];
-            await AcquireAsync(LoadAsync, cancellationToken);
+            await RunExclusivelyAsync(EnsureLoadedAsync, cancellationToken);
             await AskAsync(new { type = "encode", image = file }, [pixels], [values], cancellationToken);
         }
         // A full cache only means decoding again.
@@ -96,7 +96,7 @@ public sealed class PythonRunner : INetworkRunner
     public async ValueTask ComputeAsync(
         NetworkPass pass, float[] weights, RowBlock block, float[][] outputs, CancellationToken cancellationToken)
     {
-        using var lease = await SemaphoreLease.TakeAsync(_weightsTurn, cancellationToken);
+        using var lease = await SemaphoreLease.TakeAsync(_weightsLock, cancellationToken);
         await SendWeightsAsync(weights, cancellationToken);
         if (pass == NetworkPass.Gradient)
             await AskAsync(new { type = "gradients" }, [block.Seeds, block.Values], outputs, cancellationToken);
@@ -109,7 +109,7 @@ public sealed class PythonRunner : INetworkRunner
         OptimizerOptions optimizer, float[] weights, IAsyncEnumerable<TrainingBatch> batches,
         CancellationToken cancellationToken)
     {
-        using var lease = await SemaphoreLease.TakeAsync(_weightsTurn, cancellationToken);
+        using var lease = await SemaphoreLease.TakeAsync(_weightsLock, cancellationToken);
         await SendWeightsAsync(weights, cancellationToken);
         _sentWeights = null;
         var (name, weightDecay, proximalMu) = optimizer;
@@ -130,21 +130,21 @@ public sealed class PythonRunner : INetworkRunner
     {
         await _closing.CancelAsync();
         await StopAsync();
-        await _idle.DisposeAsync();
+        await _idleTimer.DisposeAsync();
         await _reader.DisposeAsync();
         _cache.Clear();
     }
 
     private async ValueTask SendWeightsAsync(float[] weights, CancellationToken cancellationToken)
     {
-        await AcquireAsync(LoadAsync, cancellationToken);
+        await RunExclusivelyAsync(EnsureLoadedAsync, cancellationToken);
         if (ReferenceEquals(weights, _sentWeights))
             return;
         await AskAsync(new { type = "weights" }, [weights], [], cancellationToken);
         _sentWeights = weights;
     }
 
-    private async ValueTask<WorkerProcess> LoadAsync(CancellationToken cancellationToken)
+    private async ValueTask<WorkerProcess> EnsureLoadedAsync(CancellationToken cancellationToken)
     {
         if (_process is { HasExited: false })
             return _process;
@@ -157,7 +157,7 @@ public sealed class PythonRunner : INetworkRunner
             ? null
             : await GpuLock.TakeAsync(_environment.Gpus, GpuPool.FindOnThisMachine(), cancellationToken);
         _process = EnvironmentCheck.Start(_environment, "runner", gpus, Path.GetFullPath(_job.GraphPath));
-        var request = new { type = "load", memory = Memory, @private = _job.IsPrivate, trains = _job.Trains };
+        var request = new { type = "load", memory = MemoryLimit, @private = _job.IsPrivate, trains = _job.Trains };
         var reply = await EnvironmentCheck.GreetAsync(_process, _environment, request, cancellationToken);
         // Check the shapes now. Otherwise the first block would fail after privacy budget has been charged.
         if (reply.Error is null && !_job.Network.ListSizes().SequenceEqual(reply.Sizes ?? []))
@@ -169,20 +169,20 @@ public sealed class PythonRunner : INetworkRunner
                 $"The runner refuses the network: {UntrustedText.Safe(reply.Error)}", "job.model.file",
                 "Use a smaller network or smaller images, or export it with the hospitals' version of FedActors."));
         }
-        _encoded = reply.Encoded ?? [];
-        _shapes = new RunnerShapes(reply.Block, [.. _job.Network.Files.Select(MeasureFile)]);
+        _encodedLengths = reply.Encoded ?? [];
+        _shapes = new RunnerShapes(reply.Block, [.. _job.Network.Files.Select(GetInputLength)]);
         return _process;
     }
 
-    private int MeasureFile(ImageColumn image, int file) =>
-        _encoded.ElementAtOrDefault(file) is > 0 and var length ? length : image.Length;
+    private int GetInputLength(ImageColumn image, int file) =>
+        _encodedLengths.ElementAtOrDefault(file) is > 0 and var length ? length : image.Length;
 
     private async ValueTask<WorkerReply> AskAsync(
         object request, Array[] body, float[][] outputs, CancellationToken cancellationToken)
     {
         try
         {
-            var reply = await AcquireAsync(ExchangeAsync, cancellationToken);
+            var reply = await RunExclusivelyAsync(ExchangeAsync, cancellationToken);
             return reply.Error is { } type ? throw new WorkerException($"raised {UntrustedText.Safe(type)}") : reply;
         }
         catch (WorkerException e)
@@ -198,27 +198,27 @@ public sealed class PythonRunner : INetworkRunner
                 .AskAsync(request, body, outputs, linkedCancellation));
     }
 
-    private async ValueTask<T> AcquireAsync<T>(
+    private async ValueTask<T> RunExclusivelyAsync<T>(
         Func<CancellationToken, ValueTask<T>> work, CancellationToken cancellationToken)
     {
         using var linkedCancellation =
             CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
-        using var lease = await SemaphoreLease.TakeAsync(_requestTurn, linkedCancellation.Token);
-        _idle.Change(Timeout.Infinite, Timeout.Infinite);
+        using var lease = await SemaphoreLease.TakeAsync(_requestLock, linkedCancellation.Token);
+        _idleTimer.Change(Timeout.Infinite, Timeout.Infinite);
         try
         {
             return await work(linkedCancellation.Token);
         }
         finally
         {
-            _idle.Change(_environment.Gpus > 0 ? IdleWithGpu : _environment.Timeout, Timeout.InfiniteTimeSpan);
+            _idleTimer.Change(_environment.Gpus > 0 ? GpuIdleTimeout : _environment.Timeout, Timeout.InfiniteTimeSpan);
         }
     }
 
     private async Task StopAsync()
     {
-        using var weightsLease = await SemaphoreLease.TakeAsync(_weightsTurn, CancellationToken.None);
-        using var requestLease = await SemaphoreLease.TakeAsync(_requestTurn, CancellationToken.None);
+        using var weightsLease = await SemaphoreLease.TakeAsync(_weightsLock, CancellationToken.None);
+        using var requestLease = await SemaphoreLease.TakeAsync(_requestLock, CancellationToken.None);
         await EndProcessAsync();
         await _reader.StopAsync();
     }

@@ -34,7 +34,7 @@ internal sealed class WorkerProcess : IAsyncDisposable
         _gpus = gpus;
         string[] commandLine = [_environment.Python, "-m", $"fedactors.networks.{module}", .. files];
         string[] folders = ["--tmpfs", Sandbox.Scratch, .. files.SelectMany(file => new[] { "--ro-bind", file, file })];
-        if (Sandbox.IsHere)
+        if (Sandbox.IsAvailable)
             commandLine = ["setsid", .. Sandbox.Around(_environment, commandLine, folders, _filterFile)];
         var start = new ProcessStartInfo(commandLine[0], commandLine[1..])
         {
@@ -49,7 +49,7 @@ internal sealed class WorkerProcess : IAsyncDisposable
         start.Environment.TryAdd("MALLOC_MMAP_THRESHOLD_", $"{32 << 20}");
         start.Environment.TryAdd("MALLOC_TRIM_THRESHOLD_", $"{128 << 20}");
         _process = gpus is null ? StartChild() : gpus.Start(StartChild);
-        LastWords = ReadLastLineAsync(_process.StandardError);
+        LastErrorLine = ReadLastLineAsync(_process.StandardError);
         if (OperatingSystem.IsLinux())
             _ = WatchAsync();
 
@@ -60,7 +60,7 @@ internal sealed class WorkerProcess : IAsyncDisposable
 
     /// <summary>The last line of the process's standard error. Show it only if the process has never received patient
     /// data.</summary>
-    public Task<string> LastWords { get; }
+    public Task<string> LastErrorLine { get; }
 
     /// <summary>Sends one request. After an exception, the process has ended.</summary>
     /// <param name="body">Arrays of numbers, which are sent one after the other.</param>
@@ -82,7 +82,7 @@ internal sealed class WorkerProcess : IAsyncDisposable
         catch (Exception e) when (e is IOException or JsonException)
         {
             // A process that has closed its pipes may still print its error.
-            await Task.WhenAny(LastWords, Task.Delay(ProcessLimits.Interval, CancellationToken.None));
+            await Task.WhenAny(LastErrorLine, Task.Delay(ProcessLimits.Interval, CancellationToken.None));
             Kill();
             await _process.WaitForExitAsync(CancellationToken.None);
             cancellationToken.ThrowIfCancellationRequested();
@@ -91,8 +91,8 @@ internal sealed class WorkerProcess : IAsyncDisposable
 
         WorkerReply Exchange()
         {
-            Write(_process.StandardInput.BaseStream, message, body);
-            return Read(_process.StandardOutput.BaseStream, outputs);
+            WriteFrame(_process.StandardInput.BaseStream, message, body);
+            return ReadFrame(_process.StandardOutput.BaseStream, outputs);
         }
     }
 
@@ -106,7 +106,7 @@ internal sealed class WorkerProcess : IAsyncDisposable
         File.Delete(_filterFile);
     }
 
-    private static void Write(Stream pipe, object message, Array[] body)
+    private static void WriteFrame(Stream pipe, object message, Array[] body)
     {
         var json = JsonSerializer.SerializeToUtf8Bytes(message);
         uint[] lengths = [(uint)json.Length, checked((uint)body.Sum(part => (long)AsBytes(part).Length))];
@@ -116,7 +116,7 @@ internal sealed class WorkerProcess : IAsyncDisposable
         pipe.Flush();
     }
 
-    private static WorkerReply Read(Stream pipe, float[][] outputs)
+    private static WorkerReply ReadFrame(Stream pipe, float[][] outputs)
     {
         Span<uint> lengths = stackalloc uint[2];
         pipe.ReadExactly(MemoryMarshal.AsBytes(lengths));
@@ -169,7 +169,7 @@ internal sealed class WorkerProcess : IAsyncDisposable
         }
     }
 
-    private void Kill() => ChildProcess.Kill(_process, leadsGroup: Sandbox.IsHere && !HasExited);
+    private void Kill() => ChildProcess.Kill(_process, leadsGroup: Sandbox.IsAvailable && !HasExited);
 }
 
 /// <summary>The fields of all replies. Each request reads its own.</summary>

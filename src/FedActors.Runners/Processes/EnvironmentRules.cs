@@ -17,7 +17,7 @@ public static class EnvironmentRules
     {
         if (environment.FindPython() is null)
             return Refuse(environment, "Its interpreter does not exist.", "Give the full path of a Python.");
-        if (environment.RequiresSandbox && !Sandbox.IsHere)
+        if (environment.RequiresSandbox && !Sandbox.IsAvailable)
             return Refuse(environment, "The machine has no working sandbox.",
                 "On Linux, install bubblewrap and allow user namespaces. Or set sandbox = optional there.");
         var cards = gpus.Cards.Length;

@@ -22,7 +22,7 @@ internal sealed class GpuLock : IDisposable
     private GpuLock(ImmutableArray<(int Card, FileStream File)> cards) => _cards = cards;
 
     /// <summary>The numbers of the cards, as <c>CUDA_VISIBLE_DEVICES</c> names them: <c>0,2</c>.</summary>
-    public string Visible => string.Join(',', _cards.Select(one => one.Card));
+    public string Visible => string.Join(',', _cards.Select(card => card.Card));
 
     /// <summary>Waits until enough cards are free.</summary>
     /// <param name="wanted">At most the cards of the pool.</param>

@@ -44,7 +44,7 @@ internal static class ProcessLimits
         var limits = $"The node ends a job's program in the environment '{environment.Name}' if it has more than "
             + $"{ChooseMemory(environment) >> 20:#,0} MB of memory or {environment.Processes:#,0} processes and "
             + "threads. It checks once a second, and does not limit disk space or GPU memory.";
-        if (Sandbox.IsHere && File.Exists(Limiter) && !Environment.IsPrivilegedProcess)
+        if (Sandbox.IsAvailable && File.Exists(Limiter) && !Environment.IsPrivilegedProcess)
             return limits;
         return $"{limits} Between two checks, nothing limits the processes. For that, the node needs bubblewrap, "
             + "prlimit and another user than root.";

@@ -49,13 +49,13 @@ internal static class DryRun
         var watch = new ProgressWatchdog(workspace.Environment.Timeout);
         try
         {
-            while (!channel.HasGreeted && !process.HasExited && !watch.HasStalled)
-                await channel.ChangedAsync(cancellationToken);
-            if (channel.HasGreeted)
+            while (!channel.IsConnected && !process.HasExited && !watch.HasStalled)
+                await channel.WaitForChangeAsync(cancellationToken);
+            if (channel.IsConnected)
                 return null;
-            if (process.BrokenLimit is not null)
+            if (process.ExceededLimit is not null)
                 return "exceeded the limits of its environment";
-            return process.HasExited ? process.End : "stalled";
+            return process.HasExited ? process.ExitDescription : "stalled";
         }
         finally
         {

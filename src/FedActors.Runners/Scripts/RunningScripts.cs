@@ -102,7 +102,7 @@ internal sealed class RunningScripts(RunnerOptions settings)
     [
         .. from environment in settings.Environments
            from folder in WorkFolder.List(Path.Combine(settings.Folder, environment.Name))
-           where ScriptProcess.HasRecord(folder)
+           where ScriptProcess.HasPidFile(folder)
            select new Running(folder, environment.Gpus > 0, () => WorkFolder.EndProcessesAsync(folder)),
     ];
 

@@ -25,43 +25,43 @@ internal static class Sandbox
     private const string SharedMemory = "/dev/shm";
     private const string FilterFile = "system-calls.bpf";
 
-    private static readonly string[] Links = ["bin", "sbin", "lib", "lib32", "lib64"];
+    private static readonly string[] RootSymlinks = ["bin", "sbin", "lib", "lib32", "lib64"];
 
     // Nothing else of /etc: it can contain the node's settings.
-    private static readonly string[] Settings =
+    private static readonly string[] ReadableEtcEntries =
     [
         "ld.so.cache", "ld.so.conf", "ld.so.conf.d", "alternatives", "passwd", "group", "nsswitch.conf",
         "localtime", "fonts", "python3", "OpenCL",
     ];
 
     // Bubblewrap has these options from version 0.8. Some containers do not allow the first two.
-    private static readonly string[] NoNamespaces = ["--unshare-user", "--disable-userns"];
-    private static readonly Lazy<bool> Works = new(() => OperatingSystem.IsLinux() && Try([]));
-    private static readonly Lazy<bool> DisablesNamespaces = new(() => Try(NoNamespaces));
-    private static readonly Lazy<bool> SizesFolders = new(() => Try(["--size", "4096", "--tmpfs", SharedMemory]));
-    private static readonly Lazy<bool> FiltersCalls = new(TryFilter);
+    private static readonly string[] NoNamespaceOptions = ["--unshare-user", "--disable-userns"];
+    private static readonly Lazy<bool> CanRunBubblewrap = new(() => OperatingSystem.IsLinux() && SupportsOptions([]));
+    private static readonly Lazy<bool> CanDisableNamespaces = new(() => SupportsOptions(NoNamespaceOptions));
+    private static readonly Lazy<bool> CanLimitTmpfs = new(() => SupportsOptions(["--size", "4096", "--tmpfs", SharedMemory]));
+    private static readonly Lazy<bool> CanFilterSystemCalls = new(TryFilter);
 
     /// <summary>Whether this machine can run a program in a sandbox.</summary>
-    public static bool IsHere => Works.Value;
+    public static bool IsAvailable => CanRunBubblewrap.Value;
 
     /// <summary>Tells the hospital what this machine's sandbox lacks; null if that affects no job.</summary>
-    public static string? DescribeGap(PythonEnvironment environment)
+    public static string? DescribeMissingIsolation(PythonEnvironment environment)
     {
-        if (!IsHere && !environment.RequiresSandbox)
+        if (!IsAvailable && !environment.RequiresSandbox)
             return $"Jobs in the environment '{environment.Name}' are not isolated, because bubblewrap (bwrap) is "
                 + "missing or does not work here. A script can use the network, and can read and change all that the "
                 + "node's user can: keys, privacy ledger, other patients.";
-        if (!IsHere || FiltersCalls.Value)
+        if (!IsAvailable || CanFilterSystemCalls.Value)
             return null;
         var gap = $"The sandbox of the environment '{environment.Name}' filters no system calls, because seccomp does "
             + "not work here.";
-        return DisablesNamespaces.Value ? gap : $"{gap} A script can also create user namespaces.";
+        return CanDisableNamespaces.Value ? gap : $"{gap} A script can also create user namespaces.";
     }
 
     /// <summary>The command line that runs a script in a sandbox.</summary>
     /// <param name="folder">The trainer's folder.</param>
-    public static string[] Around(PythonEnvironment environment, ScriptJob job, string folder) => Around(
-        environment, [environment.Python, job.Script.Run], ListFolders(folder, job), Path.Combine(folder, FilterFile));
+    public static string[] WrapCommand(PythonEnvironment environment, ScriptJob job, string folder) => Around(
+        environment, [environment.Python, job.Script.Run], ListMountArguments(folder, job), Path.Combine(folder, FilterFile));
 
     /// <summary>The command line that runs a command in a sandbox.</summary>
     /// <param name="folders">Options of bubblewrap that add what the command sees beside its environment.</param>
@@ -69,60 +69,60 @@ internal static class Sandbox
     public static string[] Around(
         PythonEnvironment environment, IEnumerable<string> command, IEnumerable<string> folders, string filterFile)
     {
-        List<string> commandLine = [.. System()];
-        if (DisablesNamespaces.Value)
-            commandLine.AddRange(NoNamespaces);
+        List<string> commandLine = [.. ListBaseArguments()];
+        if (CanDisableNamespaces.Value)
+            commandLine.AddRange(NoNamespaceOptions);
         if (environment.Gpus > 0)
-            commandLine.AddRange(Directory.GetFileSystemEntries("/dev", "nvidia*").SelectMany(Device));
+            commandLine.AddRange(Directory.GetFileSystemEntries("/dev", "nvidia*").SelectMany(BindDevice));
         // Limit the size of the tmpfs: its files use memory that no per-process limit counts.
-        if (SizesFolders.Value)
+        if (CanLimitTmpfs.Value)
             commandLine.AddRange(["--size", $"{ProcessLimits.ChooseMemory(environment)}"]);
         commandLine.AddRange(["--tmpfs", SharedMemory, "--remount-ro", "/dev", .. folders]);
-        foreach (var path in PlacesOf(environment.Python).Append(PythonEnvironment.Modules).Concat(environment.Reads))
+        foreach (var path in ListEnvironmentPaths(environment.Python).Append(PythonEnvironment.Modules).Concat(environment.Reads))
             commandLine.AddRange(["--ro-bind", path, path]);
         commandLine.AddRange(["--remount-ro", "/"]);
         string[] limitedCommand = [.. ProcessLimits.LimitProcesses(environment), .. command];
-        return FiltersCalls.Value
-            ? AddFilter(commandLine, limitedCommand, filterFile)
+        return CanFilterSystemCalls.Value
+            ? WithSeccompFilter(commandLine, limitedCommand, filterFile)
             : [.. commandLine, "--", .. limitedCommand];
     }
 
-    private static IEnumerable<string> ListFolders(string folder, ScriptJob job) =>
+    private static IEnumerable<string> ListMountArguments(string folder, ScriptJob job) =>
     [
-        "--bind", Path.Combine(folder, ScriptProcess.Scratch), Scratch,
+        "--bind", Path.Combine(folder, ScriptProcess.ScratchFolder), Scratch,
         "--ro-bind", folder, Folder,
-        .. ScriptProcess.Writable.SelectMany(name =>
+        .. ScriptProcess.WritableFolders.SelectMany(name =>
             new[] { "--bind", Path.Combine(folder, name), $"{Folder}/{name}" }),
         // An empty folder hides the folders of the other jobs.
         "--tmpfs", $"{Folder}/{JobFolders.Jobs}",
         "--bind", Path.Combine(folder, job.Folder), $"{Folder}/{job.Folder}",
         "--remount-ro", $"{Folder}/{JobFolders.Jobs}",
-        "--chdir", $"{Folder}/{ScriptProcess.Copy}",
+        "--chdir", $"{Folder}/{ScriptProcess.ScriptFolder}",
     ];
 
     // Bubblewrap reads its filter from an open file. A shell opens the file, and then becomes bubblewrap.
-    private static string[] AddFilter(IEnumerable<string> sandbox, string[] command, string file)
+    private static string[] WithSeccompFilter(IEnumerable<string> sandbox, string[] command, string file)
     {
         File.WriteAllBytes(file, SystemCallFilter.Build());
         return ["sh", "-c", "exec \"$@\" 3< \"$0\"", file, .. sandbox, "--seccomp", "3", "--", .. command];
     }
 
-    private static IEnumerable<string> System() =>
+    private static IEnumerable<string> ListBaseArguments() =>
     [
         "bwrap", "--unshare-all", "--cap-drop", "ALL", "--ro-bind", "/usr", "/usr",
-        .. Links.Select(name => new DirectoryInfo($"/{name}")).Where(folder => folder.Exists).SelectMany(folder =>
+        .. RootSymlinks.Select(name => new DirectoryInfo($"/{name}")).Where(folder => folder.Exists).SelectMany(folder =>
             folder.LinkTarget is { } target
                 ? new[] { "--symlink", target, folder.FullName }
                 : ["--ro-bind", folder.FullName, folder.FullName]),
-        .. Settings.SelectMany(name => new[] { "--ro-bind-try", $"/etc/{name}", $"/etc/{name}" }),
+        .. ReadableEtcEntries.SelectMany(name => new[] { "--ro-bind-try", $"/etc/{name}", $"/etc/{name}" }),
         "--ro-bind-try", "/sys", "/sys", "--proc", "/proc", "--dev", "/dev",
     ];
 
-    private static string[] Device(string path) => ["--dev-bind", path, path];
+    private static string[] BindDevice(string path) => ["--dev-bind", path, path];
 
     // Follows the command's symbolic links, and returns the environment of each: a virtual environment, and the Python
     // installation that it was created from.
-    private static IEnumerable<string> PlacesOf(string command)
+    private static IEnumerable<string> ListEnvironmentPaths(string command)
     {
         FileSystemInfo? file = Path.IsPathRooted(command) ? new FileInfo(command) : null;
         for (; file is not null; file = file.ResolveLinkTarget(returnFinalTarget: false))
@@ -140,7 +140,7 @@ internal static class Sandbox
         || Directory.Exists(Path.Combine(prefix, "lib"))
             && Directory.EnumerateDirectories(Path.Combine(prefix, "lib"), "python3*").Any();
 
-    private static bool Try(string[] options) => Succeeds([.. System(), .. options, "--", "true"]);
+    private static bool SupportsOptions(string[] options) => Succeeds([.. ListBaseArguments(), .. options, "--", "true"]);
 
     private static bool TryFilter()
     {
@@ -149,7 +149,7 @@ internal static class Sandbox
         try
         {
             var file = Path.GetTempFileName();
-            var works = Succeeds(AddFilter(System(), ["true"], file));
+            var works = Succeeds(WithSeccompFilter(ListBaseArguments(), ["true"], file));
             File.Delete(file);
             return works;
         }

@@ -23,7 +23,7 @@ internal sealed class ScriptFaults(ScriptWorkspace workspace, bool mayQuote)
     public Fault DescribeFailedStart(string end, string folder)
     {
         var what = $"The script {end} before it called fa.init.";
-        if (mayQuote || Sandbox.IsHere)
+        if (mayQuote || Sandbox.IsAvailable)
             return new(AnalysisFaults.ScriptCannotStart, $"{what} {QuoteOutput(folder)}", Where,
                 "Correct the script, or list a missing file in model.files. A script has no network, and gets "
                     + "patients only with a task. Packages come from the environment.");
@@ -58,7 +58,7 @@ internal sealed class ScriptFaults(ScriptWorkspace workspace, bool mayQuote)
 
     public Fault DescribeEarlyEnd(ScriptProcess process)
     {
-        var what = $"The script {process.End} before it had a result.";
+        var what = $"The script {process.ExitDescription} before it had a result.";
         return new(
             DataFaults.TrainerFailed, mayQuote ? $"{what} {QuoteOutput(workspace.Folder)}" : what, Where, ReadLog);
     }

@@ -16,24 +16,24 @@ namespace FedActors.Runners.Scripts;
 internal sealed class ScriptProcess
 {
     /// <summary>Folders in the trainer's folder.</summary>
-    public const string Copy = "script", Tasks = "tasks", Results = "results", Data = "data", Scratch = "scratch";
-    public const string TestData = "test-data";
+    public const string ScriptFolder = "script", TasksFolder = "tasks", ResultsFolder = "results", DataFolder = "data", ScratchFolder = "scratch";
+    public const string TestDataFolder = "test-data";
 
     /// <summary>The folder for messages as files.</summary>
-    public const string Lines = "lines";
+    public const string MessagesFolder = "lines";
 
     /// <summary>The script's output.</summary>
     public const string LogFile = "log.txt";
 
-    private const string Variable = "FEDACTORS_TRAINER";
-    private const string RecordFile = "process";
+    private const string FolderVariable = "FEDACTORS_TRAINER";
+    private const string PidFile = "process";
     private const long MaxLogLength = 10_000_000;                                 // bytes
-    private static readonly TimeSpan CheckLog = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan LogCheckInterval = TimeSpan.FromSeconds(2);
 
     // exec keeps the process id, so the PID file is valid from the start. With the highest OOM score, the kernel kills
     // the script before the node if memory runs out.
-    private const string Shell = "{ echo 1000 > /proc/$$/oom_score_adj; } 2> /dev/null; "
-        + $"cat /proc/$$/stat > \"$0/{RecordFile}\" 2> /dev/null; exec \"$@\" >> \"$0/{LogFile}\" 2>&1 < /dev/null";
+    private const string LaunchScript = "{ echo 1000 > /proc/$$/oom_score_adj; } 2> /dev/null; "
+        + $"cat /proc/$$/stat > \"$0/{PidFile}\" 2> /dev/null; exec \"$@\" >> \"$0/{LogFile}\" 2>&1 < /dev/null";
 
     private readonly Process _process;
     private readonly string _folder;
@@ -48,12 +48,12 @@ internal sealed class ScriptProcess
     }
 
     /// <summary>The folders of the trainer's folder that the script of each job can write to.</summary>
-    public static string[] Writable { get; } = [Copy, Results, Lines];
+    public static string[] WritableFolders { get; } = [ScriptFolder, ResultsFolder, MessagesFolder];
 
     public bool HasExited => _process.HasExited;
 
     /// <summary>How the script ended, for a log.</summary>
-    public string End
+    public string ExitDescription
     {
         get
         {
@@ -69,14 +69,14 @@ internal sealed class ScriptProcess
     }
 
     /// <summary>FA-4057 if the node has ended the script because of a limit; else null.</summary>
-    public Fault? BrokenLimit { get; private set; }
+    public Fault? ExceededLimit { get; private set; }
 
     /// <summary>Starts a job's script in a new copy of its files, as soon as it has its GPUs.</summary>
     /// <exception cref="IOException">A file cannot be copied.</exception>
     public static async Task<ScriptProcess> StartAsync(
         ScriptJob job, ScriptWorkspace workspace, CancellationToken cancellationToken)
     {
-        foreach (var name in (string[])[.. Writable, Tasks, Scratch, job.Folder])
+        foreach (var name in (string[])[.. WritableFolders, TasksFolder, ScratchFolder, job.Folder])
             Directory.CreateDirectory(Path.Combine(workspace.Folder, name));
         await CopyFilesAsync(job, workspace);
         var environment =
@@ -89,7 +89,7 @@ internal sealed class ScriptProcess
 
     private static async Task CopyFilesAsync(ScriptJob job, ScriptWorkspace workspace)
     {
-        var folder = Path.Combine(workspace.Folder, Copy);
+        var folder = Path.Combine(workspace.Folder, ScriptFolder);
         await FileCleanup.RenewAsync(folder);
         foreach (var file in job.Files)
         {
@@ -102,15 +102,15 @@ internal sealed class ScriptProcess
 
     private static ScriptProcess Start(ScriptJob job, PythonEnvironment environment, string folder, GpuLock? gpus)
     {
-        var commandLine = Sandbox.IsHere
-            ? Sandbox.Around(environment, job, folder)
+        var commandLine = Sandbox.IsAvailable
+            ? Sandbox.WrapCommand(environment, job, folder)
             : [environment.Python, job.Script.Run];
         if (!OperatingSystem.IsWindows())
-            commandLine = ["sh", "-c", Shell, folder, .. commandLine];
+            commandLine = ["sh", "-c", LaunchScript, folder, .. commandLine];
         if (OperatingSystem.IsLinux())
             commandLine = ["setsid", .. commandLine];
         var start = new ProcessStartInfo(commandLine[0], commandLine[1..]);
-        start.WorkingDirectory = Path.Combine(folder, Copy);
+        start.WorkingDirectory = Path.Combine(folder, ScriptFolder);
         environment.SetVariables(start.Environment, gpus);
         SetFolders(start.Environment, folder);
         var process = gpus is null ? StartChild() : gpus.Start(StartChild);
@@ -129,12 +129,12 @@ internal sealed class ScriptProcess
     }
 
     /// <summary>Whether a node has started a script in this folder, and has not ended it.</summary>
-    public static bool HasRecord(string folder) => File.Exists(Path.Combine(folder, RecordFile));
+    public static bool HasPidFile(string folder) => File.Exists(Path.Combine(folder, PidFile));
 
     /// <summary>The script that an earlier node started in this folder, if it still runs.</summary>
     public static ScriptProcess? Find(string folder)
     {
-        if (ProcessStatus.Read(Path.Combine(folder, RecordFile)) is not { } recorded)
+        if (ProcessStatus.Read(Path.Combine(folder, PidFile)) is not { } recorded)
             return null;
         var current = ProcessStatus.Read($"/proc/{recorded.Id}/stat");
         if (current is null || current.HasEnded || current.Start != recorded.Start)
@@ -155,15 +155,15 @@ internal sealed class ScriptProcess
     {
         using var timeoutSource = new CancellationTokenSource(timeout);
         await _process.WaitForExitAsync(timeoutSource.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        ChildProcess.Kill(_process, leadsGroup: Sandbox.IsHere);
+        ChildProcess.Kill(_process, leadsGroup: Sandbox.IsAvailable);
         // Children whose parent ended. Their memory, also on a GPU, is free only once they are gone.
-        while (OperatingSystem.IsLinux() && Left().ToList() is { Count: > 0 } remaining)
+        while (OperatingSystem.IsLinux() && ListRemainingProcesses().ToList() is { Count: > 0 } remaining)
         {
             remaining.ForEach(ChildProcess.Kill);
             await Task.Delay(10);
         }
         _gpus?.Dispose();
-        File.Delete(Path.Combine(_folder, RecordFile));
+        File.Delete(Path.Combine(_folder, PidFile));
     }
 
     /// <summary>The end of what scripts in a folder have printed. It can contain values of patients.</summary>
@@ -192,21 +192,21 @@ internal sealed class ScriptProcess
             {
                 // The folder was deleted, or the disk is full. Look again later.
             }
-            await Task.Delay(CheckLog);
+            await Task.Delay(LogCheckInterval);
         }
     }
 
     // Ignores zombie processes, because a container's init process may never reap them.
-    private IEnumerable<int> Left() => ProcessStatus.ListAll()
-        .Where(process => !process.HasEnded && (process.Group == _process.Id || HasOwnVariable(process)))
+    private IEnumerable<int> ListRemainingProcesses() => ProcessStatus.ListAll()
+        .Where(process => !process.HasEnded && (process.Group == _process.Id || HasFolderVariable(process)))
         .Select(process => process.Id);
 
-    private bool HasOwnVariable(ProcessStatus process)
+    private bool HasFolderVariable(ProcessStatus process)
     {
         try
         {
             var variables = File.ReadAllText($"/proc/{process.Id}/environ");
-            return variables.Contains($"{Variable}={_folder}\0", StringComparison.Ordinal);
+            return variables.Contains($"{FolderVariable}={_folder}\0", StringComparison.Ordinal);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -217,21 +217,21 @@ internal sealed class ScriptProcess
     private async Task WatchAsync(PythonEnvironment environment)
     {
         var tree = new ProcessTree(_process.Id);
-        while (BrokenLimit is null)
+        while (ExceededLimit is null)
         {
             await Task.Delay(ProcessLimits.Interval);
             if (_process.HasExited)
                 return;
             var processes = tree.List();
-            BrokenLimit = ProcessLimits.Check(environment, processes);
-            if (BrokenLimit is not null)
+            ExceededLimit = ProcessLimits.Check(environment, processes);
+            if (ExceededLimit is not null)
                 processes.ForEach(process => ChildProcess.Kill(process.Id));
         }
     }
 
     private static void SetFolders(IDictionary<string, string?> variables, string folder)
     {
-        variables["HOME"] = variables["TMPDIR"] = Sandbox.IsHere ? Sandbox.Scratch : Path.Combine(folder, Scratch);
-        variables[Variable] = Sandbox.IsHere ? Sandbox.Folder : folder;
+        variables["HOME"] = variables["TMPDIR"] = Sandbox.IsAvailable ? Sandbox.Scratch : Path.Combine(folder, ScratchFolder);
+        variables[FolderVariable] = Sandbox.IsAvailable ? Sandbox.Folder : folder;
     }
 }

@@ -35,7 +35,7 @@ internal sealed class ScriptSession(ScriptWorkspace workspace, ScriptFaults faul
         if (_process is not null || ScriptProcess.Find(workspace.Folder) is not { } abandoned)
             return;
         _process = abandoned;
-        _openTask = task.IsThere ? task.Id : UnknownTask;
+        _openTask = task.Exists ? task.Id : UnknownTask;
         abandoned.Watch(workspace.Environment);
     }
 
@@ -44,9 +44,9 @@ internal sealed class ScriptSession(ScriptWorkspace workspace, ScriptFaults faul
     /// <exception cref="FaultException">The script ended, or made no progress.</exception>
     public async Task WorkAsync(ScriptTask task, string data, TaskFiles files, CancellationToken cancellationToken)
     {
-        if (!files.IsThere)
+        if (!files.Exists)
             files.Write(task);
-        Directory.CreateDirectory(Path.Combine(workspace.Folder, ScriptProcess.Results));
+        Directory.CreateDirectory(Path.Combine(workspace.Folder, ScriptProcess.ResultsFolder));
         var channel = _channel ??= new ScriptChannel(workspace.Folder);
         var process = await ProvideProcessAsync(task.Job, files, cancellationToken);
         _openTask = files.Id;
@@ -117,8 +117,8 @@ internal sealed class ScriptSession(ScriptWorkspace workspace, ScriptFaults faul
         if (File.Exists(TrainedFile))
             File.WriteAllBytes(RestartedFile, []);
         _cleaning =
-            Task.WhenAll(_cleaning, FileCleanup.RenewAsync(Path.Combine(workspace.Folder, ScriptProcess.Results)),
-            FileCleanup.RenewAsync(Path.Combine(workspace.Folder, ScriptProcess.Scratch)));
+            Task.WhenAll(_cleaning, FileCleanup.RenewAsync(Path.Combine(workspace.Folder, ScriptProcess.ResultsFolder)),
+            FileCleanup.RenewAsync(Path.Combine(workspace.Folder, ScriptProcess.ScratchFolder)));
         return _process = await ScriptProcess.StartAsync(job, workspace, cancellationToken);
     }
 
@@ -130,9 +130,9 @@ internal sealed class ScriptSession(ScriptWorkspace workspace, ScriptFaults faul
         while (!files.IsDone)
         {
             var hasExited = process.HasExited;                                  // before the next look at the result
-            await channel.ChangedAsync(cancellationToken);
+            await channel.WaitForChangeAsync(cancellationToken);
             if (hasExited && !files.IsDone)
-                throw new FaultException(process.BrokenLimit ?? faults.DescribeEarlyEnd(process));
+                throw new FaultException(process.ExceededLimit ?? faults.DescribeEarlyEnd(process));
             var progress = channel.Progress;
             if (progress is { Done: { } done, Total: { } total })
                 observer?.Report(new StepProgress(done, total));

@@ -158,7 +158,7 @@ public sealed class ScriptTrainer : ITrainer
                 task with { Kind = TaskKind.Control, Seed = 1, WantsPictures = false }, cancellationToken);
         var test = await RunEvaluationAsync(task, cancellationToken);
         if (EvaluatedWeights.CheckControl(test.Predictions, control.Predictions) is { } difference)
-            throw Tasks.Fail(task, difference);
+            throw Tasks.LogAndCreateFailure(task, difference);
         _hasPassedControl = true;
         return test;
     }

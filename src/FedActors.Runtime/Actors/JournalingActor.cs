@@ -20,8 +20,8 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
     private readonly StorageHealth _storage = StorageHealth.Of(Context.System);
     private readonly StateMachine _machine;
     private readonly TimeProvider _clock;
-    private long _snapshotAt;
-    private bool _isRefused;
+    private long _snapshotSequenceNr;
+    private bool _hasWriteFailed;
 
     protected JournalingActor(StateMachine machine, TimeProvider clock, MachineHost host)
     {
@@ -38,7 +38,7 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
     protected virtual void CarryOut(Effect effect) => Host.CarryOut(effect, Timers);
 
     /// <summary>Override this if the machine must hear of something outside before it handles the input.</summary>
-    protected virtual object AddNews(object input) => input;
+    protected virtual object EnrichInput(object input) => input;
 
     protected override void OnRecover(object message)
     {
@@ -46,10 +46,10 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
         {
             case SnapshotOffer offer:
                 _machine.Apply(offer.Snapshot);
-                _snapshotAt = offer.Metadata.SequenceNr;
+                _snapshotSequenceNr = offer.Metadata.SequenceNr;
                 break;
             case RecoveryCompleted:
-                _storage.EndWithRead();
+                _storage.RecordSuccessfulRead();
                 OnCommand(new Signal.Recovered());
                 break;
             default:
@@ -63,9 +63,9 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
         if (message is SaveSnapshotFailure failure)
             Log.Warning("A snapshot of {Id} was not saved. The journal is complete: {Reason}",
                 PersistenceId, failure.Cause.Message);
-        if (_isRefused || message is SaveSnapshotSuccess or SaveSnapshotFailure)
+        if (_hasWriteFailed || message is SaveSnapshotSuccess or SaveSnapshotFailure)
             return;
-        var (events, effects) = Ask(message);
+        var (events, effects) = HandleInMachine(message);
         if (events.IsEmpty)
         {
             CarryOut(effects);
@@ -83,9 +83,9 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
     // Akka stops the actor after this call.
     protected override void OnRecoveryFailure(Exception reason, object? message = null)
     {
-        _storage.Begin(reason);
+        _storage.RecordFailure(reason);
         // A journal whose server is away is not damaged.
-        if (_storage.Now is { } storageFault && storageFault.Number == PeerFaults.DatabaseUnreachable)
+        if (_storage.CurrentFault is { } storageFault && storageFault.Number == PeerFaults.DatabaseUnreachable)
             Log.Error("{Number}: the journal of {Id} cannot be read now: {Reason}",
                 storageFault.Code, PersistenceId, reason.Message);
         else
@@ -102,21 +102,21 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
     // Akka stops the actor after this call.
     protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr)
     {
-        GiveUp(cause);
+        OnWriteFailed(cause);
         base.OnPersistFailure(cause, @event, sequenceNr);
     }
 
     // Akka does not stop the actor after this call. Stop it here, because the journal lacks an event of its state.
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {
-        GiveUp(cause);
+        OnWriteFailed(cause);
         base.OnPersistRejected(cause, @event, sequenceNr);
         Context.Stop(Self);
     }
 
     protected override void PreRestart(Exception reason, object message)
     {
-        CarryOut(Ask(new Signal.Crashed(UnexpectedError.Locate(reason))).Effects);
+        CarryOut(HandleInMachine(new Signal.Crashed(UnexpectedError.Locate(reason))).Effects);
         base.PreRestart(reason, message);
     }
 
@@ -126,10 +126,10 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
         base.PostStop();
     }
 
-    private Reaction Ask(object message)
+    private Reaction HandleInMachine(object message)
     {
         var (input, sender) = Host.Translate(message);
-        return _machine.Handle(AddNews(input), sender, _clock.GetUtcNow());
+        return _machine.Handle(EnrichInput(input), sender, _clock.GetUtcNow());
     }
 
     private void CarryOut(ImmutableArray<Effect> effects)
@@ -140,21 +140,21 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
 
     private void OnWritten(ImmutableArray<Effect> effects)
     {
-        _storage.EndWithWrite();
+        _storage.RecordSuccessfulWrite();
         CarryOut(effects);
-        if (string.IsNullOrEmpty(SnapshotPluginId) || LastSequenceNr - _snapshotAt < EventsPerSnapshot)
+        if (string.IsNullOrEmpty(SnapshotPluginId) || LastSequenceNr - _snapshotSequenceNr < EventsPerSnapshot)
             return;
-        _snapshotAt = LastSequenceNr;
+        _snapshotSequenceNr = LastSequenceNr;
         SaveSnapshot(_machine.TakeSnapshot());
     }
 
-    private void GiveUp(Exception cause)
+    private void OnWriteFailed(Exception cause)
     {
-        if (_isRefused)
+        if (_hasWriteFailed)
             return;
-        _isRefused = true;
-        _storage.Begin(cause);
-        CarryOut(Ask(new Signal.WriteFailed(cause.Message)).Effects);
+        _hasWriteFailed = true;
+        _storage.RecordFailure(cause);
+        CarryOut(HandleInMachine(new Signal.WriteFailed(cause.Message)).Effects);
         LeaderFencing.EndsAt(cause, Context.System);
     }
 }

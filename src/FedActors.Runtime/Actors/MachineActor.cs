@@ -26,7 +26,7 @@ public abstract class MachineActor(StateMachine machine, TimeProvider clock, Mac
             CarryOut(effect);
     }
 
-    protected override SupervisorStrategy SupervisorStrategy() => host.StopAndTell();
+    protected override SupervisorStrategy SupervisorStrategy() => host.CreateStopAndNotifyStrategy();
 
     protected override void PostStop() => machine.Dispose();
 }

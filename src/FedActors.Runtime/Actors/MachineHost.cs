@@ -13,7 +13,7 @@ public class MachineHost(IActorContext context)
     private readonly Dictionary<Peer, IActorRef> _children = [];
     // Compared by reference: each child has one IActorRef instance, and its GetHashCode would walk the actor path for
     // each message.
-    private readonly Dictionary<IActorRef, Peer> _names = new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<IActorRef, Peer> _peersByActor = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>Writes a machine's line to the log.</summary>
     public static void Write(ILoggingAdapter log, Effect.Log line)
@@ -32,16 +32,16 @@ public class MachineHost(IActorContext context)
     public (object Input, Peer Sender) Translate(object message)
     {
         if (message is not Terminated { ActorRef: var stopped })
-            return (message, Name(context.Sender));
-        var child = Name(stopped);
-        _names.Remove(stopped);
+            return (message, GetPeer(context.Sender));
+        var child = GetPeer(stopped);
+        _peersByActor.Remove(stopped);
         _children.Remove(child);
         return (new Signal.ChildStopped(), child);
     }
 
     /// <summary>Stops a child that throws, and tells the machine. For children that have one task: a restarted child
     /// would not know its task and would never answer.</summary>
-    public SupervisorStrategy StopAndTell() => new OneForOneStrategy(cause =>
+    public SupervisorStrategy CreateStopAndNotifyStrategy() => new OneForOneStrategy(cause =>
     {
         var (number, reason) = UnexpectedError.Describe(cause);
         context.Self.Tell(new Signal.ChildFailed(number, reason), context.Sender);
@@ -52,7 +52,7 @@ public class MachineHost(IActorContext context)
     {
         var actor = context.Watch(context.ActorOf(props, child.Name));
         _children[child] = actor;
-        _names[actor] = child;
+        _peersByActor[actor] = child;
         return actor;
     }
 
@@ -94,8 +94,8 @@ public class MachineHost(IActorContext context)
         }
     }
 
-    private Peer Name(IActorRef sender) =>
-        sender.IsNobody() ? Peer.Nobody : _names.GetValueOrDefault(sender) ?? new UnknownPeer(sender);
+    private Peer GetPeer(IActorRef sender) =>
+        sender.IsNobody() ? Peer.Nobody : _peersByActor.GetValueOrDefault(sender) ?? new UnknownPeer(sender);
 
     private sealed record UnknownPeer(IActorRef Actor) : Peer;
 }

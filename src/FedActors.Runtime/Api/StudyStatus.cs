@@ -60,7 +60,7 @@ public record StudyStatus : HubReply
         Approval DescribeAnswer(HospitalId hospital)
         {
             var answer = answers.FirstOrDefault(entry => entry.Hospital == hospital)?.Answer;
-            var word = answer is null ? "not-heard" : plan.NameVerdict(answer.Verdict);
+            var word = answer is null ? "not-heard" : plan.FormatVerdict(answer.Verdict);
             var name = $"{hospital}";
             return new Approval(name, word, answer?.Reason, away.Contains(name)) { Use = answer?.Use };
         }
@@ -70,18 +70,18 @@ public record StudyStatus : HubReply
     /// <param name="job">STUDY.JOB.</param>
     public string[] ListRenewals(string job) =>
     [
-        .. Hospitals.Where(one => one.Use?.Outdated.Contains(job) == true)
-            .Select(one => $"{one.Hospital} ({one.Use!.Snapshot.Name})"),
+        .. Hospitals.Where(approval => approval.Use?.Outdated.Contains(job) == true)
+            .Select(approval => $"{approval.Hospital} ({approval.Use!.Snapshot.Name})"),
     ];
 
     /// <inheritdoc cref="ListRenewals" path="/param"/>
     public ResultState FindResultState(string job)
     {
-        var reviewers = Hospitals.Where(one => one.Use?.Held.Contains(job) == true).Select(one => one.Hospital);
+        var reviewers = Hospitals.Where(approval => approval.Use?.Held.Contains(job) == true).Select(approval => approval.Hospital);
         return new ResultState([.. ListRenewals(job)], [.. reviewers]);
     }
 
     /// <summary>The hospitals that have given this answer.</summary>
     public string[] List(string answer) =>
-        [.. Hospitals.Where(one => one.Answer == answer).Select(one => one.Hospital)];
+        [.. Hospitals.Where(approval => approval.Answer == answer).Select(approval => approval.Hospital)];
 }

@@ -6,10 +6,10 @@ namespace FedActors.Runtime.Commands;
 /// <summary>Describes hospitals and the hub's own nodes for people.</summary>
 internal static class ConnectionText
 {
-    public static string Write(HospitalListing listing, DateTimeOffset now)
+    public static string Format(HospitalListing listing, DateTimeOffset now)
     {
-        var rows = listing.Hospitals.Select(string[] (one) =>
-            [one.Name, NameState(one), TimeText.Ago(one.LastHeard, now), one.Version]);
+        var rows = listing.Hospitals.Select(string[] (status) =>
+            [status.Name, FormatState(status), TimeText.Ago(status.LastHeard, now), status.Version]);
         return TerminalTable.Of(["HOSPITAL", "STATE", "LAST HEARD", "VERSION"], rows);
     }
 
@@ -27,7 +27,7 @@ internal static class ConnectionText
 
     public static IEnumerable<string> ListLines(HospitalStatus hospital, DateTimeOffset now)
     {
-        yield return $"{hospital.Name}: {NameState(hospital)}, last heard {TimeText.Ago(hospital.LastHeard, now)}";
+        yield return $"{hospital.Name}: {FormatState(hospital)}, last heard {TimeText.Ago(hospital.LastHeard, now)}";
         if (hospital.Suspended is { } why)
             yield return $"Suspended: {why}";
         if (hospital.Lost is null)
@@ -46,7 +46,7 @@ internal static class ConnectionText
             yield return "This node sees no leader. A majority of the seed nodes must run, and reach each other.";
     }
 
-    private static string NameState(HospitalStatus hospital)
+    private static string FormatState(HospitalStatus hospital)
     {
         if (hospital.Suspended is not null)
             return "suspended";

@@ -27,7 +27,7 @@ internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffs
         };
         var failures = onlyLast ? [.. explanation.FailedAttempts.TakeLast(1)] : explanation.FailedAttempts;
         var end = explanation.DecryptedReason is { } reason ? $"The reason: {reason}" : null;
-        var start = JobStatusText.WarnOfStart(explanation.UnfinishedStart);
+        var start = JobStatusText.FormatUnfinishedStartWarning(explanation.UnfinishedStart);
         return [.. state, .. Describe(failures), end, start, explanation.Warning];
     }
 
@@ -71,7 +71,7 @@ internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffs
         for (var start = 0; start < failures.Length;)
         {
             var first = failures[start];
-            var similarFailures = failures.Skip(start).TakeWhile(other => AreAlike(first, other)).ToList();
+            var similarFailures = failures.Skip(start).TakeWhile(other => HaveSameCause(first, other)).ToList();
             var last = similarFailures[^1];
             var attemptRange = similarFailures.Count == 1
                 ? $"Attempt {last.Attempt}"
@@ -83,9 +83,9 @@ internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffs
         }
     }
 
-    private static bool AreAlike(FailedAttempt one, FailedAttempt other) =>
-        one.Code == other.Code && one.Reason == other.Reason
-            && one.Dropped.Select(drop => (drop.Hospital, drop.Reason))
+    private static bool HaveSameCause(FailedAttempt attempt, FailedAttempt other) =>
+        attempt.Code == other.Code && attempt.Reason == other.Reason
+            && attempt.Dropped.Select(drop => (drop.Hospital, drop.Reason))
                 .SequenceEqual(other.Dropped.Select(drop => (drop.Hospital, drop.Reason)));
 
     private string Describe(DroppedHospital drop)
@@ -117,5 +117,5 @@ internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffs
         return $"away, {heard}. The other hospitals are too few, so the round waits until its deadline.";
     }
 
-    private HospitalStatus? FindHospital(string name) => explanation.Hospitals.FirstOrDefault(one => one.Name == name);
+    private HospitalStatus? FindHospital(string name) => explanation.Hospitals.FirstOrDefault(status => status.Name == name);
 }

@@ -25,7 +25,7 @@ internal static class JobStatusText
         return $"Job '{changed.Job}' {outcome}.";
     }
 
-    public static string Write(JobListing listing, DateTimeOffset now)
+    public static string Format(JobListing listing, DateTimeOffset now)
     {
         if (listing.Jobs.IsEmpty)
             return "There is no job.";
@@ -54,11 +54,11 @@ internal static class JobStatusText
             yield return $"The job keeps the model of round {job.ModelRound}.";
         if (job.Tested is { } tested)
             yield return $"Tested by the hospitals: {tested}";
-        yield return WarnOfStart(job.UnfinishedStart);
+        yield return FormatUnfinishedStartWarning(job.UnfinishedStart);
         yield return job.Warning;
     }
 
-    public static string? WarnOfStart(string? unfinishedJob) => unfinishedJob is null
+    public static string? FormatUnfinishedStartWarning(string? unfinishedJob) => unfinishedJob is null
         ? null
         : $"{JobFaults.JobNotDone.Code()}: This job starts from the model of job {unfinishedJob}, which is not done.";
 

@@ -12,26 +12,26 @@ public static class MembersText
     public static MemberListing Describe(MembersFile file)
     {
         var list = file.List;
-        var members = list.Members.Select(one =>
+        var members = list.Members.Select(member =>
             new MemberListing.ListedMember(
-                one.Name, EnumNames.Of(one.Role), list.Expires, NameKey(file.Roster, one.Name)));
+                member.Name, EnumNames.Of(member.Role), list.Expires, NameKey(file.Roster, member.Name)));
         return new MemberListing(
             list.Federation, $"{file.Roster.Federation}", list.Version, list.Expires,
             [.. list.Hubs.Select(address => $"{address}")], [.. members],
-            [.. list.Revoked.Select(one => new MemberListing.ListedRevocation(one.Name, one.At))]);
+            [.. list.Revoked.Select(item => new MemberListing.ListedRevocation(item.Name, item.At))]);
     }
 
     internal static IEnumerable<string> ListLines(MemberListing list) =>
     [
         $"{list.Federation}: members file of version {list.Version}, valid until {Day(list.Expires)}",
         $"Fingerprint: {list.Fingerprint}",
-        TerminalTable.Of(["MEMBER", "ROLE", "KEY"], list.Members.Select(one => new[] { one.Name, one.Role, one.Key })),
+        TerminalTable.Of(["MEMBER", "ROLE", "KEY"], list.Members.Select(member => new[] { member.Name, member.Role, member.Key })),
         .. list.Revoked.Select(revocation => $"A key of {revocation.Name} was revoked on {Day(revocation.At)}."),
     ];
 
     internal static string Write(RequestListing listing) => listing.Requests.IsEmpty
         ? "No request waits for the office."
-        : TerminalTable.Of(["NAME"], listing.Requests.Select(one => new[] { one.Name }));
+        : TerminalTable.Of(["NAME"], listing.Requests.Select(joinRequest => new[] { joinRequest.Name }));
 
     internal static string Write(MembersPushed pushed) => pushed.New
         ? $"The hub now uses the members file of version {pushed.Version}. The members fetch it by themselves."
@@ -40,7 +40,7 @@ public static class MembersText
     // An officer's page shows the same digits of a new key.
     private static string NameKey(Roster roster, string name)
     {
-        var hospital = roster.Hospitals.Where(one => $"{one}" == name).Select(roster.KeyOf).FirstOrDefault();
+        var hospital = roster.Hospitals.Where(id => $"{id}" == name).Select(roster.KeyOf).FirstOrDefault();
         return (roster.FindPerson(name)?.Key ?? hospital) is { } key ? $"{key.Hash}"[..16] : "";
     }
 

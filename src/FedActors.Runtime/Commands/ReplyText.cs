@@ -11,19 +11,19 @@ public static class ReplyText
     /// <summary>One or more lines without control characters, and without a final line break.</summary>
     public static string Write(OperatorRequest request, HubReply reply, DateTimeOffset now)
     {
-        var lines = ListLines(request, reply, now).Prepend(Introduce(request, reply));
+        var lines = ListLines(request, reply, now).Prepend(FormatIntroduction(request, reply));
         return UntrustedText.RemoveControlsInLines(string.Join('\n', lines.Where(line => !string.IsNullOrEmpty(line))));
     }
 
-    private static string? Introduce(OperatorRequest request, HubReply reply) => (request, reply) switch
+    private static string? FormatIntroduction(OperatorRequest request, HubReply reply) => (request, reply) switch
     {
-        (ProposeStudy sent, StudyDetails study) => StudyText.WriteProposal(sent, study),
-        (ListRounds { Job: null }, RoundListing listing) => NameChoice(listing.Job),
-        (WatchRounds { Job: null }, CommittedRound { Round: 1 } round) => NameChoice(round.Job),
+        (ProposeStudy sent, StudyDetails study) => StudyText.FormatProposal(sent, study),
+        (ListRounds { Job: null }, RoundListing listing) => FormatDefaultJobNotice(listing.Job),
+        (WatchRounds { Job: null }, CommittedRound { Round: 1 } round) => FormatDefaultJobNotice(round.Job),
         _ => null,
     };
 
-    private static string NameChoice(string job) => $"This is job {job}. Choose another with --job NAME.";
+    private static string FormatDefaultJobNotice(string job) => $"This is job {job}. Choose another with --job NAME.";
 
     private static IEnumerable<string?> ListLines(OperatorRequest request, HubReply reply, DateTimeOffset now) =>
         reply switch
@@ -34,7 +34,7 @@ public static class ReplyText
             JobStatus end =>
             [
                 $"Job {end.Name}: {end.Stage}, {end.Reason}",
-                JobStatusText.WarnOfStart(end.UnfinishedStart),
+                JobStatusText.FormatUnfinishedStartWarning(end.UnfinishedStart),
                 end.Warning,
             ],
             RoundExplanation round => new ExplanationText(round, now).ListLines(request is ExplainRound { Last: true }),
@@ -43,24 +43,24 @@ public static class ReplyText
             MemberListing listing => MembersText.ListLines(listing),
             PrivacyListing listing => [AuditText.WriteGuarantees(listing), AuditText.WriteLedgers(listing)],
             AuditReport report => AuditText.ListLines(report),
-            _ => [WriteLineOrTable(request, reply, now)],
+            _ => [FormatLineOrTable(request, reply, now)],
         };
 
-    private static string WriteLineOrTable(OperatorRequest request, HubReply reply, DateTimeOffset now) => reply switch
+    private static string FormatLineOrTable(OperatorRequest request, HubReply reply, DateTimeOffset now) => reply switch
     {
-        DatasetDetails dataset => StudyText.Write(dataset),
+        DatasetDetails dataset => StudyText.Format(dataset),
         StudyListing listing => StudyText.Write(listing),
         JobAccepted accepted => JobStatusText.Write(accepted),
         JobChanged changed => JobStatusText.Write(request, changed),
-        JobListing listing => JobStatusText.Write(listing, now),
+        JobListing listing => JobStatusText.Format(listing, now),
         JobWaiting waiting => waiting.Reason,
-        CommittedRound round when request is ShowRound => RoundText.WritePage(round),
+        CommittedRound round when request is ShowRound => RoundText.FormatPage(round),
         CommittedRound round => RoundText.WriteLine(round),
-        FailedAttempt attempt => RoundText.WriteLine(attempt),
+        FailedAttempt attempt => RoundText.FormatLine(attempt),
         OpenRound open => RoundText.WriteLine(open),
-        RoundListing listing => RoundText.WriteTable(listing),
-        RoundGrid grid => RoundText.WriteGrid(grid),
-        HospitalListing listing => ConnectionText.Write(listing, now),
+        RoundListing listing => RoundText.FormatTable(listing),
+        RoundGrid grid => RoundText.FormatGrid(grid),
+        HospitalListing listing => ConnectionText.Format(listing, now),
         HospitalChanged changed => ConnectionText.Write(request, changed),
         RequestListing listing => MembersText.Write(listing),
         MembersPushed pushed => MembersText.Write(pushed),

@@ -9,13 +9,13 @@ public static class RoundText
     /// <summary>Stands in place of hidden rounds.</summary>
     public const string UnderReview = "A data officer reviews this job, so its rounds are hidden until the release.";
 
-    public static string WriteLine(FailedAttempt failure) =>
+    public static string FormatLine(FailedAttempt failure) =>
         $"Round {failure.Round}, attempt {failure.Attempt} failed: {failure.Code}, {failure.Reason}";
 
     public static string WriteLine(OpenRound open) =>
         $"Round {open.Round}, attempt {open.Attempt} is {ExplanationText.DescribePhase(open.Phase)}: "
             + $"{open.Trained.Length} of {open.Participants.Length} trained, {open.Dropped.Length} out"
-            + Lead(". Not connected: ", string.Join(", ", open.NotConnected));
+            + PrefixIfNotEmpty(". Not connected: ", string.Join(", ", open.NotConnected));
 
     /// <summary>One line for <c>job watch</c>.</summary>
     public static string WriteLine(CommittedRound round)
@@ -24,37 +24,37 @@ public static class RoundText
         [
             $"Round {round.Round} is committed: {round.Included.Length} hospitals in",
             $"{round.Dropped.Length} out",
-            Lead("step ", NameStep(round)),
+            PrefixIfNotEmpty("step ", FormatStep(round)),
             DescribeFailures(round),
-            Lead("loss ", WriteLoss(round)),
+            PrefixIfNotEmpty("loss ", FormatLoss(round)),
             round.Tested ?? "",
-            WriteDuration(round),
+            FormatDuration(round),
         ];
-        return Join(parts);
+        return JoinNonEmpty(parts);
     }
 
     /// <summary>The text of <c>rounds show</c>.</summary>
-    public static string WritePage(CommittedRound round)
+    public static string FormatPage(CommittedRound round)
     {
         var dropped = string.Join(", ", round.Dropped.Select(drop => $"{drop.Hospital} ({drop.Reason})"));
-        var loss = round.Loss is null ? "unknown" + Lead(", because ", DescribeFailures(round)) : WriteLoss(round);
+        var loss = round.Loss is null ? "unknown" + PrefixIfNotEmpty(", because ", DescribeFailures(round)) : FormatLoss(round);
         string[] lines =
         [
             $"Round {round.Round} of {round.Job}, attempt {round.Attempt}, {(round.Guarded ? "guarded" : "direct")}",
             $"In:       {string.Join(", ", round.Included)}",
             $"Out:      {(round.Dropped.IsEmpty ? "none" : dropped)}",
             round.Step is null ? "" : $"Loss:     {loss}",
-            Lead("Tested:   ", round.Tested ?? ""),
+            PrefixIfNotEmpty("Tested:   ", round.Tested ?? ""),
             $"Up:       {round.BytesUp} bytes",
             $"Down:     {round.BytesDown} bytes",
-            $"Took:     {WriteDuration(round)}",
-            Lead("Model:    ", round.WeightsSha256 ?? ""),
+            $"Took:     {FormatDuration(round)}",
+            PrefixIfNotEmpty("Model:    ", round.WeightsSha256 ?? ""),
         ];
         return string.Join('\n', lines.Where(line => line.Length > 0));
     }
 
     /// <summary>The table of <c>rounds list</c>.</summary>
-    public static string WriteTable(RoundListing listing)
+    public static string FormatTable(RoundListing listing)
     {
         var committed = listing.Rounds.Select(round => (round.Round, round.Attempt, Cells: ListCells(round)));
         var failed = listing.FailedAttempts.Select(attempt => (attempt.Round, attempt.Attempt,
@@ -69,7 +69,7 @@ public static class RoundText
     public static string DescribeFailures(CommittedRound round) =>
         round.Failed > 0 ? $"training failed at {round.Failed} of {round.Included.Length} hospitals" : "";
 
-    public static string WriteGrid(RoundGrid grid)
+    public static string FormatGrid(RoundGrid grid)
     {
         if (grid.Hidden)
             return UnderReview;
@@ -79,7 +79,7 @@ public static class RoundText
         var rows = grid.Hospitals.Select(hospital => (string[])
         [
             hospital,
-            string.Concat(columns.Select(column => Mark(column, hospital))),
+            string.Concat(columns.Select(column => GetGridSymbol(column, hospital))),
             columns.Select(column => column.Missing.GetValueOrDefault(hospital)).LastOrDefault(why => why is not null)
                 ?? "",
         ]);
@@ -87,7 +87,7 @@ public static class RoundText
             + TerminalTable.Of(["HOSPITAL", $"ROUNDS {columns[0].Round} TO {columns[^1].Round}", "LAST REASON"], rows);
     }
 
-    private static char Mark(RoundGrid.Attempt column, string hospital)
+    private static char GetGridSymbol(RoundGrid.Attempt column, string hospital)
     {
         if (column.Missing.ContainsKey(hospital))
             return 'x';
@@ -98,20 +98,20 @@ public static class RoundText
     [
         $"{round.Included.Length}",
         $"{round.Dropped.Length}",
-        WriteLoss(round),
-        Join(["committed", Lead("model ", round.WeightsSha256?[..12] ?? ""), DescribeFailures(round)]),
+        FormatLoss(round),
+        JoinNonEmpty(["committed", PrefixIfNotEmpty("model ", round.WeightsSha256?[..12] ?? ""), DescribeFailures(round)]),
     ];
 
-    private static string NameStep(CommittedRound round) =>
+    private static string FormatStep(CommittedRound round) =>
         round.Iteration == 0 ? round.Step ?? "" : $"{round.Step ?? "train"} {round.Iteration}";
 
-    private static string WriteLoss(CommittedRound round) =>
+    private static string FormatLoss(CommittedRound round) =>
         round.Loss?.ToString("F4", CultureInfo.InvariantCulture) ?? "";
 
-    private static string WriteDuration(CommittedRound round) =>
+    private static string FormatDuration(CommittedRound round) =>
         string.Create(CultureInfo.InvariantCulture, $"{round.DurationMs / 1000:F1} s");
 
-    private static string Lead(string prefix, string text) => text.Length == 0 ? "" : prefix + text;
+    private static string PrefixIfNotEmpty(string prefix, string text) => text.Length == 0 ? "" : prefix + text;
 
-    private static string Join(string[] parts) => string.Join(", ", parts.Where(part => part.Length > 0));
+    private static string JoinNonEmpty(string[] parts) => string.Join(", ", parts.Where(part => part.Length > 0));
 }

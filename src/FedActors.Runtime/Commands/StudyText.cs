@@ -11,7 +11,7 @@ namespace FedActors.Runtime.Commands;
 internal static class StudyText
 {
     /// <summary>The first line of <c>study propose</c>, <c>amend</c> and <c>retract</c>.</summary>
-    public static string WriteProposal(OperatorRequest.ProposeStudy request, StudyDetails study)
+    public static string FormatProposal(OperatorRequest.ProposeStudy request, StudyDetails study)
     {
         var plan = JsonSerializer.Deserialize<SignedStudy>(request.Signed, StudyJson.Options)!.Plan;
         var outcome = plan switch
@@ -25,7 +25,7 @@ internal static class StudyText
     }
 
     /// <summary>The text of <c>datasets show</c>.</summary>
-    public static string Write(DatasetDetails dataset)
+    public static string Format(DatasetDetails dataset)
     {
         var heading = $"Dataset {dataset.Name} at {string.Join(", ", dataset.Hospitals)}";
         var lines = dataset.Dictionary.TrimEnd().Split('\n').Select(UntrustedText.Safe).Concat(dataset.Differences);
@@ -44,12 +44,12 @@ internal static class StudyText
     public static IEnumerable<string> ListLines(DatasetListing listing)
     {
         var datasets = listing.Datasets;
-        var rows = datasets.Select(string[] (one) =>
-            [UntrustedText.Safe(one.Name), $"{one.Columns.Length}", string.Join(", ", one.Hospitals)]);
+        var rows = datasets.Select(string[] (item) =>
+            [UntrustedText.Safe(item.Name), $"{item.Columns.Length}", string.Join(", ", item.Hospitals)]);
         yield return datasets.IsEmpty
             ? "No hospital offers a dataset."
             : TerminalTable.Of(["DATASET", "COLUMNS", "HOSPITALS"], rows);
-        if (datasets.DistinctBy(one => one.Name).Count() < datasets.Length)
+        if (datasets.DistinctBy(item => item.Name).Count() < datasets.Length)
             yield return "A dataset on several lines has different dictionaries. 'datasets show' names the columns.";
         if (!listing.NotHeard.IsEmpty)
             yield return $"Not heard: {string.Join(", ", listing.NotHeard)}.";
@@ -89,7 +89,7 @@ internal static class StudyText
     }
 
     private static string ListNames(ImmutableArray<NamedExpression> definitions) =>
-        UntrustedText.Safe(string.Join(", ", definitions.Select(one => one.Name).DefaultIfEmpty("none")));
+        UntrustedText.Safe(string.Join(", ", definitions.Select(expression => expression.Name).DefaultIfEmpty("none")));
 
     private static string Explain(StudyStatus.Approval approval)
     {

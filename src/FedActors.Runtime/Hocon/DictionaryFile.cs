@@ -41,7 +41,7 @@ public static class DictionaryFile
 
         string WriteEntry(DeclaredColumn entry)
         {
-            var line = HoconWriter.WriteLine(entry.Name, Describe(entry));
+            var line = HoconWriter.FormatLine(entry.Name, Describe(entry));
             if (questions?.GetValueOrDefault(entry.Name) is { } question)
                 return $"  # {question.ReplaceLineEndings(" ")}\n  # {line}\n";
             return $"  {line}\n";
@@ -57,7 +57,7 @@ public static class DictionaryFile
             var inPlace = read(owner.Section(Key));
             return () => inPlace;
         }
-        var file = owner.Filled(Key, "The name of the dictionary is empty.", "Name its file.");
+        var file = owner.NonEmptyText(Key, "The name of the dictionary is empty.", "Name its file.");
         var path = Path.Combine(owner.Folder, file);
         return () => Read(path, read);
     }
@@ -76,11 +76,11 @@ public static class DictionaryFile
             ["minimum"] = column.Minimum,
             ["maximum"] = column.Maximum,
             ["step"] = column.Step,
-            ["values"] = HoconWriter.List(column.Values),
+            ["values"] = HoconWriter.CreateList(column.Values),
             ["order"] = column.IsOrderGuessed ? "guessed" : null,
-            ["missing"] = HoconWriter.List(column.Missing),
+            ["missing"] = HoconWriter.CreateList(column.Missing),
             ["label"] = column.Label,
-            ["labels"] = HoconWriter.List(column.Labels),
+            ["labels"] = HoconWriter.CreateList(column.Labels),
             ["encoder"] = column.Encoder,
         };
         return new JsonObject(keys.Where(key => $"{key.Value}" is not ("" or "[]")));

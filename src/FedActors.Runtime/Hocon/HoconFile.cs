@@ -11,11 +11,11 @@ public static class HoconFile
     /// <exception cref="FaultException">The text is not HOCON, or it uses a form that FedActors refuses.</exception>
     public static Config Parse(string text, string source)
     {
-        if (HoconStructure.FirstFault(text) is { } fault)
+        if (HoconStructure.FindFirstFault(text) is { } fault)
             throw new FaultException(new Fault(fault.Number, fault.What, $"{source}, line {fault.Line}", fault.Fix));
         try
         {
-            return ConfigurationFactory.ParseString(HoconStructure.Parsable(text));
+            return ConfigurationFactory.ParseString(HoconStructure.ReplaceCommasAfterSections(text));
         }
         // Akka's parser has no exception type of its own. It throws these types for malformed text.
         catch (Exception e)

@@ -32,7 +32,7 @@ public sealed class HoconReader : ISectionReader
     private readonly string _path;
     private readonly List<Fault> _faults;
     private readonly Dictionary<string, HoconValue> _values = new(StringComparer.Ordinal);
-    private readonly SortedSet<string> _asked = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _requestedKeys = new(StringComparer.Ordinal);
     private readonly Dictionary<string, HoconReader> _sections = new(StringComparer.Ordinal);
 
     // True if the section's key holds a value instead of a section. Only that is reported, not each missing key.
@@ -47,7 +47,7 @@ public sealed class HoconReader : ISectionReader
             return;
         if (!value.IsObject())
         {
-            Report(InputFaults.WrongType, $"'{Show(value)}' is not a section.",
+            Report(InputFaults.WrongType, $"'{FormatForFault(value)}' is not a section.",
                 "", "Write { ... }.");
             _isMisplaced = true;
             return;
@@ -72,7 +72,7 @@ public sealed class HoconReader : ISectionReader
     {
         foreach (var key in Of(config.Root.AtKey("root"), "root", file, []).Keys.Except([section, .. others]))
         {
-            var suggestion = ReferenceConfig.PathTo(key, section) ?? SpellingSuggestion.Of(key, [section]);
+            var suggestion = ReferenceConfig.PathTo(key, section) ?? SpellingSuggestion.FindClosest(key, [section]);
             var hint = suggestion is null ? "" : $"Did you mean '{suggestion}'? ";
             faults.Add(new Fault(InputFaults.UnknownKey, $"'{key}' is not a known key.", $"{file}: {key}",
                 $"{hint}A {section} file has only one section: {section} {{ ... }}."));
@@ -86,10 +86,10 @@ public sealed class HoconReader : ISectionReader
     public IReadOnlyList<string> KeysAsWritten => [.. _values.Keys];
 
     /// <summary>The keys that nobody has asked for, sorted by name.</summary>
-    public IReadOnlyList<string> UnreadKeys => [.. Keys.Where(key => !_asked.Contains(key))];
+    public IReadOnlyList<string> UnreadKeys => [.. Keys.Where(key => !_requestedKeys.Contains(key))];
 
     /// <summary>The path of this section or of one of its keys.</summary>
-    public string PathOf(string key = "") => key.Length == 0 ? _path : $"{_path}.{key}";
+    public string GetPath(string key = "") => key.Length == 0 ? _path : $"{_path}.{key}";
 
     /// <summary>The file of this section, as faults name it.</summary>
     public string File => _file;
@@ -99,7 +99,7 @@ public sealed class HoconReader : ISectionReader
 
     public bool Has(string key)
     {
-        _asked.Add(key);
+        _requestedKeys.Add(key);
         return _values.TryGetValue(key, out var value) && !value.IsEmpty;
     }
 
@@ -111,11 +111,11 @@ public sealed class HoconReader : ISectionReader
 
     public string Text(string key, string? otherwise = null)
     {
-        if (!Find(key, otherwise is not null, out var value))
+        if (!TryGetValue(key, otherwise is not null, out var value))
             return otherwise ?? "";
         if (IsText(value))
             return value.GetString();
-        Report(InputFaults.WrongType, $"'{Show(value)}' is not a text.",
+        Report(InputFaults.WrongType, $"'{FormatForFault(value)}' is not a text.",
             key, "Write one word or a text in quotes.");
         return otherwise ?? "";
     }
@@ -126,7 +126,7 @@ public sealed class HoconReader : ISectionReader
 
     /// <summary>A text that must not be empty.</summary>
     /// <param name="what">The fault if the text is empty.</param>
-    public string Filled(string key, string what, string fix)
+    public string NonEmptyText(string key, string what, string fix)
     {
         var text = Text(key);
         if (text.Length == 0 && !IsFaulty(key))
@@ -143,12 +143,12 @@ public sealed class HoconReader : ISectionReader
         // A missing key or a wrong type already has its fault.
         if (!Has(key) || IsFaulty(key))
             return names.First();
-        if (RemovedSettings.FindSuccessor(PathOf(key), text) is { } successor)
+        if (RemovedSettings.FindSuccessor(GetPath(key), text) is { } successor)
         {
             Report(InputFaults.UnknownName, $"'{text}' was removed from FedActors.", key, successor);
             return names.First();
         }
-        var nearest = SpellingSuggestion.Of(text, names);
+        var nearest = SpellingSuggestion.FindClosest(text, names);
         Report(InputFaults.UnknownName, $"'{text}' is not an accepted value.",
             key, (nearest is null ? "" : $"Did you mean '{nearest}'? ") + "Accepted values: "
                 + $"{string.Join(", ", names)}.");
@@ -156,21 +156,21 @@ public sealed class HoconReader : ISectionReader
     }
 
     public long Integer(string key, long minimum, long maximum, long? otherwise = null) =>
-        InRange(key, "a whole number", minimum, maximum, otherwise);
+        ReadInRange(key, "a whole number", minimum, maximum, otherwise);
 
     public double Number(string key, double minimum, double maximum, double? otherwise = null) =>
-        InRange(key, "a number", minimum, maximum, otherwise);
+        ReadInRange(key, "a number", minimum, maximum, otherwise);
 
     public bool Switch(string key, bool? otherwise = null)
     {
-        if (!Find(key, otherwise is not null, out var value))
+        if (!TryGetValue(key, otherwise is not null, out var value))
             return otherwise ?? false;
         switch (IsText(value) ? value.GetString() : "")
         {
             case "on" or "true" or "yes": return true;
             case "off" or "false" or "no": return false;
             default:
-                Report(InputFaults.WrongType, $"'{Show(value)}' is neither on nor off.",
+                Report(InputFaults.WrongType, $"'{FormatForFault(value)}' is neither on nor off.",
                     key, "Write on or off.");
                 return otherwise ?? false;
         }
@@ -178,17 +178,17 @@ public sealed class HoconReader : ISectionReader
 
     public TimeSpan Duration(string key, TimeSpan minimum, TimeSpan maximum, TimeSpan? otherwise = null)
     {
-        if (!Find(key, otherwise is not null, out var value))
+        if (!TryGetValue(key, otherwise is not null, out var value))
             return otherwise ?? minimum;
-        if (!IsText(value) || DurationOf(value.GetString().Trim()) is not { } duration)
+        if (!IsText(value) || ParseDuration(value.GetString().Trim()) is not { } duration)
         {
-            Report(InputFaults.WrongType, $"'{Show(value)}' is not a duration.",
+            Report(InputFaults.WrongType, $"'{FormatForFault(value)}' is not a duration.",
                 key, "Write a number with a unit, for example 500ms, 60s, 5m or 1h.");
             return otherwise ?? minimum;
         }
         if (duration >= minimum && duration <= maximum)
             return duration;
-        Report(InputFaults.ValueOutOfRange, $"{Show(value)} is out of range.",
+        Report(InputFaults.ValueOutOfRange, $"{FormatForFault(value)} is out of range.",
             key, $"Write a duration from {minimum.TotalSeconds:R}s to {maximum.TotalSeconds:R}s.");
         return duration < minimum ? minimum : maximum;
     }
@@ -209,13 +209,13 @@ public sealed class HoconReader : ISectionReader
     /// <summary>A list of texts. A missing list reads as empty.</summary>
     public IReadOnlyList<string> Texts(string key)
     {
-        if (!Find(key, true, out var value))
+        if (!TryGetValue(key, true, out var value))
             return [];
         if (_file == Notebook && IsText(value))
             return [value.GetString()];
         if (IsList(value) && value.GetArray().All(IsText))
             return [.. value.GetArray().Select(item => item.GetString())];
-        Report(InputFaults.WrongType, $"'{Show(value)}' is not a list.", key, "Write [a, b, c].");
+        Report(InputFaults.WrongType, $"'{FormatForFault(value)}' is not a list.", key, "Write [a, b, c].");
         return [];
     }
 
@@ -260,9 +260,9 @@ public sealed class HoconReader : ISectionReader
     /// <summary>A section within this one. A missing section reads as empty.</summary>
     public HoconReader Section(string key)
     {
-        _asked.Add(key);
+        _requestedKeys.Add(key);
         if (!_sections.TryGetValue(key, out var section))
-            _sections.Add(key, section = new HoconReader(_values.GetValueOrDefault(key), _file, PathOf(key), _faults));
+            _sections.Add(key, section = new HoconReader(_values.GetValueOrDefault(key), _file, GetPath(key), _faults));
         return section;
     }
 
@@ -276,7 +276,7 @@ public sealed class HoconReader : ISectionReader
         var entries = _values[key].GetArray();
         if (!entries.All(entry => entry.IsObject()))
             return [];
-        return [.. entries.Select((entry, i) => new HoconReader(entry, _file, $"{PathOf(key)}[{i + 1}]", _faults))];
+        return [.. entries.Select((entry, i) => new HoconReader(entry, _file, $"{GetPath(key)}[{i + 1}]", _faults))];
     }
 
     /// <summary>The whole section as a tree of texts, for <see cref="HoconWriter"/>.</summary>
@@ -290,7 +290,7 @@ public sealed class HoconReader : ISectionReader
             else if (Entries(key) is [_, ..] entries)
                 tree[key] = new JsonArray([.. entries.Select(entry => entry.ToTree())]);
             else if (IsList(_values[key]))
-                tree[key] = HoconWriter.List(Cells(key));
+                tree[key] = HoconWriter.CreateList(Cells(key));
             else
                 tree[key] = Text(key);
         }
@@ -300,14 +300,14 @@ public sealed class HoconReader : ISectionReader
     /// <summary>
     /// Whether this key has a fault. Then its value is only a default, and no further fault should be reported.
     /// </summary>
-    public bool IsFaulty(string key) => _faults.Any(fault => fault.Where == $"{_file}: {PathOf(key)}");
+    public bool IsFaulty(string key) => _faults.Any(fault => fault.Where == $"{_file}: {GetPath(key)}");
 
     /// <summary>Adds a fault about one of this section's keys, or about a key below it.</summary>
     /// <param name="key">Empty for the section itself.</param>
     /// <exception cref="FaultException">The limit of faults is reached.</exception>
     public void Report(FaultNumber number, string what, string key, string fix)
     {
-        _faults.Add(new Fault(number, what, $"{_file}: {PathOf(key)}", fix));
+        _faults.Add(new Fault(number, what, $"{_file}: {GetPath(key)}", fix));
         if (_faults.Count >= MaxFaults)
             throw new FaultException(_faults);
     }
@@ -317,27 +317,27 @@ public sealed class HoconReader : ISectionReader
     {
         foreach (var key in UnreadKeys)
         {
-            if (RemovedSettings.FindSuccessor(PathOf(key)) is { } successor)
+            if (RemovedSettings.FindSuccessor(GetPath(key)) is { } successor)
             {
                 Report(InputFaults.UnknownKey, $"'{key}' was removed from FedActors.", key, successor);
                 continue;
             }
-            var nearest = SpellingSuggestion.Of(key, _asked) ?? ReferenceConfig.PathTo(key, _path.Split('.')[0]);
+            var nearest = SpellingSuggestion.FindClosest(key, _requestedKeys) ?? ReferenceConfig.PathTo(key, _path.Split('.')[0]);
             Report(InputFaults.UnknownKey, $"'{key}' is not a known key.",
-                key, nearest is null ? $"Known keys: {string.Join(", ", _asked)}." : $"Did you mean '{nearest}'?");
+                key, nearest is null ? $"Known keys: {string.Join(", ", _requestedKeys)}." : $"Did you mean '{nearest}'?");
         }
     }
 
-    private T InRange<T>(string key, string kind, T minimum, T maximum, T? otherwise) where T : struct, INumber<T>
+    private T ReadInRange<T>(string key, string kind, T minimum, T maximum, T? otherwise) where T : struct, INumber<T>
     {
-        if (!Find(key, otherwise is not null, out var value))
+        if (!TryGetValue(key, otherwise is not null, out var value))
             return otherwise ?? minimum;
         var fix = $"Write {kind} from {minimum} to {maximum}.";
         // A whole number may be spelled 5.0 or 1e6.
         var text = IsText(value) ? value.GetString() : "";
         if (!T.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) || !T.IsFinite(number))
         {
-            Report(InputFaults.WrongType, $"'{Show(value)}' is not {kind}.", key, fix);
+            Report(InputFaults.WrongType, $"'{FormatForFault(value)}' is not {kind}.", key, fix);
             return otherwise ?? minimum;
         }
         if (number < minimum || number > maximum)
@@ -345,7 +345,7 @@ public sealed class HoconReader : ISectionReader
         return T.Clamp(number, minimum, maximum);
     }
 
-    private bool Find(string key, bool optional, out HoconValue value)
+    private bool TryGetValue(string key, bool optional, out HoconValue value)
     {
         value = _values.GetValueOrDefault(key)!;
         if (Has(key))
@@ -363,7 +363,7 @@ public sealed class HoconReader : ISectionReader
 
     // Akka's reader takes a number without a unit as milliseconds, and "infinite" as -1. Here a unit is required,
     // because a deadline that is wrong by a factor of 1,000 is noticed too late.
-    private static TimeSpan? DurationOf(string text)
+    private static TimeSpan? ParseDuration(string text)
     {
         var digits = text.Length - text.TrimStart([.. "0123456789."]).Length;
         if (digits == 0 || !double.TryParse(text[..digits], out var amount))
@@ -380,7 +380,7 @@ public sealed class HoconReader : ISectionReader
         return unit?.TotalDays * amount <= 1e6 ? unit * amount : null;
     }
 
-    private static string Show(HoconValue value)
+    private static string FormatForFault(HoconValue value)
     {
         var text = value switch
         {

@@ -30,25 +30,25 @@ public static partial class HoconStructure
     [GeneratedRegex("""(?<other>\"{3}[\s\S]*?\"{3}|"(\\.|[^"\\\n])*"|(\#|//).*)|(?<end>\}[ \t]*),""")]
     private static partial Regex CommaAfterSection();
 
-    private const string Split = "Split the file, or move long lists into files of their own.";
+    private const string SplitAdvice = "Split the file, or move long lists into files of their own.";
 
     /// <summary>The first fault, or null if Akka's parser can safely read the text.</summary>
-    public static TextFault? FirstFault(string text) => FirstFault(text, MaxLevels);
+    public static TextFault? FindFirstFault(string text) => FirstFault(text, MaxLevels);
 
     /// <summary>The text with a new line in place of each comma after a section. Both mean the same, but Akka's parser
     /// refuses the comma.</summary>
-    internal static string Parsable(string text) => CommaAfterSection().Replace(text, match =>
+    internal static string ReplaceCommasAfterSections(string text) => CommaAfterSection().Replace(text, match =>
         match.Groups["other"].Success ? match.Value : $"{match.Groups["end"].Value}\n");
 
     internal static TextFault? FirstFault(string text, int maxLevels)
     {
         if (text.Length > MaxCharacters)
             return new TextFault(RuntimeFaults.ConfigTooLarge, 1,
-                $"The text has more than {MaxCharacters:#,0} characters.", Split);
+                $"The text has more than {MaxCharacters:#,0} characters.", SplitAdvice);
         return new Scanner(text, maxLevels).FindFault();
     }
 
-    /// <summary>Reads a configuration file, but never more than <see cref="FirstFault(string)"/> needs to refuse it.
+    /// <summary>Reads a configuration file, but never more than <see cref="FindFirstFault(string)"/> needs to refuse it.
     /// </summary>
     /// <param name="number">The fault's number if the file cannot be read.</param>
     /// <param name="fix">The fault's advice.</param>
@@ -71,18 +71,18 @@ public static partial class HoconStructure
     // The position within one "key = value" or "key { ... }".
     private enum ParseState { Start, Key, Sign, Value, Closed }
 
-    private static TextFault Unclosed(int line, string what) =>
+    private static TextFault CreateUnclosedFault(int line, string what) =>
         new(RuntimeFaults.JobFileUnreadable, line, what, "Add the missing bracket or quote, or remove the extra one.");
 
-    private static bool IsBesideNoName(string text, int dot) =>
+    private static bool IsDotWithoutName(string text, int dot) =>
         dot == 0 || " \t\r\n{},.".Contains(text[dot - 1], StringComparison.Ordinal)
         || dot + 1 == text.Length || " \t\r\n{}=:,.".Contains(text[dot + 1], StringComparison.Ordinal);
 
     // Akka's parser would take the next section as the value, and nest without end.
-    private static TextFault WithoutValue(int line) =>
-        NotHocon(line, "a key has no value", "Write 'key = value' or 'key { ... }'.");
+    private static TextFault CreateMissingValueFault(int line) =>
+        CreateSyntaxFault(line, "a key has no value", "Write 'key = value' or 'key { ... }'.");
 
-    private static TextFault NotHocon(int line, string what, string fix) =>
+    private static TextFault CreateSyntaxFault(int line, string what, string fix) =>
         new(RuntimeFaults.JobFileUnreadable, line, $"The text is not HOCON: {what}.", fix);
 
     private static bool IsInclude(ReadOnlySpan<char> text)
@@ -94,18 +94,18 @@ public static partial class HoconStructure
             || what.StartsWith("classpath(") || what.StartsWith("required(");
     }
 
-    private static int EndOf(string text, int from, string mark)
+    private static int IndexOfOrEnd(string text, int from, string mark)
     {
-        var at = text.IndexOf(mark, from, StringComparison.Ordinal);
-        return at < 0 ? text.Length : at;
+        var index = text.IndexOf(mark, from, StringComparison.Ordinal);
+        return index < 0 ? text.Length : index;
     }
 
-    private static int EndOfQuoted(string text, int from)
+    private static int FindClosingQuote(string text, int from)
     {
-        var at = from;
-        while (at < text.Length && text[at] is not ('"' or '\n'))
-            at += text[at] == '\\' ? 2 : 1;
-        return Math.Min(at, text.Length);
+        var index = from;
+        while (index < text.Length && text[index] is not ('"' or '\n'))
+            index += text[index] == '\\' ? 2 : 1;
+        return Math.Min(index, text.Length);
     }
 
     // Reads a text once. Each method takes the character at _index, and returns its fault or null.
@@ -133,8 +133,8 @@ public static partial class HoconStructure
                     return fault;
             }
             if (_openBrackets.TryPop(out var unclosed))
-                return Unclosed(unclosed.Line, $"A '{unclosed.Mark}' is not closed.");
-            return _state == ParseState.Key ? WithoutValue(_line) : null;
+                return CreateUnclosedFault(unclosed.Line, $"A '{unclosed.Mark}' is not closed.");
+            return _state == ParseState.Key ? CreateMissingValueFault(_line) : null;
         }
 
         private TextFault? Take(char c) => c switch
@@ -153,12 +153,12 @@ public static partial class HoconStructure
             ',' => TakeComma(),
             // Akka's parser would hang.
             '!' or '$' or '&' or '*' or '?' or '@' or '\\' or '^' or '`' or '=' or ':' when IsInList =>
-                NotHocon(_line, $"a list has a '{c}' without quotes", "Put the value in quotes."),
+                CreateSyntaxFault(_line, $"a list has a '{c}' without quotes", "Put the value in quotes."),
             '=' or ':' => TakeSign(c),
             ' ' or '\t' => null,
             '\r' when Rest.StartsWith("\r\n") => null,
             _ when char.IsWhiteSpace(c) || char.IsControl(c) =>
-                NotHocon(_line, $"it has an invisible character (U+{(int)c:X4})",
+                CreateSyntaxFault(_line, $"it has an invisible character (U+{(int)c:X4})",
                     "Replace the character with a space, or put the value in quotes."),
             '"' => TakeLetter(c) ?? SkipQuoted(),
             _ => TakeLetter(c),
@@ -176,17 +176,17 @@ public static partial class HoconStructure
 
         private TextFault? SkipComment()
         {
-            _index = EndOf(text, _index, "\n") - 1;
+            _index = IndexOfOrEnd(text, _index, "\n") - 1;
             return null;
         }
 
         private TextFault? Open(char mark)
         {
             if (mark == '[' && !IsInList && _state != ParseState.Sign)
-                return NotHocon(_line, "a list does not follow 'key ='", "Write 'key = [ ... ]'.");
+                return CreateSyntaxFault(_line, "a list does not follow 'key ='", "Write 'key = [ ... ]'.");
             if (mark == '{' && !IsInList
                 && (_state == ParseState.Value || (_state == ParseState.Start && _openBrackets.Count > 0)))
-                return NotHocon(_line, "a section has no key", "Write 'key { ... }'.");
+                return CreateSyntaxFault(_line, "a section has no key", "Write 'key { ... }'.");
             // A section may follow its key without '='.
             if (mark == '{')
                 _keys++;
@@ -200,11 +200,11 @@ public static partial class HoconStructure
         private TextFault? Close(char mark)
         {
             if (!_openBrackets.TryPop(out var opened))
-                return Unclosed(_line, $"A '{mark}' closes nothing.");
+                return CreateUnclosedFault(_line, $"A '{mark}' closes nothing.");
             if ((opened.Mark == '{') != (mark == '}'))
-                return Unclosed(_line, $"A '{mark}' cannot close the '{opened.Mark}' of line {opened.Line}.");
+                return CreateUnclosedFault(_line, $"A '{mark}' cannot close the '{opened.Mark}' of line {opened.Line}.");
             if (mark == '}' && _state == ParseState.Key)
-                return WithoutValue(_line);
+                return CreateMissingValueFault(_line);
             _levels -= 1 + opened.Dots;
             _dots = opened.Dots;
             _state = mark == '}' ? ParseState.Closed : ParseState.Value;
@@ -216,7 +216,7 @@ public static partial class HoconStructure
             if (IsInList)
                 _keys++;
             else if (_state == ParseState.Key)
-                return WithoutValue(_line);
+                return CreateMissingValueFault(_line);
             else
                 _state = ParseState.Start;
             return null;
@@ -225,7 +225,7 @@ public static partial class HoconStructure
         private TextFault? TakeSign(char sign)
         {
             if (_state != ParseState.Key)
-                return NotHocon(_line, $"a '{sign}' does not follow a key",
+                return CreateSyntaxFault(_line, $"a '{sign}' does not follow a key",
                     $"If the '{sign}' belongs to a value, put the value in quotes.");
             _keys++;
             _state = ParseState.Sign;
@@ -236,8 +236,8 @@ public static partial class HoconStructure
         {
             if (IsInList)
                 return null;
-            if (letter == '.' && !IsInValue && IsBesideNoName(text, _index))
-                return NotHocon(_line, "a dot in a key has no name before or after it", "Write 'section.key'.");
+            if (letter == '.' && !IsInValue && IsDotWithoutName(text, _index))
+                return CreateSyntaxFault(_line, "a dot in a key has no name before or after it", "Write 'section.key'.");
             if (_state is ParseState.Start or ParseState.Closed)
                 _dots = 0;
             _state = IsInValue ? ParseState.Value : ParseState.Key;
@@ -251,10 +251,10 @@ public static partial class HoconStructure
         {
             var mark = Rest.StartsWith("\"\"\"") ? "\"\"\"" : "\"";
             if (mark.Length == 3 && _state == ParseState.Key && !IsInList)
-                return NotHocon(_line, "a key has three quotes", "Write the key with one quote, or none.");
-            var end = mark.Length == 3 ? EndOf(text, _index + 3, mark) : EndOfQuoted(text, _index + 1);
+                return CreateSyntaxFault(_line, "a key has three quotes", "Write the key with one quote, or none.");
+            var end = mark.Length == 3 ? IndexOfOrEnd(text, _index + 3, mark) : FindClosingQuote(text, _index + 1);
             if (end >= text.Length || (mark.Length == 1 && text[end] == '\n'))
-                return Unclosed(_line, "A quote is not closed.");
+                return CreateUnclosedFault(_line, "A quote is not closed.");
             _line += text.AsSpan(_index, end - _index).Count('\n');
             _index = end + mark.Length - 1;
             return null;
@@ -267,7 +267,7 @@ public static partial class HoconStructure
                     $"More than {maxLevels} sections or lists are nested.", "Use fewer nested sections.");
             if (_keys > MaxKeys)
                 return new TextFault(RuntimeFaults.ConfigTooLarge, _line,
-                    $"The text has more than {MaxKeys:#,0} keys and list entries.", Split);
+                    $"The text has more than {MaxKeys:#,0} keys and list entries.", SplitAdvice);
             return null;
         }
     }

@@ -13,23 +13,23 @@ public static partial class HoconWriter
 
     /// <summary>The text of a file, with one key on each line.</summary>
     public static string Write(JsonObject settings) =>
-        string.Concat(settings.Select(setting => WriteSetting(setting) + "\n"));
+        string.Concat(settings.Select(setting => FormatSetting(setting) + "\n"));
 
     /// <summary>A section on one line.</summary>
-    public static string WriteLine(string key, JsonObject section) => $"{WriteText(key)} {WriteValue(section)}";
+    public static string FormatLine(string key, JsonObject section) => $"{FormatText(key)} {FormatValue(section)}";
 
     /// <summary>A list of texts, as a value in a tree of settings.</summary>
-    public static JsonArray List(IEnumerable<string> texts) => [.. texts.Select(text => (JsonNode)text)];
+    public static JsonArray CreateList(IEnumerable<string> texts) => [.. texts.Select(text => (JsonNode)text)];
 
     /// <summary>Each value of a tree of settings, with its whole path.</summary>
     public static IEnumerable<(string Key, string Value)> Flatten(JsonObject settings)
     {
         foreach (var (name, value) in settings)
         {
-            var key = WriteText(name);
+            var key = FormatText(name);
             if (value is not JsonObject { Count: > 0 } section)
             {
-                yield return (key, WriteValue(value!));
+                yield return (key, FormatValue(value!));
                 continue;
             }
             foreach (var inner in Flatten(section))
@@ -37,24 +37,24 @@ public static partial class HoconWriter
         }
     }
 
-    private static string WriteSetting(KeyValuePair<string, JsonNode?> setting)
+    private static string FormatSetting(KeyValuePair<string, JsonNode?> setting)
     {
-        var key = WriteText(setting.Key);
+        var key = FormatText(setting.Key);
         return setting.Value is JsonObject section
-            ? $"{key} {{{Indent(section.Select(WriteSetting))}}}"
-            : $"{key} = {WriteValue(setting.Value!)}";
+            ? $"{key} {{{Indent(section.Select(FormatSetting))}}}"
+            : $"{key} = {FormatValue(setting.Value!)}";
     }
 
     /// <summary>A key or a text, in quotes unless it is one word.</summary>
-    public static string WriteText(string key) => Word().IsMatch(key) ? key : Quote(key);
+    public static string FormatText(string key) => UnquotedWordRegex().IsMatch(key) ? key : Quote(key);
 
     /// <summary>A value, a list or a section, as it stands after a key.</summary>
-    public static string WriteValue(JsonNode value) => value switch
+    public static string FormatValue(JsonNode value) => value switch
     {
-        JsonObject entry => $"{{ {string.Join(", ", entry.Select(WriteSetting))} }}",
-        JsonArray list when list.Any(item => item is JsonObject) => $"[{Indent(list.Select(WriteValue!))}]",
-        JsonArray list => $"[{string.Join(", ", list.Select(WriteValue!))}]",
-        _ when Word().IsMatch($"{value}") || Number().IsMatch($"{value}") => $"{value}",
+        JsonObject entry => $"{{ {string.Join(", ", entry.Select(FormatSetting))} }}",
+        JsonArray list when list.Any(item => item is JsonObject) => $"[{Indent(list.Select(FormatValue!))}]",
+        JsonArray list => $"[{string.Join(", ", list.Select(FormatValue!))}]",
+        _ when UnquotedWordRegex().IsMatch($"{value}") || NumberRegex().IsMatch($"{value}") => $"{value}",
         _ => Quote($"{value}"),
     };
 
@@ -65,9 +65,9 @@ public static partial class HoconWriter
 
     // Matches a word that needs no quotes, such as "dp-auto". HOCON reserves "null" and "include".
     [GeneratedRegex(@"\A(?!null|include)[A-Za-z][A-Za-z0-9_-]*\z")]
-    private static partial Regex Word();
+    private static partial Regex UnquotedWordRegex();
 
     // Matches a decimal number, such as "-0.25".
     [GeneratedRegex(@"\A-?[0-9]+(\.[0-9]+)?\z")]
-    private static partial Regex Number();
+    private static partial Regex NumberRegex();
 }

@@ -21,10 +21,10 @@ public sealed record HostPort(string Host, int Port)
     /// <summary>Reads <c>host:port</c>. Null for any other text.</summary>
     public static HostPort? TryParse(string text)
     {
-        var at = text.LastIndexOf(':');
-        if (at > 0 && int.TryParse(text.AsSpan(at + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
-            && port is > 0 and <= 65535 && text[..at].All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-'))
-            return new HostPort(text[..at], port);
+        var index = text.LastIndexOf(':');
+        if (index > 0 && int.TryParse(text.AsSpan(index + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
+            && port is > 0 and <= 65535 && text[..index].All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-'))
+            return new HostPort(text[..index], port);
         return null;
     }
 

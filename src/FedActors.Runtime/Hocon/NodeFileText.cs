@@ -29,7 +29,7 @@ public static class NodeFileText
     /// <summary>The absolute path of the folder that a key of the section <c>node</c> names.</summary>
     public static string ReadFolder(HoconReader node, string key)
     {
-        var path = node.Filled(key, "The path is empty.",
+        var path = node.NonEmptyText(key, "The path is empty.",
             "Write a path. A relative path starts at this file's folder.");
         return Path.Combine(node.Folder, path);
     }
@@ -41,7 +41,7 @@ public static class NodeFileText
             throw new FaultException(new Fault(InputFaults.Usage, "An override must have the form node.KEY=VALUE.",
                 "--set", "Write, for example, --set node.hub.address=hub2.example.org:7071."));
         // An address or a path needs no quotes of its own.
-        var hocon = value is ['[' or '{' or '"', ..] ? value : HoconWriter.WriteValue(value);
+        var hocon = value is ['[' or '{' or '"', ..] ? value : HoconWriter.FormatValue(value);
         var setting = HoconFile.Parse($"{key} = {hocon}", $"--set {key}");
         if (fixedKeys.FirstOrDefault(setting.HasPath) is { } shared)
             throw new FaultException(new Fault(InputFaults.Usage,

@@ -12,7 +12,7 @@ public static class StorageSection
         var provider = EnumNames.Read<StorageProvider>(storage, "provider");
         var server = storage.Section("postgresql");
         var options = new PostgresOptions(
-            $"{server.File}: {server.PathOf()}", Needed("host"), (int)server.Integer("port", 1, 65535),
+            $"{server.File}: {server.GetPath()}", Needed("host"), (int)server.Integer("port", 1, 65535),
             Needed("database"), Needed("user"), server.FilePath("password-file"), server.Switch("tls"),
             server.FilePath("root-certificate"));
         if (Fault.MayHoldPassword(options.Host))
@@ -28,7 +28,7 @@ public static class StorageSection
         return provider == StorageProvider.Sqlite ? StorageOptions.Sqlite : new StorageOptions(provider, options);
 
         string Needed(string key) =>
-            server.Filled(key, "The value is empty.", "Write a value, or remove the key to use the default.");
+            server.NonEmptyText(key, "The value is empty.", "Write a value, or remove the key to use the default.");
     }
 
     // A path is a socket on this machine.

@@ -18,11 +18,11 @@ namespace FedActors.Runtime.Logs;
 public sealed partial class AkkaLogger : LoggerFactoryLogger
 {
     // Largest number of different lines whose repetitions are counted.
-    private const int Remembered = 1000;
+    private const int MaxTrackedLines = 1000;
 
     private const string QuotaKey = "fedactors.log-quota";
 
-    private readonly Dictionary<string, int> _times = [];
+    private readonly Dictionary<string, int> _repetitions = [];
     private readonly LogQuota? _quota = Context.System.Settings.Config.GetBoolean(QuotaKey) ? new LogQuota() : null;
     private readonly ILogger _log =
         Context.System.Settings.Setup.Get<LoggerFactorySetup>().Value.LoggerFactory.CreateLogger<ActorSystem>();
@@ -43,9 +43,9 @@ public sealed partial class AkkaLogger : LoggerFactoryLogger
             return;
         var line = new LogRecord(log.Timestamp, ReadLevel(log), log.LogSource, $"{log.Message}")
         {
-            Component = IsOfNetwork(log) ? LogRecord.AkkaComponent : ActorNames.FindInPath(log.LogSource),
+            Component = IsFromAkkaNetworking(log) ? LogRecord.AkkaComponent : ActorNames.FindInPath(log.LogSource),
         };
-        if (IsOfRemote(log))
+        if (IsFromAkkaRemote(log))
         {
             WriteShortened(line, log);
             return;
@@ -60,7 +60,7 @@ public sealed partial class AkkaLogger : LoggerFactoryLogger
     {
         var firstLine = fullLine.Message.Split('\n')[0].TrimEnd();
         var line = (fullLine with { Message = firstLine }).WithCause(log.Cause);
-        var times = Count($"{line.Level} {line.Message}");
+        var times = CountRepetition($"{line.Level} {line.Message}");
         if (times == 1)
             Write(line, log);
         else if (IsPowerOfTen(times))
@@ -86,25 +86,25 @@ public sealed partial class AkkaLogger : LoggerFactoryLogger
     };
 
     // Some of Akka.Remote's log sources have a name of their own instead of a class.
-    private static bool IsOfRemote(LogEvent line) =>
+    private static bool IsFromAkkaRemote(LogEvent line) =>
         line.LogSource.StartsWith("remoting", StringComparison.Ordinal)
             || line.LogClass.FullName!.StartsWith("Akka.Remote.", StringComparison.Ordinal);
 
-    private static bool IsOfNetwork(LogEvent line) => IsOfRemote(line)
+    private static bool IsFromAkkaNetworking(LogEvent line) => IsFromAkkaRemote(line)
         || line.LogSource.Contains("/system/endpointManager", StringComparison.Ordinal)
         || line.LogSource.StartsWith("Cluster", StringComparison.Ordinal)
         || line.LogClass.FullName!.StartsWith("Akka.Cluster.", StringComparison.Ordinal);
 
-    private int Count(string text)
+    private int CountRepetition(string text)
     {
-        if (_times.Count >= Remembered)
-            _times.Clear();
-        var kind = OfConnection().Replace(text, "");
-        return _times[kind] = _times.GetValueOrDefault(kind) + 1;
+        if (_repetitions.Count >= MaxTrackedLines)
+            _repetitions.Clear();
+        var kind = ConnectionDetailsRegex().Replace(text, "");
+        return _repetitions[kind] = _repetitions.GetValueOrDefault(kind) + 1;
     }
 
     // Matches a port or a connection id, such as the ":51234" in "10.0.0.5:51234", or "Id=3fa9". These are ignored in
     // counting, because a refused site reconnects from another port each time.
     [GeneratedRegex(@"(?<=[\d\]]):\d+|Id=[0-9a-f]+")]
-    private static partial Regex OfConnection();
+    private static partial Regex ConnectionDetailsRegex();
 }

@@ -27,14 +27,14 @@ public sealed class CertificateAuthority
 
     /// <summary>
     /// How long a members file and its certificates are valid by default, in days. The office signs a file every 90
-    /// days. So the warnings of <see cref="Certificates.Notice"/> begin only when it is five days late.
+    /// days. So the warnings of <see cref="Certificates.ExpiryWarningPeriod"/> begin only when it is five days late.
     /// </summary>
-    public const int FileDays = 125;
+    public const int DefaultValidityDays = 125;
 
     /// <summary>How long an invitation is valid by default, in days.</summary>
     public const int InvitationDays = 14;
 
-    private const string StateName = "office.json";
+    private const string StateFileName = "office.json";
 
     // Members pin the root's key, so it cannot be replaced. Its certificate therefore lasts 100 years.
     private static readonly TimeSpan RootLifetime = TimeSpan.FromDays(36_500);
@@ -72,7 +72,7 @@ public sealed class CertificateAuthority
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         KeyFiles.Write(Path.Combine(folder, RootKeyName), key, passphrase);
         var list = new MembersList(federation, Version: 0, now, now, hubs, HubsSince: now, [], [], [], [], []);
-        var root = Certificates.NewRoot($"{federation} office", key, now, RootLifetime);
+        var root = Certificates.CreateRoot($"{federation} office", key, now, RootLifetime);
         var office = new CertificateAuthority(folder, root, new OfficeState(list, []), clock);
         office.Save(office.State);
         return office;
@@ -83,7 +83,7 @@ public sealed class CertificateAuthority
     /// wrong.</exception>
     public static CertificateAuthority Open(string folder, Func<string?> askPassphrase, TimeProvider clock)
     {
-        var stored = MembershipJson.Read<Stored>(Path.Combine(folder, StateName), new Fault(
+        var stored = MembershipJson.Read<Stored>(Path.Combine(folder, StateFileName), new Fault(
             RuntimeFaults.IdentityUnreadable, "There is no federation in this folder.",
             folder, "Create a federation with 'fedactors office init', or name its folder with --office."));
         using var key = new KeyFiles(askPassphrase).Read(Path.Combine(folder, RootKeyName));
@@ -114,7 +114,7 @@ public sealed class CertificateAuthority
             throw new FaultException(fault);
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var publicKey = SigningPublicKey.Of(key);
-        using var certificate = Certificates.NewInvitation(name, publicKey, _root, _clock.GetUtcNow(), lifetime);
+        using var certificate = Certificates.CreateInvitation(name, publicKey, _root, _clock.GetUtcNow(), lifetime);
         var invitation = new InvitationFile(
             State.List.Federation, name, role, State.List.Hubs, Convert.ToBase64String(_root.RawData),
             Convert.ToBase64String(certificate.RawData), Convert.ToBase64String(key.ExportPkcs8PrivateKey()));
@@ -122,7 +122,7 @@ public sealed class CertificateAuthority
         Directory.CreateDirectory(folder);
         PrivateFile.WriteAllBytes(path, MembershipJson.Write(invitation), isFlushed: false);
         var invitationRecord = new OpenInvitation(
-            name, role, certificate.SerialNumber, Certificates.WriteKey(publicKey), certificate.NotAfter);
+            name, role, certificate.SerialNumber, Certificates.FormatKey(publicKey), certificate.NotAfter);
         Save(State.Invite(invitationRecord with { Identity = identity }));
         return path;
     }
@@ -144,7 +144,7 @@ public sealed class CertificateAuthority
         {
             if (state.HasGranted(request))
                 continue;
-            var refusal = state.CheckRequest(request, fingerprint, now) ?? FindRival(request, validRequests);
+            var refusal = state.CheckRequest(request, fingerprint, now) ?? FindDuplicateUseFault(request, validRequests);
             if (refusal is null)
                 state = state.Admit(request, now);
             var member = refusal is null ? state.List.Find(request.Name) : null;
@@ -195,7 +195,7 @@ public sealed class CertificateAuthority
         return MembersFile.Sign(list, _root, key);
     }
 
-    private static Fault? FindRival(JoinRequest request, List<JoinRequest> validRequests)
+    private static Fault? FindDuplicateUseFault(JoinRequest request, List<JoinRequest> validRequests)
     {
         if (!validRequests.Any(other => other.Serial == request.Serial && other.Key != request.Key))
             return null;
@@ -210,14 +210,14 @@ public sealed class CertificateAuthority
         var key = Certificates.ParseKey(member.Key);
         var from = member.Since < now ? member.Since : now;
         var isHub = member.Role == Role.Hub;
-        using var certificate = Certificates.NewLeaf(member.Name, key, isHub, _root, from, expires - from);
+        using var certificate = Certificates.CreateLeaf(member.Name, key, isHub, _root, from, expires - from);
         return member with { Certificate = Convert.ToBase64String(certificate.RawData) };
     }
 
     private void Save(OfficeState state)
     {
         var stored = new Stored(Convert.ToBase64String(_root.RawData), state);
-        PrivateFile.WriteAllBytes(Path.Combine(_folder, StateName), MembershipJson.Write(stored), isFlushed: true);
+        PrivateFile.WriteAllBytes(Path.Combine(_folder, StateFileName), MembershipJson.Write(stored), isFlushed: true);
         State = state;
     }
 

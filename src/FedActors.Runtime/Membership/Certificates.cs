@@ -20,12 +20,12 @@ public static class Certificates
     public const string ClientUsage = "1.3.6.1.5.5.7.3.2";
 
     /// <summary>A warning is shown when the members file expires within this time.</summary>
-    public static readonly TimeSpan Notice = TimeSpan.FromDays(30);
+    public static readonly TimeSpan ExpiryWarningPeriod = TimeSpan.FromDays(30);
 
     /// <summary>
     /// A certificate is valid from this long before it was made. So a machine whose clock is behind accepts it at once.
     /// </summary>
-    public static readonly TimeSpan Slack = TimeSpan.FromHours(1);
+    public static readonly TimeSpan ClockSkewTolerance = TimeSpan.FromHours(1);
 
     private const string InvitationUnit = "OU=invitation";
 
@@ -49,7 +49,7 @@ public static class Certificates
         }
     }
 
-    public static X509Certificate2 NewRoot(string name, ECDsa key, DateTimeOffset now, TimeSpan lifetime)
+    public static X509Certificate2 CreateRoot(string name, ECDsa key, DateTimeOffset now, TimeSpan lifetime)
     {
         var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(
@@ -57,17 +57,17 @@ public static class Certificates
         request.CertificateExtensions.Add(
             new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, false));
-        return request.CreateSelfSigned(now - Slack, now + lifetime);
+        return request.CreateSelfSigned(now - ClockSkewTolerance, now + lifetime);
     }
 
     /// <summary>A member's certificate. Only the hub's certificate can accept connections.</summary>
-    public static X509Certificate2 NewLeaf(
+    public static X509Certificate2 CreateLeaf(
         string name, SigningPublicKey key, bool isHub, X509Certificate2 issuer, DateTimeOffset now,
         TimeSpan lifetime) =>
         Issue($"CN={name}", key, isHub, issuer, now, lifetime);
 
     /// <summary>The certificate of an invitation's one-time key. It opens only the hub's path for joining.</summary>
-    public static X509Certificate2 NewInvitation(
+    public static X509Certificate2 CreateInvitation(
         string name, SigningPublicKey key, X509Certificate2 issuer, DateTimeOffset now, TimeSpan lifetime) =>
         Issue($"CN={name}, {InvitationUnit}", key, isHub: false, issuer, now, lifetime);
 
@@ -84,22 +84,22 @@ public static class Certificates
         X509CertificateLoader.LoadCertificate(Convert.FromBase64String(text));
 
     /// <summary>A public key as 128 hex digits.</summary>
-    public static string WriteKey(SigningPublicKey key) => Convert.ToHexStringLower(key.Point.Span);
+    public static string FormatKey(SigningPublicKey key) => Convert.ToHexStringLower(key.Point.Span);
 
-    /// <exception cref="FormatException">The text is not what <see cref="WriteKey"/> writes.</exception>
+    /// <exception cref="FormatException">The text is not what <see cref="FormatKey"/> writes.</exception>
     public static SigningPublicKey ParseKey(string hex)
     {
-        if (SigningPublicKey.TryParse(Convert.FromHexString(hex), out var key) && WriteKey(key) == hex)
+        if (SigningPublicKey.TryParse(Convert.FromHexString(hex), out var key) && FormatKey(key) == hex)
             return key;
         throw new FormatException("The value is not a P-256 public key.");
     }
 
     /// <summary>The subject's common name.</summary>
-    public static string NameOf(X509Certificate2 certificate) =>
+    public static string GetName(X509Certificate2 certificate) =>
         certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
 
     /// <exception cref="ArgumentException">The certificate's key is not a P-256 key.</exception>
-    public static SigningPublicKey KeyOf(X509Certificate2 certificate)
+    public static SigningPublicKey GetPublicKey(X509Certificate2 certificate)
     {
         using var key = certificate.GetECDsaPublicKey()
             ?? throw new ArgumentException("The key is not a P-256 key.", nameof(certificate));
@@ -107,7 +107,7 @@ public static class Certificates
     }
 
     /// <summary>Trusts only this root, and fetches nothing from the network.</summary>
-    public static X509ChainPolicy PolicyOf(X509Certificate2 root) => new()
+    public static X509ChainPolicy CreateChainPolicy(X509Certificate2 root) => new()
     {
         TrustMode = X509ChainTrustMode.CustomRootTrust,
         CustomTrustStore = { root },
@@ -116,24 +116,24 @@ public static class Certificates
     };
 
     /// <summary>
-    /// As <see cref="FaultOf"/>, but an expired certificate passes. Only the members file expires: while it lists a
+    /// As <see cref="Validate"/>, but an expired certificate passes. Only the members file expires: while it lists a
     /// key, its owner can always get a new certificate. So an idle member can return, and no node must restart.
     /// </summary>
-    public static Fault? FaultOfMember(
+    public static Fault? ValidateIgnoringExpiry(
         X509Certificate2 certificate, X509Certificate2 root, string usage, DateTimeOffset now, string where)
     {
         var lastMoment = new DateTimeOffset(certificate.NotAfter).AddSeconds(-1);
-        return FaultOf(certificate, root, usage, now < lastMoment ? now : lastMoment, where);
+        return Validate(certificate, root, usage, now < lastMoment ? now : lastMoment, where);
     }
 
     /// <summary>The first problem with a certificate's dates, root or usage; null if there is none.</summary>
     /// <param name="root">The only root that may have signed the certificate.</param>
     /// <param name="usage"><see cref="ServerUsage"/> or <see cref="ClientUsage"/>.</param>
     /// <param name="where">The place that the fault names.</param>
-    public static Fault? FaultOf(
+    public static Fault? Validate(
         X509Certificate2 certificate, X509Certificate2 root, string usage, DateTimeOffset now, string where)
     {
-        var name = NameOf(certificate);
+        var name = GetName(certificate);
         var isEarly = now < certificate.NotBefore;
         if (isEarly || now > certificate.NotAfter)
             return new Fault(isEarly ? RuntimeFaults.CertificateNotYetValid : RuntimeFaults.CertificateOutOfDate,
@@ -142,11 +142,11 @@ public static class Certificates
                 where,
                 "Check this machine's clock. If it is right, ask the federation's office to check its own clock, "
                     + "and to sign a new members file. Then run 'fedactors members import' with it.");
-        using var chain = new X509Chain { ChainPolicy = PolicyOf(root) };
+        using var chain = new X509Chain { ChainPolicy = CreateChainPolicy(root) };
         chain.ChainPolicy.VerificationTime = now.UtcDateTime;
         if (!chain.Build(certificate))
             return new Fault(RuntimeFaults.CertificateUntrusted,
-                $"The certificate of '{name}' was not signed by '{NameOf(root)}'.",
+                $"The certificate of '{name}' was not signed by '{GetName(root)}'.",
                 where, "Join with an invitation from this federation's office.");
         var usages = certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>()
             .SelectMany(extension => extension.EnhancedKeyUsages.Cast<Oid>());
@@ -177,6 +177,6 @@ public static class Certificates
         var until = now + lifetime < issuer.NotAfter ? now + lifetime : issuer.NotAfter;
         var serial = RandomNumberGenerator.GetBytes(16);
         serial[0] = (byte)(serial[0] & 0x3F | 0x40);                            // positive and of full length
-        return request.Create(issuer, now - Slack, until, serial);
+        return request.Create(issuer, now - ClockSkewTolerance, until, serial);
     }
 }

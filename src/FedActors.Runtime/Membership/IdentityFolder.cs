@@ -78,7 +78,7 @@ public sealed class IdentityFolder(string path)
     {
         using var root = Certificates.Parse(invitation.Root);
         using var certificate = Certificates.Parse(invitation.Certificate);
-        if (Certificates.FaultOf(certificate, root, Certificates.ClientUsage, now, "") is { } fault)
+        if (Certificates.Validate(certificate, root, Certificates.ClientUsage, now, "") is { } fault)
             throw new FaultException(new Fault(RuntimeFaults.InvitationUnusable,
                 $"The invitation cannot be used. {fault.What}", $"{invitation.Name}.invite",
                 "Check this machine's clock. If it is right, ask the federation's office for a new invitation."));

@@ -31,7 +31,7 @@ public sealed record InvitationFile(
         {
             using var root = Certificates.Parse(invitation.Root);
             using var certificate = invitation.LoadCertificate();
-            if (invitation.HasPlainNames() && Certificates.NameOf(certificate) == invitation.Name)
+            if (invitation.HasPlainNames() && Certificates.GetName(certificate) == invitation.Name)
                 return invitation;
         }
         catch (Exception e) when (MembershipJson.IsMalformed(e))

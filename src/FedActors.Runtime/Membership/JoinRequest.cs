@@ -31,7 +31,7 @@ public sealed record JoinRequest(
         using var certificate = invitation.LoadCertificate();
         using var oneTimeKey = certificate.GetECDsaPrivateKey()!;
         var fingerprint = Certificates.ComputeFingerprint(root);
-        var publicKey = Certificates.WriteKey(SigningPublicKey.Of(key));
+        var publicKey = Certificates.FormatKey(SigningPublicKey.Of(key));
         var request = new JoinRequest(invitation.Name, publicKey, certificate.SerialNumber, "", "")
         {
             Reader = reader?.ToText(),

@@ -16,12 +16,12 @@ namespace FedActors.Runtime.Membership;
 public sealed class MemberIdentity : IDisposable
 {
     // In a node's data folder: a copy of the newest members file that the node has used.
-    private const string NewestName = "newest-members";
+    private const string NewestMembersFileName = "newest-members";
 
     private readonly Lock _gate = new();
     private volatile MembersFile _members;
     private volatile X509Certificate2 _certificate;
-    private string? _data;
+    private string? _dataFolder;
 
     private MemberIdentity(IdentityFolder folder, Member member, MembersFile members, ECDsa key)
     {
@@ -78,17 +78,17 @@ public sealed class MemberIdentity : IDisposable
         if (members?.Find(owner.Name, publicKey) is { } member)
             return new MemberIdentity(folder, member, members, key);
         key.Dispose();
-        if (members?.Revokes(publicKey) == true)
-            throw new FaultException(ExplainRevocation(owner.Name, folder.Location));
+        if (members?.IsRevoked(publicKey) == true)
+            throw new FaultException(CreateRevokedFault(owner.Name, folder.Location));
         if (members is null || folder.IsWaiting)
-            throw new FaultException(ExplainWaiting(folder));
+            throw new FaultException(CreateNotAdmittedFault(folder));
         throw new FaultException(new Fault(RuntimeFaults.KeyOfAnother,
             $"The members file does not name '{owner.Name}' with this private key.", folder.KeyFile,
             "Restore the key that 'fedactors join' made, or join again with a new invitation."));
     }
 
     /// <summary>FA-7202: the office has not admitted the owner of this folder yet.</summary>
-    public static Fault ExplainWaiting(IdentityFolder folder) => new(RuntimeFaults.NotAdmitted,
+    public static Fault CreateNotAdmittedFault(IdentityFolder folder) => new(RuntimeFaults.NotAdmitted,
         $"'{folder.ReadOwner().Name}' is not admitted yet.", folder.Location,
         "Wait until the office has admitted the request, and the hub has the new members file. The hub itself gets "
             + "its first file with 'fedactors members import'.");
@@ -110,7 +110,7 @@ public sealed class MemberIdentity : IDisposable
             faults.Add(new Fault(RuntimeFaults.IdentityOfAnotherRole,
                 $"'{Name}' has joined with the role {EnumNames.Of(Role)}.", $"{file}: node.role",
                 "Set node.role to this role, or set node.identity to this node's own folder."));
-        var copyPath = Path.Combine(data, NewestName);
+        var copyPath = Path.Combine(data, NewestMembersFileName);
         if (ReadNewest(copyPath)?.CheckSuccessor(Members, Folder.MembersPath, copyPath) is { } refusal)
             faults.Add(refusal with { Fix = $"{refusal.Fix} Give it to this node with 'fedactors members import'." });
         return faults;
@@ -120,17 +120,17 @@ public sealed class MemberIdentity : IDisposable
     public Fault? CheckCertificate(DateTimeOffset now)
     {
         if (Members.Find(Name, SiteKey.Public) is null)
-            return ExplainRevocation(Name, Folder.Location);
-        return Certificates.FaultOfMember(Certificate, Members.Root, Certificates.ClientUsage, now, Folder.Location);
+            return CreateRevokedFault(Name, Folder.Location);
+        return Certificates.ValidateIgnoringExpiry(Certificate, Members.Root, Certificates.ClientUsage, now, Folder.Location);
     }
 
-    /// <summary>Warns if the members file has expired, or does so within <see cref="Certificates.Notice"/>.</summary>
+    /// <summary>Warns if the members file has expired, or does so within <see cref="Certificates.ExpiryWarningPeriod"/>.</summary>
     public IEnumerable<Fault> ListNotices(DateTimeOffset now)
     {
         var members = Members;
         if (members.CheckExpiry(now) is { } expired)
             yield return expired;
-        else if (members.List.Expires - now < Certificates.Notice)
+        else if (members.List.Expires - now < Certificates.ExpiryWarningPeriod)
             yield return new Fault(RuntimeFaults.MembersFileExpiresSoon,
                 $"The members file expires on {members.List.Expires.UtcDateTime:u}. All releases stop then.",
                 Folder.MembersPath,
@@ -162,12 +162,12 @@ public sealed class MemberIdentity : IDisposable
     }
 
     /// <summary>Keeps a copy of the members file in a node's data folder, now and for each newer file.</summary>
-    public void RememberIn(string data)
+    public void KeepCopyIn(string data)
     {
         lock (_gate)
         {
-            _data = data;
-            Remember();
+            _dataFolder = data;
+            SaveCopyInDataFolder();
         }
     }
 
@@ -184,7 +184,7 @@ public sealed class MemberIdentity : IDisposable
         {
             lock (_gate)
             {
-                Remember();
+                SaveCopyInDataFolder();
                 Folder.Import(Members.Bytes, Folder.MembersPath);
             }
         }
@@ -200,12 +200,12 @@ public sealed class MemberIdentity : IDisposable
         }
     }
 
-    private void Remember()
+    private void SaveCopyInDataFolder()
     {
         try
         {
-            if (_data is not null)
-                PrivateFile.WriteAllBytes(Path.Combine(_data, NewestName), Members.Bytes, isFlushed: true);
+            if (_dataFolder is not null)
+                PrivateFile.WriteAllBytes(Path.Combine(_dataFolder, NewestMembersFileName), Members.Bytes, isFlushed: true);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -225,7 +225,7 @@ public sealed class MemberIdentity : IDisposable
         }
     }
 
-    private static Fault ExplainRevocation(string name, string where) => new(RuntimeFaults.CertificateRevoked,
+    private static Fault CreateRevokedFault(string name, string where) => new(RuntimeFaults.CertificateRevoked,
         $"The office has revoked or replaced the key of '{name}'.", where,
         "Ask the federation's office for the reason. To return, move the identity folder away and join again.");
 }

@@ -64,23 +64,23 @@ public sealed class MembersFile
         try
         {
             if (MembershipJson.Parse<Header>(bytes).Schema != Schema)
-                throw Forged("Another version of FedActors wrote the members file.", where);
+                throw CreateForgeryException("Another version of FedActors wrote the members file.", where);
             var signed = MembershipJson.Parse<SignedList>(bytes);
             var root = Certificates.Parse(signed.Root);
             if (Certificates.ComputeFingerprint(root) != fingerprint)
-                throw Forged("The members file belongs to another federation: the fingerprint differs.", where);
+                throw CreateForgeryException("The members file belongs to another federation: the fingerprint differs.", where);
             var signature = new Signature(Convert.FromHexString(signed.Signature));
-            if (!Certificates.KeyOf(root).Verifies(Statement(signed.List, root), signature))
-                throw Forged("The office's signature does not match the members file.", where);
-            if (signed.List.Deserialize<MembersList>(WithLaterFields) is not { } list || HasGaps(list))
+            if (!Certificates.GetPublicKey(root).Verifies(ComputeSignedDigest(signed.List, root), signature))
+                throw CreateForgeryException("The office's signature does not match the members file.", where);
+            if (signed.List.Deserialize<MembersList>(WithLaterFields) is not { } list || HasNullElements(list))
                 throw new JsonException("The list holds null.");
             if (list.ListRevokedKeys().Overlaps(list.Members.Select(member => member.Key)))
-                throw Forged("The members file admits a key that it also revokes.", where);
+                throw CreateForgeryException("The members file admits a key that it also revokes.", where);
             return new MembersFile(bytes, root, list);
         }
         catch (Exception e) when (MembershipJson.IsMalformed(e))
         {
-            throw Forged("This is not a members file, or the file is damaged.", where);
+            throw CreateForgeryException("This is not a members file, or the file is damaged.", where);
         }
     }
 
@@ -108,22 +108,22 @@ public sealed class MembersFile
     {
         // A reader sees the texts as the file escapes them.
         var written = JsonElement.Parse(MembershipJson.Write(list));
-        var signature = Convert.ToHexStringLower(rootKey.SignHash(Statement(written, root).ToBytes()));
+        var signature = Convert.ToHexStringLower(rootKey.SignHash(ComputeSignedDigest(written, root).ToBytes()));
         return MembershipJson.Write(new SignedList(Schema, written, Convert.ToBase64String(root.RawData), signature));
     }
 
     /// <summary>The member with this name and this key; null if there is none.</summary>
     public Member? Find(string name, SigningPublicKey key)
     {
-        if (_members.TryGetValue(name, out var member) && member.Key == Certificates.WriteKey(key))
+        if (_members.TryGetValue(name, out var member) && member.Key == Certificates.FormatKey(key))
             return member;
         return null;
     }
 
     /// <summary>Whether the office has revoked or replaced this key.</summary>
-    public bool Revokes(SigningPublicKey key)
+    public bool IsRevoked(SigningPublicKey key)
     {
-        var text = Certificates.WriteKey(key);
+        var text = Certificates.FormatKey(key);
         return List.Revoked.Any(revocation => revocation.Key == text);
     }
 
@@ -172,7 +172,7 @@ public sealed class MembersFile
     }
 
     // The fingerprint covers only the root's key. So the hub could otherwise swap the rest of the root's certificate.
-    private static Digest Statement(JsonElement list, X509Certificate2 root)
+    private static Digest ComputeSignedDigest(JsonElement list, X509Certificate2 root)
     {
         var writer = new CanonicalWriter("FA/members-file/v2").Bytes(root.RawData);
         // Hash the JSON tokens and not the raw bytes, so that a mail program may change the line endings.
@@ -183,7 +183,7 @@ public sealed class MembersFile
     }
 
     // JSON may hold null in place of an array's element.
-    private static bool HasGaps(MembersList list) => list.Hubs.Contains(null!) || list.Members.Contains(null!)
+    private static bool HasNullElements(MembersList list) => list.Hubs.Contains(null!) || list.Members.Contains(null!)
         || list.Revoked.Contains(null!) || list.UsedInvitations.Contains(null!)
         || list.CancelledInvitations.Contains(null!) || list.Predecessors.Contains(null!);
 
@@ -209,7 +209,7 @@ public sealed class MembersFile
         };
     }
 
-    private static FaultException Forged(string what, string where) => new(new Fault(
+    private static FaultException CreateForgeryException(string what, string where) => new(new Fault(
         RuntimeFaults.MembersFileForged, what, where,
         "Do not use this file. Get it again from the federation's office, and compare the fingerprint by telephone."));
 

@@ -31,7 +31,7 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
         if (List.Find(name) is { } member && member.Role != role)
             return new Fault(RuntimeFaults.NameTaken, $"'{name}' is already a member with another role.", name,
                 "Choose another name, or revoke the member first.");
-        var hub = List.Members.FirstOrDefault(one => one.Role == Role.Hub);
+        var hub = List.Members.FirstOrDefault(item => item.Role == Role.Hub);
         if (role == Role.Hub && hub is not null && hub.Name != name)
             return new Fault(RuntimeFaults.NameTaken, $"The federation already has the hub '{hub.Name}'.", name,
                 $"To give the hub a new key, invite '{hub.Name}' again. All nodes of a hub share one identity.");
@@ -69,7 +69,7 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
                 "A newer invitation or a revocation may have cancelled it. If the office was restored from a copy, "
                     + "invite the member again. If it never invited this name, somebody has forged the request.");
         if (!request.IsSigned(fingerprint, Certificates.ParseKey(invitation.OneTimeKey)))
-            return Forged(name);
+            return CreateForgeryFault(name);
         if (invitation.IsDoubtful)
             return new Fault(RuntimeFaults.InvitationUnusable,
                 $"The invitation of '{name}' is older than the office's catch-up, and may have been cancelled.", name,
@@ -94,10 +94,10 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
             Identity = invitation.Identity ?? formerMember?.Identity,
         };
         var list = formerMember is null || formerMember.Key == member.Key ? List : RevokeKey(formerMember, now);
-        var members = list.Members.RemoveAll(one => one.Name == member.Name).Add(member);
+        var members = list.Members.RemoveAll(item => item.Name == member.Name).Add(member);
         list = list with
         {
-            Members = [.. members.OrderBy(one => one.Name, StringComparer.Ordinal)],
+            Members = [.. members.OrderBy(item => item.Name, StringComparer.Ordinal)],
             UsedInvitations = list.UsedInvitations.Add(invitation.Serial),
         };
         return new OfficeState(list, Invitations.Remove(invitation));
@@ -154,9 +154,9 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
     }
 
     private OpenInvitation? FindInvitation(JoinRequest request) =>
-        Invitations.FirstOrDefault(one => one.Serial == request.Serial && one.Name == request.Name);
+        Invitations.FirstOrDefault(invitation => invitation.Serial == request.Serial && invitation.Name == request.Name);
 
-    private static Fault Forged(string name) => new(RuntimeFaults.RequestMalformed,
+    private static Fault CreateForgeryFault(string name) => new(RuntimeFaults.RequestMalformed,
         $"The request of '{name}' lacks the signature of its key or of its invitation.", name,
         "Somebody has forged or changed the request. Ask the hub's operator where it comes from.");
 }

@@ -18,11 +18,11 @@ public sealed record PeerAuthorization(MemberIdentity Identity, Func<Member, boo
             return "it shows no certificate";
         var members = Identity.Members;
         var now = Clock.GetUtcNow();
-        if (Certificates.FaultOfMember(certificate, members.Root, Certificates.ClientUsage, now, "") is { } fault)
+        if (Certificates.ValidateIgnoringExpiry(certificate, members.Root, Certificates.ClientUsage, now, "") is { } fault)
             return fault.ToString();
-        var name = Certificates.NameOf(certificate);
-        var key = Certificates.KeyOf(certificate);
-        if (members.Revokes(key))
+        var name = Certificates.GetName(certificate);
+        var key = Certificates.GetPublicKey(certificate);
+        if (members.IsRevoked(key))
             return $"{RuntimeFaults.CertificateRevoked}: the office has revoked or replaced this key of '{name}'";
         if (members.Find(name, key) is not { } member)
             return $"the members file does not name '{name}' with this key";

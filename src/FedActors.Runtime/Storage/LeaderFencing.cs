@@ -12,7 +12,7 @@ public static class LeaderFencing
     /// <summary>Stops the node if a write was refused for this reason. The service manager restarts it.</summary>
     public static void EndsAt(Exception refusal, ActorSystem system)
     {
-        if (PostgresDatabase.IsOfFormerLeader(refusal))
+        if (PostgresDatabase.IsStaleTermError(refusal))
             End(system);
     }
 

@@ -16,11 +16,11 @@ public sealed class PostgresDatabase : StateDatabase
 {
     // Time to open a connection, in seconds. If a leader stops in the middle of a write, the server also releases its
     // locks after twice this time.
-    private const int Seconds = 5;
+    private const int TimeoutSeconds = 5;
 
     private const string TermSetting = "fedactors.term";
 
-    private const string ListTables = "SELECT tablename FROM pg_tables WHERE schemaname = current_schema()";
+    private const string ListTablesSql = "SELECT tablename FROM pg_tables WHERE schemaname = current_schema()";
 
     internal PostgresDatabase(string connectionString) : base(connectionString)
     {
@@ -35,16 +35,16 @@ public sealed class PostgresDatabase : StateDatabase
     /// a journal. FA-3009: it has another format.</exception>
     public static StateDatabase Open(PostgresOptions options)
     {
-        var database = new PostgresDatabase(StringOf(options));
+        var database = new PostgresDatabase(BuildConnectionString(options));
         try
         {
             using (var reader = database.CreateConnection())
-                JournalFormat.Check(reader, ListTables, $"{options.Place}.database");
+                JournalFormat.Check(reader, ListTablesSql, $"{options.Place}.database");
             using var connection = database.Connect();
             using var command =
                 connection.Command("SELECT current_setting('fsync') || '/' || current_setting('full_page_writes')");
             if (command.ExecuteScalar() is not "on/on")
-                throw Refuse(options, RuntimeFaults.DatabaseNotDurable,
+                throw CreateException(options, RuntimeFaults.DatabaseNotDurable,
                     "The server does not wait for its disk, because fsync or full_page_writes is off. A power failure "
                         + "could lose committed data.",
                     "host",
@@ -53,60 +53,60 @@ public sealed class PostgresDatabase : StateDatabase
         }
         catch (PostgresException e)
         {
-            throw ExplainAnswer(options, e);
+            throw TranslateServerError(options, e);
         }
         catch (NpgsqlException e)
         {
-            throw ExplainFailure(options, e);
+            throw TranslateConnectionError(options, e);
         }
     }
 
-    private static FaultException ExplainAnswer(PostgresOptions options, PostgresException e) => e.SqlState switch
+    private static FaultException TranslateServerError(PostgresOptions options, PostgresException e) => e.SqlState switch
     {
         PostgresErrorCodes.InvalidPassword or PostgresErrorCodes.InvalidAuthorizationSpecification =>
-            RefuseLogin(options, e.MessageText),
-        PostgresErrorCodes.InvalidCatalogName => Refuse(options, RuntimeFaults.DatabaseMissing,
+            CreateLoginException(options, e.MessageText),
+        PostgresErrorCodes.InvalidCatalogName => CreateException(options, RuntimeFaults.DatabaseMissing,
             $"The server has no database '{options.Database}'.", "database",
             $"Create the database with 'createdb --owner={options.User} {options.Database}', or correct the name."),
-        PostgresErrorCodes.InsufficientPrivilege => Refuse(options, RuntimeFaults.DatabaseRightsMissing,
+        PostgresErrorCodes.InsufficientPrivilege => CreateException(options, RuntimeFaults.DatabaseRightsMissing,
             $"User '{options.User}' may not create or write tables in the database: {e.MessageText}.", "user",
             $"Make the user the owner of the database: ALTER DATABASE {options.Database} OWNER TO {options.User}."),
-        PostgresErrorCodes.CannotConnectNow => RefuseUnreachable(options, e.MessageText),
-        _ => Refuse(options, RuntimeFaults.DatabaseFailed,
+        PostgresErrorCodes.CannotConnectNow => CreateUnreachableException(options, e.MessageText),
+        _ => CreateException(options, RuntimeFaults.DatabaseFailed,
             $"The database reported an error: {e.MessageText} ({e.SqlState}).", "host",
             "Read the server's log. The node needs a database that it may write."),
     };
 
-    private static FaultException ExplainFailure(PostgresOptions options, NpgsqlException e)
+    private static FaultException TranslateConnectionError(PostgresOptions options, NpgsqlException e)
     {
         var cause = e.GetBaseException();
         if (cause is SocketException or TimeoutException)
-            return RefuseUnreachable(options, cause.Message);
+            return CreateUnreachableException(options, cause.Message);
         if (cause is AuthenticationException || e.Message.Contains("SSL", StringComparison.Ordinal))
-            return Refuse(options, RuntimeFaults.DatabaseTlsFailed,
+            return CreateException(options, RuntimeFaults.DatabaseTlsFailed,
                 $"The TLS connection to the server failed: {cause.Message.TrimEnd('.')}.", "tls",
                 "Set root-certificate to the root of the server's certificate. Set host to the name "
                     + "in that certificate. For a server on this machine, you can set tls = off instead.");
         if (e.Message.Contains("password", StringComparison.Ordinal))
-            return RefuseLogin(options, "the server needs a password, but none is set");
-        return Refuse(options, RuntimeFaults.DatabaseFailed,
+            return CreateLoginException(options, "the server needs a password, but none is set");
+        return CreateException(options, RuntimeFaults.DatabaseFailed,
             $"The database cannot be used: {e.Message.TrimEnd('.')}.", "host",
             "Read the server's log. The node needs a database that it may write.");
     }
 
-    private static FaultException RefuseUnreachable(PostgresOptions options, string reason) =>
-        Refuse(options, PeerFaults.DatabaseUnreachable,
+    private static FaultException CreateUnreachableException(PostgresOptions options, string reason) =>
+        CreateException(options, PeerFaults.DatabaseUnreachable,
             $"The database does not answer at {options.Host}:{options.Port}: {reason.TrimEnd('.')}.", "host",
             "Check that the server runs, that it listens on this address, and that no firewall blocks the connection.");
 
-    private static FaultException RefuseLogin(PostgresOptions options, string reason) =>
-        Refuse(options, RuntimeFaults.DatabaseLoginRefused,
+    private static FaultException CreateLoginException(PostgresOptions options, string reason) =>
+        CreateException(options, RuntimeFaults.DatabaseLoginRefused,
             $"The server refused the login of '{options.User}': {reason.TrimEnd('.')}.",
             options.PasswordFile.Length > 0 ? "password-file" : "user",
             "Write the user's password to the file in password-file. Check that pg_hba.conf allows this "
                 + "user from this machine.");
 
-    private static FaultException Refuse(
+    private static FaultException CreateException(
         PostgresOptions options, FaultNumber number, string what, string key, string fix) =>
         new(new Fault(number, what, $"{options.Place}.{key}", fix));
 
@@ -114,9 +114,9 @@ public sealed class PostgresDatabase : StateDatabase
     /// <exception cref="NpgsqlException">The database cannot be reached.</exception>
     public static bool IsEmpty(PostgresOptions options)
     {
-        using var connection = new NpgsqlConnection(StringOf(options));
+        using var connection = new NpgsqlConnection(BuildConnectionString(options));
         connection.Open();
-        using var command = connection.Command(ListTables);
+        using var command = connection.Command(ListTablesSql);
         return command.ExecuteScalar() is null;
     }
 
@@ -124,7 +124,7 @@ public sealed class PostgresDatabase : StateDatabase
     /// Whether a write failed because another node has claimed the lead. Only the database function from <see
     /// cref="Claim"/> raises this kind of exception.
     /// </summary>
-    public static bool IsOfFormerLeader(Exception refusal) =>
+    public static bool IsStaleTermError(Exception refusal) =>
         refusal.GetBaseException() is PostgresException { SqlState: PostgresErrorCodes.RaiseException };
 
     /// <summary>
@@ -182,7 +182,7 @@ public sealed class PostgresDatabase : StateDatabase
 
     internal override DbConnection CreateConnection() => new NpgsqlConnection(ConnectionString);
 
-    private static string StringOf(PostgresOptions options) => new NpgsqlConnectionStringBuilder
+    private static string BuildConnectionString(PostgresOptions options) => new NpgsqlConnectionStringBuilder
     {
         Host = options.Host,
         Port = options.Port,
@@ -192,11 +192,11 @@ public sealed class PostgresDatabase : StateDatabase
         SslMode = options.Tls ? SslMode.VerifyFull : SslMode.Disable,
         RootCertificate = options.RootCertificate.Length > 0 ? options.RootCertificate : null,
         ApplicationName = "fedactors",
-        Timeout = Seconds,
-        CommandTimeout = 2 * Seconds,
+        Timeout = TimeoutSeconds,
+        CommandTimeout = 2 * TimeoutSeconds,
         // Finds idle connections that a restart of the server has ended. Otherwise the next command would fail.
-        KeepAlive = Seconds,
+        KeepAlive = TimeoutSeconds,
         // The server's own setting may acknowledge a write before it is on the disk.
-        Options = $"-c synchronous_commit=on -c idle_in_transaction_session_timeout={2 * Seconds}s",
+        Options = $"-c synchronous_commit=on -c idle_in_transaction_session_timeout={2 * TimeoutSeconds}s",
     }.ToString();
 }

@@ -15,33 +15,33 @@ namespace FedActors.Runtime.Storage;
 public sealed record ValueCodec(
     string Name, WireFormat.WireType Kind, Action<CodedOutputStream, object> Write, Func<CodedInputStream, object> Read)
 {
-    private static readonly ImmutableDictionary<Type, ValueCodec> Known = new Dictionary<Type, ValueCodec>
+    private static readonly ImmutableDictionary<Type, ValueCodec> ScalarCodecs = new Dictionary<Type, ValueCodec>
     {
-        [typeof(int)] = Whole("int32", value => (int)value, value => checked((int)value)),
-        [typeof(long)] = Whole("int64", value => (long)value, value => value),
-        [typeof(bool)] = Whole("bool", value => (bool)value ? 1 : 0, value => value != 0),
-        [typeof(TimeSpan)] = Whole("ticks", value => ((TimeSpan)value).Ticks, value => TimeSpan.FromTicks(value)),
-        [typeof(DateTimeOffset)] = Whole("utc-ticks",
+        [typeof(int)] = CreateVarint("int32", value => (int)value, value => checked((int)value)),
+        [typeof(long)] = CreateVarint("int64", value => (long)value, value => value),
+        [typeof(bool)] = CreateVarint("bool", value => (bool)value ? 1 : 0, value => value != 0),
+        [typeof(TimeSpan)] = CreateVarint("ticks", value => ((TimeSpan)value).Ticks, value => TimeSpan.FromTicks(value)),
+        [typeof(DateTimeOffset)] = CreateVarint("utc-ticks",
             value => ((DateTimeOffset)value).UtcTicks, value => new DateTimeOffset(value, TimeSpan.Zero)),
-        [typeof(DateOnly)] = Whole("day",
+        [typeof(DateOnly)] = CreateVarint("day",
             value => ((DateOnly)value).DayNumber, value => DateOnly.FromDayNumber(checked((int)value))),
-        [typeof(FaultNumber)] = Whole("fault", value => Pack((FaultNumber)value), value => UnpackFault(value)),
+        [typeof(FaultNumber)] = CreateVarint("fault", value => PackFault((FaultNumber)value), value => UnpackFault(value)),
         [typeof(double)] = new("double", WireFormat.WireType.Fixed64,
             (output, value) => output.WriteDouble((double)value), input => input.ReadDouble()),
         [typeof(string)] = new("string", WireFormat.WireType.LengthDelimited,
             (output, value) => output.WriteString((string)value), input => input.ReadString()),
         [typeof(HospitalId)] = new("hospital", WireFormat.WireType.LengthDelimited,
             (output, value) => output.WriteString(value.ToString()), input => new HospitalId(input.ReadString())),
-        [typeof(Digest)] = Raw<Digest>("digest", value => value.ToBytes(), bytes => new Digest(bytes)),
-        [typeof(Signature)] = Raw<Signature>("signature",
+        [typeof(Digest)] = CreateBytes<Digest>("digest", value => value.ToBytes(), bytes => new Digest(bytes)),
+        [typeof(Signature)] = CreateBytes<Signature>("signature",
             value => value.Span.ToArray(), bytes => bytes.Length == 0 ? default : new Signature(bytes)),
-        [typeof(CoreBytes)] = Raw<CoreBytes>("bytes", value => value.AsMemory(), bytes => CoreBytes.Own(bytes)),
-        [typeof(ImmutableArray<byte>)] = Raw<ImmutableArray<byte>>("bytes",
+        [typeof(CoreBytes)] = CreateBytes<CoreBytes>("bytes", value => value.AsMemory(), bytes => CoreBytes.Own(bytes)),
+        [typeof(ImmutableArray<byte>)] = CreateBytes<ImmutableArray<byte>>("bytes",
             value => value.AsMemory(), ImmutableCollectionsMarshal.AsImmutableArray),
     }.ToImmutableDictionary();
 
     /// <summary>The codec of a scalar, or null if the type is a record.</summary>
-    public static ValueCodec? Of(Type type) => type.IsEnum ? Enumeration(type) : Known.GetValueOrDefault(type);
+    public static ValueCodec? Of(Type type) => type.IsEnum ? CreateEnum(type) : ScalarCodecs.GetValueOrDefault(type);
 
     /// <summary>A message within another.</summary>
     public static ValueCodec Message(string name, Func<object, byte[]> write, Func<ProtoBytes, object> read) => new(
@@ -49,7 +49,7 @@ public sealed record ValueCodec(
         (output, value) => WriteBytes(output, write(value)), input => read(input.ReadBytes()));
 
     // The exit code is the last decimal digit.
-    private static long Pack(FaultNumber number) => number.Value * 10L + (int)number.ExitCode;
+    private static long PackFault(FaultNumber number) => number.Value * 10L + (int)number.ExitCode;
 
     private static FaultNumber UnpackFault(long packed)
     {
@@ -57,23 +57,23 @@ public sealed record ValueCodec(
         return number.IsValid() ? number : throw new SerializationException($"{packed} is not the number of a fault.");
     }
 
-    private static ValueCodec Whole(string name, Func<object, long> write, Func<long, object> read) => new(
+    private static ValueCodec CreateVarint(string name, Func<object, long> write, Func<long, object> read) => new(
         name, WireFormat.WireType.Varint,
         (output, value) => output.WriteInt64(write(value)), input => read(input.ReadInt64()));
 
-    private static ValueCodec Raw<T>(
+    private static ValueCodec CreateBytes<T>(
         string name, Func<T, ReadOnlyMemory<byte>> write, Func<byte[], T> read) where T : struct =>
         new(name, WireFormat.WireType.LengthDelimited,
-            (output, value) => WriteBytes(output, write((T)value)), input => read(Array(input.ReadBytes())));
+            (output, value) => WriteBytes(output, write((T)value)), input => read(GetArray(input.ReadBytes())));
 
-    private static ValueCodec Enumeration(Type type) => Whole(
+    private static ValueCodec CreateEnum(Type type) => CreateVarint(
         "enum", value => Convert.ToInt64(value, null), number => Enum.ToObject(type, number));
 
     private static void WriteBytes(CodedOutputStream output, ReadOnlyMemory<byte> bytes) =>
         output.WriteBytes(UnsafeByteOperations.UnsafeWrap(bytes));
 
     // The caller owns these bytes, so a 64,000-byte chunk needs no second copy.
-    private static byte[] Array(ProtoBytes bytes) =>
+    private static byte[] GetArray(ProtoBytes bytes) =>
         MemoryMarshal.TryGetArray(bytes.Memory, out var segment) && segment.Count == segment.Array!.Length
             ? segment.Array
             : bytes.ToByteArray();

@@ -25,10 +25,10 @@ public static class HubCluster
     public const string AggregatorsName = "aggregators";
 
     // A role that tells the other nodes where this node accepts hospitals.
-    private const string HospitalsAt = "hospitals-at-";
+    private const string HospitalsAtRolePrefix = "hospitals-at-";
 
     // Only FedActors' own messages are read, from any sender. RefusingSerializer explains why.
-    private const string Refusing = """
+    private const string RefusingSerializersConfig = """
         akka.actor.serializers {
           proto = "FedActors.Runtime.Transport.RefusingProtobuf, FedActors.Runtime"
           akka-misc = "FedActors.Runtime.Transport.RefusingControl, FedActors.Runtime"
@@ -39,31 +39,31 @@ public static class HubCluster
 
     // With TLS, the receiver may not read a connection's first bytes until more arrive. With Akka's default of 4 s
     // between heartbeats, this delayed every third connection by 3 s.
-    private const string Lively = "akka.remote.transport-failure-detector.heartbeat-interval = 500ms";
+    private const string FastHeartbeatConfig = "akka.remote.transport-failure-detector.heartbeat-interval = 500ms";
 
     /// <summary>The hospital gateway of a node, for a hospital that is a member.</summary>
-    public static IActorRef GatewayOf(HostPort node, ActorSystem site) =>
-        ((ExtendedActorSystem)site).Provider.ResolveActorRef($"{AddressOf(node)}/user/{GatewayName}");
+    public static IActorRef ResolveGateway(HostPort node, ActorSystem site) =>
+        ((ExtendedActorSystem)site).Provider.ResolveActorRef($"{GetAddress(node)}/user/{GatewayName}");
 
     /// <summary>Akka's address of the node with this <c>cluster.self</c>.</summary>
-    public static Address AddressOf(HostPort node) => Address.Parse($"akka.ssl.tcp://{Name}@{node}");
+    public static Address GetAddress(HostPort node) => Address.Parse($"akka.ssl.tcp://{Name}@{node}");
 
     /// <summary>The node that leads the hub: the oldest one that is up and may lead. Null if there is none.</summary>
-    public static Member? LeaderOf(ClusterEvent.CurrentClusterState cluster) => cluster.Members
+    public static Member? FindLeader(ClusterEvent.CurrentClusterState cluster) => cluster.Members
         .Where(member => member.Status == MemberStatus.Up && member.HasRole(ClusterRole.Coordinating))
         .Order(Member.AgeOrdering).FirstOrDefault();
 
     /// <summary>Where a node accepts hospitals, as host:port; empty if it does not.</summary>
-    public static string HospitalsPortOf(Member? node) =>
+    public static string GetHospitalEndpoint(Member? node) =>
         node?.Roles.FirstOrDefault(role =>
-            role.StartsWith(HospitalsAt, StringComparison.Ordinal))?[HospitalsAt.Length..] ?? "";
+            role.StartsWith(HospitalsAtRolePrefix, StringComparison.Ordinal))?[HospitalsAtRolePrefix.Length..] ?? "";
 
     /// <summary>A node's roles, as its node file names them.</summary>
-    public static IEnumerable<string> RolesOf(Member node) =>
-        node.Roles.Where(role => !role.StartsWith(HospitalsAt, StringComparison.Ordinal));
+    public static IEnumerable<string> GetRoles(Member node) =>
+        node.Roles.Where(role => !role.StartsWith(HospitalsAtRolePrefix, StringComparison.Ordinal));
 
     /// <summary>The actor on a hub's node that adds sealed vectors for the leader.</summary>
-    public static IActorRef AggregatorsOf(Address node, ActorSystem hub) =>
+    public static IActorRef ResolveAggregators(Address node, ActorSystem hub) =>
         ((ExtendedActorSystem)hub).Provider.ResolveActorRef($"{node}/user/{AggregatorsName}");
 
     /// <summary>The cluster of a node; null if the node is in none.</summary>
@@ -73,7 +73,7 @@ public static class HubCluster
     /// <summary>Removes the nodes of revoked hospitals from the cluster. Akka does not say with which certificate a
     /// node joined. So a hospital's node stays only if a current member has used it.</summary>
     /// <param name="memberAddresses">The addresses from which current members have sent signed questions.</param>
-    public static void PutOutOthers(IEnumerable<Address> memberAddresses, ActorSystem system)
+    public static void DownRevokedHospitals(IEnumerable<Address> memberAddresses, ActorSystem system)
     {
         if (Of(system) is not { } cluster)
             return;
@@ -92,9 +92,9 @@ public static class HubCluster
     {
         // A hospital joins later, when the leader has said that it may.
         var seedNodes = identity.Role == Role.Hub ? options.Nodes : [];
-        var seeds = string.Join(", ", seedNodes.Select(node => $"\"{AddressOf(node)}\""));
+        var seeds = string.Join(", ", seedNodes.Select(node => $"\"{GetAddress(node)}\""));
         var roles = string.Join(", ", options.Roles
-            .Concat(hospitalsAt is null ? [] : [$"{HospitalsAt}{hospitalsAt}"]).Select(role => $"\"{role}\""));
+            .Concat(hospitalsAt is null ? [] : [$"{HospitalsAtRolePrefix}{hospitalsAt}"]).Select(role => $"\"{role}\""));
         var config = ConfigurationFactory.ParseString($$"""
             akka {
               actor.provider = cluster
@@ -136,9 +136,9 @@ public static class HubCluster
                 }
               }
             }
-            """).WithFallback(Refusing).WithFallback(Lively).WithFallback(ClusterSingleton.DefaultConfig());
+            """).WithFallback(RefusingSerializersConfig).WithFallback(FastHeartbeatConfig).WithFallback(ClusterSingleton.DefaultConfig());
         akka.AddHocon(config, HoconAddMode.Prepend);
-        akka.AddSetup(Tls(new PeerAuthorization(identity, IsAllowedPeer, clock)));
+        akka.AddSetup(CreateTlsSetup(new PeerAuthorization(identity, IsAllowedPeer, clock)));
 
         // A hospital does not know which hospitals the hub admits. So it accepts all hospitals of the federation.
         bool IsAllowedPeer(Membership.Member peer)
@@ -150,7 +150,7 @@ public static class HubCluster
     }
 
     // Akka keeps the certificate of the node's start. The other nodes accept it while the members file lists its key.
-    private static DotNettySslSetup Tls(PeerAuthorization admission) => new(
+    private static DotNettySslSetup CreateTlsSetup(PeerAuthorization admission) => new(
         Certificates.PrepareForTls(admission.Identity.Certificate, admission.Identity.TlsKey),
         suppressValidation: false, requireMutualAuthentication: true, validateCertificateHostname: false,
         (certificate, _, peer, _, log) =>

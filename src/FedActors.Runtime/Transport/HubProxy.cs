@@ -11,7 +11,7 @@ public sealed class HubProxy(ProxyOptions options) : IWebProxy, ICredentials
 {
     private readonly NetworkCredential? _login = options.User.Length == 0 ? null : ReadLogin(options);
 
-    private volatile bool _isBasicOnly, _hasTriedAnother;
+    private volatile bool _isBasicOnly, _hasTriedNonBasic;
 
     /// <summary>The setting that names the proxy.</summary>
     public string Setting => options.Address is null ? "the variable HTTPS_PROXY" : "node.hospital.proxy.address";
@@ -41,7 +41,7 @@ public sealed class HubProxy(ProxyOptions options) : IWebProxy, ICredentials
         var login = _login;
         if (options.Address is null)
             login ??= HttpClient.DefaultProxy.Credentials?.GetCredential(uri, authType);
-        _hasTriedAnother |= login is not null && !isBasic;
+        _hasTriedNonBasic |= login is not null && !isBasic;
         return login;
     }
 
@@ -49,9 +49,9 @@ public sealed class HubProxy(ProxyOptions options) : IWebProxy, ICredentials
     /// even if this machine cannot do NTLM or Kerberos.</summary>
     /// <param name="isRepeated">Whether the refused request was already the second try.</param>
     /// <returns>Whether to try again at once, with Basic.</returns>
-    public bool FallsBack(bool isRepeated)
+    public bool TryFallBackToBasic(bool isRepeated)
     {
-        var useBasic = !isRepeated && _hasTriedAnother;
+        var useBasic = !isRepeated && _hasTriedNonBasic;
         _isBasicOnly = useBasic;
         return useBasic;
     }

@@ -17,7 +17,7 @@ public static class HubTls
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Accepts only the hub of a member's newest members file.</summary>
-    public static PeerAuthorization AdmitHub(MemberIdentity identity, TimeProvider clock) =>
+    public static PeerAuthorization CreateHubAuthorization(MemberIdentity identity, TimeProvider clock) =>
         new(identity, member => member.Role == Role.Hub, clock);
 
     /// <summary>A client with its own connections, and without a time limit.</summary>
@@ -44,7 +44,7 @@ public static class HubTls
             SslOptions = new SslClientAuthenticationOptions
             {
                 AllowTlsResume = false,
-                CertificateChainPolicy = Certificates.PolicyOf(root),
+                CertificateChainPolicy = Certificates.CreateChainPolicy(root),
                 LocalCertificateSelectionCallback = (_, _, _, _, _) => getCertificate(),
                 RemoteCertificateValidationCallback = (_, certificate, _, _) =>
                     certificate is X509Certificate2 hub && isHub(hub),

@@ -25,7 +25,7 @@ public sealed class LeaderLocator(
 
     private readonly Lock _gate = new();
     private readonly Dictionary<HostPort, Task<NodeStatus>> _probes = [];
-    private TaskCompletionSource<Target> _search = NewSearch();
+    private TaskCompletionSource<Target> _search = CreateSearch();
     private Target? _leader;
 
     /// <summary>Whether to probe even a hub of one node. A cluster member needs that node's status.</summary>
@@ -65,11 +65,11 @@ public sealed class LeaderLocator(
         lock (_gate)
         {
             if (_search.Task.IsCompleted)
-                _search = NewSearch();
+                _search = CreateSearch();
         }
     }
 
-    private static TaskCompletionSource<Target> NewSearch() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private static TaskCompletionSource<Target> CreateSearch() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private async Task<Target> SearchAsync()
     {
@@ -99,7 +99,7 @@ public sealed class LeaderLocator(
     }
 
     // All callers share one probe for each node, so probes of a frozen node do not pile up.
-    private Task<NodeStatus> JoinProbe(HostPort node)
+    private Task<NodeStatus> GetOrStartProbe(HostPort node)
     {
         lock (_gate)
         {
@@ -111,7 +111,7 @@ public sealed class LeaderLocator(
 
     private async Task<NodeStatus> ProbeAsync(HostPort node)
     {
-        var status = await JoinProbe(node);
+        var status = await GetOrStartProbe(node);
         if (status.Term is not null && Accept(node, status) is { } formerLeader)
             await formerLeader.Replaced.CancelAsync();
         return status;

@@ -81,7 +81,7 @@ public sealed class MembersFileWatcher : ReceiveActor, IWithTimers
             return;
         _reported = now;
         // Also disconnect hospitals with a new key, because they connected with the old one.
-        var left = before.Roster.Hospitals.Where(one => !before.Roster.KeyOf(one)!.Equals(now.Roster.KeyOf(one)));
+        var left = before.Roster.Hospitals.Where(id => !before.Roster.KeyOf(id)!.Equals(now.Roster.KeyOf(id)));
         _listener.Tell(new Changed([.. left]));
         _log.Info("The node now uses the members file of version {Version}. Joined: {Joined}. Left: {Departed}. "
             + "New keys: {Replaced}",
@@ -109,7 +109,7 @@ public sealed class MembersFileWatcher : ReceiveActor, IWithTimers
 
     private static string ListNewKeys(MembersFile now, MembersFile before)
     {
-        var replaced = now.List.Members.Where(one => before.List.Find(one.Name) is { } old && old.Key != one.Key);
+        var replaced = now.List.Members.Where(item => before.List.Find(item.Name) is { } old && old.Key != item.Key);
         return Join([.. replaced.Select(member => member.Name)]);
     }
 

@@ -21,7 +21,7 @@ public sealed class MembershipClient : IDisposable
 
     /// <summary>A client for an admitted member.</summary>
     public MembershipClient(MemberIdentity identity, ProxyOptions proxy, TimeProvider clock)
-        : this(ShowCertificate(identity), identity.Members.Root, proxy, clock)
+        : this(CreateCertificateSelector(identity), identity.Members.Root, proxy, clock)
     {
     }
 
@@ -63,7 +63,7 @@ public sealed class MembershipClient : IDisposable
         var request = MembershipJson.Write(folder.ReadRequest());
         if (hubs.Count == 0)
             hubs = [.. invitation.Hubs.Union(imported?.List.Hubs ?? [])];
-        if (await client.AskAsync(hubs, "join", request, cancellationToken) is { } file)
+        if (await client.RequestMembersFileAsync(hubs, "join", request, cancellationToken) is { } file)
             folder.Import(file, "the hub's answer");
         return !folder.IsWaiting;
     }
@@ -74,7 +74,7 @@ public sealed class MembershipClient : IDisposable
         MemberIdentity identity, IReadOnlyList<HostPort> hubs, CancellationToken cancellationToken)
     {
         // The hub sends its file whenever the id differs. So a fork is detected even if its version is not higher.
-        if (await AskAsync(hubs, $"members?known={identity.Members.Id}", body: null, cancellationToken) is not { } file)
+        if (await RequestMembersFileAsync(hubs, $"members?known={identity.Members.Id}", body: null, cancellationToken) is not { } file)
             return;
         try
         {
@@ -90,16 +90,16 @@ public sealed class MembershipClient : IDisposable
     public void Dispose() => _http.Dispose();
 
     private static bool IsHub(X509Certificate2 certificate, X509Certificate2 root, TimeProvider clock) =>
-        Certificates.FaultOfMember(certificate, root, Certificates.ServerUsage, clock.GetUtcNow(), "") is null;
+        Certificates.ValidateIgnoringExpiry(certificate, root, Certificates.ServerUsage, clock.GetUtcNow(), "") is null;
 
-    private static Func<X509Certificate2> ShowCertificate(MemberIdentity identity)
+    private static Func<X509Certificate2> CreateCertificateSelector(MemberIdentity identity)
     {
         var localCertificate = new LocalCertificate(identity);
         return () => localCertificate.Newest.TargetCertificate;
     }
 
     // Returns a members file, or null if the hub has none for this member.
-    private async Task<byte[]?> AskAsync(
+    private async Task<byte[]?> RequestMembersFileAsync(
         IReadOnlyList<HostPort> hubs, string path, byte[]? body, CancellationToken cancellationToken)
     {
         var reason = "";
@@ -118,7 +118,7 @@ public sealed class MembershipClient : IDisposable
                 if (response.IsSuccessStatusCode)
                     return null;
                 if (response.StatusCode == HttpStatusCode.Conflict)
-                    throw InvitationIsUsed(hub);
+                    throw CreateInvitationUsedException(hub);
                 reason = $"The hub answers with the HTTP status {(int)response.StatusCode}.";
             }
             catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.ProxyAuthenticationRequired)
@@ -129,7 +129,7 @@ public sealed class MembershipClient : IDisposable
             }
             catch (HttpRequestException e)
             {
-                reason = Explain(e);
+                reason = DescribeFailure(e);
             }
             catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
             {
@@ -143,7 +143,7 @@ public sealed class MembershipClient : IDisposable
     }
 
     // The exception's own message can hold the proxy's password.
-    private static string Explain(HttpRequestException failure) => failure.HttpRequestError switch
+    private static string DescribeFailure(HttpRequestException failure) => failure.HttpRequestError switch
     {
         HttpRequestError.ProxyTunnelError => "The proxy does not connect to the hub.",
         HttpRequestError.NameResolutionError => "This machine finds no address for the hub or its proxy.",
@@ -152,7 +152,7 @@ public sealed class MembershipClient : IDisposable
         _ => "The hub ended the connection. It does so if a key is revoked, or if an invitation has expired.",
     };
 
-    private static FaultException InvitationIsUsed(HostPort hub) => new(new Fault(
+    private static FaultException CreateInvitationUsedException(HostPort hub) => new(new Fault(
         RuntimeFaults.InvitationUsedTwice,
         "Another key has used this invitation, or the office has cancelled it or revoked its member.",
         $"{hub}", "Call the federation's office now, because the invitation may be stolen. Ask for a new one."));

@@ -29,12 +29,12 @@ public sealed class SessionEndpoint(
     /// <param name="message">The pieces use this array. Do not change it afterwards.</param>
     public IReadOnlyList<Envelope> Seal(long conversation, string manifest, byte[] message)
     {
-        var parts = Math.Max(1, (message.Length + PieceBytes - 1) / PieceBytes);
+        var parts = Math.Max(1, (message.Length + MaxChunkBytes - 1) / MaxChunkBytes);
         var pieces = new Envelope[parts];
         for (var part = 0; part < parts; part++)
         {
-            var from = part * PieceBytes;
-            var bytes = ByteString.Own(message.AsMemory(from, Math.Min(PieceBytes, message.Length - from)));
+            var from = part * MaxChunkBytes;
+            var bytes = ByteString.Own(message.AsMemory(from, Math.Min(MaxChunkBytes, message.Length - from)));
             var piece = new Envelope(
                 session, hospital, isHospital, ++Sent, conversation, manifest, part, parts, bytes);
             pieces[part] = piece with { Signature = key.Sign(piece.Statement()) };
@@ -54,7 +54,7 @@ public sealed class SessionEndpoint(
         if (piece.Number != Heard + 1)
             return new SessionStep.SessionBroken($"Pieces {Heard + 1} to {piece.Number - 1} did not arrive.");
         Heard = piece.Number;
-        if (piece.Part != _nextPart || piece.Part >= piece.Parts || piece.Bytes.Length > PieceBytes)
+        if (piece.Part != _nextPart || piece.Part >= piece.Parts || piece.Bytes.Length > MaxChunkBytes)
             return new SessionStep.SessionBroken($"Expected piece {_nextPart}, but got {piece.Part} of {piece.Parts}.");
         if (_whole.WrittenCount + piece.Bytes.Length > cap)
             return new SessionStep.SessionBroken($"The message is longer than {cap} bytes.");

@@ -28,7 +28,7 @@ public static class SessionProtocol
 {
     /// <summary>The largest chunk in one <see cref="Envelope"/>, in bytes. Akka drops frames over 128,000 bytes, and
     /// arrays above 85,000 are slow to collect.</summary>
-    public const int PieceBytes = 80_000;
+    public const int MaxChunkBytes = 80_000;
 
     /// <summary>A hospital asks this, and the hub answers it.</summary>
     public interface ISessionQuestion : IWireMessage
@@ -120,7 +120,7 @@ public static class SessionProtocol
     /// <param name="Manifest">Names the message's kind.</param>
     /// <param name="Part">The index of this chunk in its message, from 0.</param>
     /// <param name="Parts">The number of chunks in the message.</param>
-    /// <param name="Bytes">At most <see cref="PieceBytes"/>.</param>
+    /// <param name="Bytes">At most <see cref="MaxChunkBytes"/>.</param>
     public sealed record Envelope(
         Digest Session, HospitalId Hospital, bool IsUp, long Number, long Conversation, string Manifest, int Part,
         int Parts, ByteString Bytes) : IWireMessage
@@ -150,7 +150,7 @@ public static class SessionProtocol
     /// </summary>
     public sealed record Heartbeat(long Heard) : IWireMessage;
 
-    public static Digest NewNonce(IRandomSource random)
+    public static Digest GenerateNonce(IRandomSource random)
     {
         Span<byte> nonce = stackalloc byte[Digest.Size];
         random.Fill(nonce);
@@ -158,6 +158,6 @@ public static class SessionProtocol
     }
 
     /// <summary>The session that the two nonces name.</summary>
-    public static Digest SessionOf(HospitalId hospital, Digest nonce, Digest hubNonce) =>
+    public static Digest ComputeSessionId(HospitalId hospital, Digest nonce, Digest hubNonce) =>
         new CanonicalWriter("FA/line/v1").Hospital(hospital).Digest(nonce).Digest(hubNonce).Seal();
 }

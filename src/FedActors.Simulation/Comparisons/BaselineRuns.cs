@@ -27,7 +27,7 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
 
     private bool HasNoise => model.Weights.Job.HasNoise;
 
-    private GlobalModel Start { get; init; } = GlobalModel.None;
+    private GlobalModel InitialModel { get; init; } = GlobalModel.None;
 
     // Null if FedActors trains the model itself.
     private Func<HospitalData, ITrainer>? OpenTrainer { get; init; }
@@ -39,7 +39,7 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
     {
         var runs = new BaselineRuns(job.Data, job.Model, threshold)
         {
-            Start = job.Opened.Start ?? GlobalModel.None,
+            InitialModel = job.Opened.Start ?? GlobalModel.None,
             OpenTrainer = job.Opened.IsBuiltIn ? null : Open,
         };
         return runs.RunAsync(cancellationToken);
@@ -53,7 +53,7 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
     public async Task<Baselines> RunAsync(CancellationToken cancellationToken)
     {
         // The runs with all patients take the longest, so they start first. An exact fit is the same in both.
-        List<HospitalData[]> runs = [[Pool()], .. data.Hospitals.Select(one => new[] { one })];
+        List<HospitalData[]> runs = [[PoolHospitals()], .. data.Hospitals.Select(hospitalData => new[] { hospitalData })];
         if (HasNoise && !_job.IsExactFit)
             runs.Insert(0, [.. data.Hospitals]);
         var models = new EvaluatedModel[runs.Count];
@@ -69,24 +69,24 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
         var pooled = models[^(localModels.Length + 1)];
         var alone =
             data.Hospitals.Zip(localModels, (hospital, evaluated) => Baselines.Label(hospital, evaluated.Metrics));
-        return new Baselines(pooled.Metrics, AloneSummary.Of([.. alone]), Average(localModels))
+        return new Baselines(pooled.Metrics, AloneSummary.Of([.. alone]), EvaluateEnsemble(localModels))
         {
-            PooledParameters = _job.HasOwnScales ? [] : pooled.Parameters,
+            PooledParameters = _job.StandardizesInputs ? [] : pooled.Parameters,
             WithoutNoise = HasNoise ? models[0].Metrics : null,
         };
 
         void RunPending()
         {
-            while (Interlocked.Increment(ref lastClaimedRun) is var at && at < models.Length)
-                models[at] = InMemoryRun.Wait(TryRunAsync(runs[at], cancellationToken));
+            while (Interlocked.Increment(ref lastClaimedRun) is var index && index < models.Length)
+                models[index] = InMemoryRun.Wait(TryRunAsync(runs[index], cancellationToken));
         }
     }
 
-    internal HospitalData Pool() =>
-        new(new HospitalId("all"), PatientTable.Concat([.. data.Hospitals.Select(one => one.Train)]), data.Test)
+    internal HospitalData PoolHospitals() =>
+        new(new HospitalId("all"), PatientTable.Concat([.. data.Hospitals.Select(hospital => hospital.Train)]), data.Test)
         {
-            TrainRecords = PatientRecords.All(data.Hospitals.Select(one => one.TrainRecords!)),
-            ValidationRecords = PatientRecords.All(data.Hospitals.Select(one => one.ValidationRecords!)),
+            TrainRecords = PatientRecords.All(data.Hospitals.Select(hospital => hospital.TrainRecords!)),
+            ValidationRecords = PatientRecords.All(data.Hospitals.Select(hospital => hospital.ValidationRecords!)),
         };
 
     internal async ValueTask<EvaluatedModel> TryRunAsync(HospitalData[] hospitals, CancellationToken cancellationToken)
@@ -94,7 +94,7 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
         var trainers = new List<ITrainer>();
         try
         {
-            var sample = hospitals is [var soleHospital] ? soleHospital.Train : Pool().Train;
+            var sample = hospitals is [var soleHospital] ? soleHospital.Train : PoolHospitals().Train;
             var patients = new Dictionary<HospitalId, IJobData>();
             foreach (var hospital in hospitals)
             {
@@ -104,20 +104,20 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
             }
             var run = _job.Open(sample.Rows);
             // The job's initial weights are valid only with the job's input scaling.
-            var state = InMemoryRun.Run(run, _job.HasOwnScales ? GlobalModel.None : Start, patients, cancellationToken);
-            if (run.Finish(state, rounds: [], members: []).Warnings.FirstOrDefault(DeniesFit) is { } warning)
-                return new EvaluatedModel(Fail($"{warning}"));
+            var state = InMemoryRun.Run(run, _job.StandardizesInputs ? GlobalModel.None : InitialModel, patients, cancellationToken);
+            if (run.Finish(state, rounds: [], members: []).Warnings.FirstOrDefault(IndicatesFailedFit) is { } warning)
+                return new EvaluatedModel(CreateFailedMetrics($"{warning}"));
 
             var weights = state.Weights.As(model.Facts.Layout);
             await trainers[0].PrepareAsync(_job.Model, cancellationToken);
             var predictions = await trainers[0].PredictAsync(weights.ParameterBytes(), cancellationToken);
-            var metrics = ComparedMetrics.Of(predictions, threshold)
-                ?? Fail("The script measured nothing for this model.");
+            var metrics = ComparedMetrics.Evaluate(predictions, threshold)
+                ?? CreateFailedMetrics("The script measured nothing for this model.");
             return new EvaluatedModel(metrics, predictions) { Parameters = [.. weights.Parameters] };
         }
         catch (FaultException e)
         {
-            return new EvaluatedModel(Fail($"{e.Faults[0].Code}: {e.Faults[0].What}"));
+            return new EvaluatedModel(CreateFailedMetrics($"{e.Faults[0].Code}: {e.Faults[0].What}"));
         }
         finally
         {
@@ -126,7 +126,7 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
         }
     }
 
-    private bool DeniesFit(JobResult.Warning warning)
+    private bool IndicatesFailedFit(JobResult.Warning warning)
     {
         if (warning.Code == RegressionFaults.NotConverged.Code())
             return !_job.MayStopEarly;
@@ -135,25 +135,25 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
 
     // Evaluates the mean of the local models' predictions. Hospitals without a model are skipped, as they are in the
     // mean of the local metrics.
-    private ComparedMetrics Average(EvaluatedModel[] alone)
+    private ComparedMetrics EvaluateEnsemble(EvaluatedModel[] alone)
     {
-        var localPredictions = alone.Select(one => one.Rows).OfType<Predictions>().ToList();
+        var localPredictions = alone.Select(evaluatedModel => evaluatedModel.Rows).OfType<Predictions>().ToList();
         if (localPredictions.Count == 0)
-            return Fail("No hospital has a model of its own.");
+            return CreateFailedMetrics("No hospital has a model of its own.");
         if (model.Facts.Network?.Mask is not null)
-            return Fail("The masks of several models are not averaged.");
+            return CreateFailedMetrics("The masks of several models are not averaged.");
         if (localPredictions.Exists(
             predictions => predictions.Truth.Rows != data.Test.Rows || predictions.Match != OutcomeMatch.SameRows))
-            return Fail("The script did not send a prediction and the outcome of patients.csv, row by row.");
+            return CreateFailedMetrics("The script did not send a prediction and the outcome of patients.csv, row by row.");
         var mean = new double[localPredictions[0].Answers.Length];
         foreach (var predictions in localPredictions)
             TensorPrimitives.Add(mean, predictions.Answers.Span, mean);
         TensorPrimitives.Divide(mean, localPredictions.Count, mean);
-        return ComparedMetrics.Of(
+        return ComparedMetrics.Evaluate(
             new Predictions(mean, localPredictions[0].Truth) { Patients = data.Test.UnitOfRow }, threshold)!;
     }
 
-    private ComparedMetrics Fail(string reason) => ComparedMetrics.Fail(data.Test.Rows, reason);
+    private ComparedMetrics CreateFailedMetrics(string reason) => ComparedMetrics.CreateFailed(data.Test.Rows, reason);
 
     internal sealed record EvaluatedModel(ComparedMetrics Metrics, Predictions? Rows = null)
     {

@@ -18,8 +18,8 @@ internal sealed record Baselines(ComparedMetrics Pooled, AloneSummary Alone, Com
     /// <summary>For a run without a comparison.</summary>
     public static Baselines LeftOut(FederatedData data)
     {
-        var none = ComparedMetrics.Fail(data.Test.Rows, RunSummary.NotAsked);
-        return new Baselines(none, AloneSummary.Of([.. data.Hospitals.Select(one => Label(one, none))]), none);
+        var none = ComparedMetrics.CreateFailed(data.Test.Rows, RunSummary.NoComparisonReason);
+        return new Baselines(none, AloneSummary.Of([.. data.Hospitals.Select(hospital => Label(hospital, none))]), none);
     }
 
     internal static ComparedMetrics Label(HospitalData own, ComparedMetrics metrics) =>

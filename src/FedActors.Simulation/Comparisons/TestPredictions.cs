@@ -50,7 +50,7 @@ internal sealed record TestPredictions(Predictions All, Func<int, Predictions> A
             (parts[site], var drawn) = await program.EvaluateAndDrawAsync(weights.ParameterBytes(), cancellationToken);
             var name = own?.Hospital.ToString() ?? "Other test patients";
             var shown = drawn.Take(MaxPictures - pictures.Count);
-            pictures.AddRange(shown.Select(one => new DrawnPicture(name, one.Caption, one.Image)));
+            pictures.AddRange(shown.Select(picture => new DrawnPicture(name, picture.Caption, picture.Image)));
         }
         return new TestPredictions(
             Predictions.Concat([.. parts.Values]), site => parts[site]) { Pictures = [.. pictures] };

@@ -37,7 +37,7 @@ internal static class InMemoryRun
         var faults = new Fault?[hospitals.Count];
         var options =
             new ParallelOptions { MaxDegreeOfParallelism = hospitals.Count, CancellationToken = cancellationToken };
-        Parallel.For(0, faults.Length, options, at => faults[at] = Answer(round.Participants[at]));
+        Parallel.For(0, faults.Length, options, index => faults[index] = Answer(round.Participants[index]));
         if (faults.OfType<Fault>().FirstOrDefault() is { } first)
             throw new FaultException(first);
         return round.Encoding.Decode(sum.Words.ToArray(), hospitals.Count)!;

@@ -41,13 +41,13 @@ internal sealed class InProcessFederation : IAsyncDisposable
     private readonly SimulatedStudy _study;
     private readonly EphemeralKeys _keys;
     private readonly bool _usesMasks;
-    private readonly SharedJobHistory _folds;
-    private readonly TaskCompletionSource<SchedulerEvent.JobEnded> _end =
+    private readonly SharedJobHistory _sharedHistory;
+    private readonly TaskCompletionSource<SchedulerEvent.JobEnded> _jobEnded =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ActorSystem _system;
     private readonly ConcurrentDictionary<HospitalId, IActorRef> _agents = [];
     private readonly SimulatedHospitals _hospitals;
-    private IActorRef _follower = ActorRefs.Nobody;
+    private IActorRef _jobFollower = ActorRefs.Nobody;
     private IActorRef _scheduler = ActorRefs.Nobody;
     private int _restarts;
 
@@ -62,7 +62,7 @@ internal sealed class InProcessFederation : IAsyncDisposable
         _study = new SimulatedStudy(WithLongDeadlines(context), roster, _reader);
         _keys = EphemeralKeys.Of(roster, _study.Researcher);
         _usesMasks = setup.Masks ?? FederationSetup.UsesMasks(roster.Length);
-        _folds = new SharedJobHistory(_study.JobName, setup.Storage.Hospitals, history => _follower.Tell(history));
+        _sharedHistory = new SharedJobHistory(_study.JobName, setup.Storage.Hospitals, history => _jobFollower.Tell(history));
         _hospitals = new SimulatedHospitals(_agents, _study, haveStudyLogs: _usesMasks, setup.Outages, Restart);
         _system = SimulationSystem.Create(setup.Storage.Hub);
         foreach (var hospital in roster)
@@ -90,7 +90,7 @@ internal sealed class InProcessFederation : IAsyncDisposable
     }
 
     /// <summary>Completes when every hospital has started. Only benchmarks need to wait for this.</summary>
-    public Task StandAsync(CancellationToken cancellationToken) =>
+    public Task WaitUntilStartedAsync(CancellationToken cancellationToken) =>
         Task.WhenAll(
             _agents.Values.Select(hospital => hospital.Ask<ActorIdentity>(new Identify(null), cancellationToken)));
 
@@ -100,27 +100,27 @@ internal sealed class InProcessFederation : IAsyncDisposable
     /// <exception cref="FaultException">The journal holds another job, or the job cannot continue.</exception>
     public async Task<FinishedJob> RunAsync(Action<FederationProgress> onProgress, CancellationToken cancellationToken)
     {
-        await using var cancellation = cancellationToken.Register(() => _end.TrySetCanceled(cancellationToken));
+        await using var cancellation = cancellationToken.Register(() => _jobEnded.TrySetCanceled(cancellationToken));
         Action<FederationProgress> collect = CollectGarbage;
-        _follower = _system.ActorOf(Props.Create<JobFollower>(onProgress + collect, _end), "follower");
+        _jobFollower = _system.ActorOf(Props.Create<JobFollower>(onProgress + collect, _jobEnded), "follower");
         _scheduler = StartHub();
-        _follower.Tell(new JobFollower.WatchAll([_scheduler, .. _agents.Values]));
-        _scheduler.Tell(new SchedulerProtocol.Follow(), _follower);
+        _jobFollower.Tell(new JobFollower.WatchAll([_scheduler, .. _agents.Values]));
+        _scheduler.Tell(new SchedulerProtocol.Follow(), _jobFollower);
 
         var wasDone = await FindJobAsync() is { Stage: JobStage.Done };
         await SubmitAsync();
-        var fault = wasDone ? null : (await _end.Task).Fault;
+        var fault = wasDone ? null : (await _jobEnded.Task).Fault;
         var request = new SchedulerProtocol.Ask(_study.JobName, new JobProtocol.RecordsRequested());
         var records = await AskAsync<JobProtocol.JobRecords>(request);
         if (fault is not null && fault.Number != SumFaults.EndedBySum)
-            throw new FaultException(_setup.Privacy.Explain(Reveal(fault, records.Progress)));
+            throw new FaultException(_setup.Privacy.Explain(DecryptFault(fault, records.Progress)));
 
-        var finished = await OpenAsync(records);
+        var finished = await DecryptResultAsync(records);
 
         // If the journal already held the result, no hospital has processed an aggregate or reported a start.
-        if (_folds.Newest is null)
+        if (_sharedHistory.Newest is null)
             onProgress(new FederationProgress.Started(finished.Rounds));
-        return finished with { State = _folds.Newest?.State };
+        return finished with { State = _sharedHistory.Newest?.State };
     }
 
     /// <summary>Also ends the hospitals' programs.</summary>
@@ -148,22 +148,22 @@ internal sealed class InProcessFederation : IAsyncDisposable
         var site = new HospitalSite(hospital, _patients[hospital], security, CreateAnalysis)
         {
             Store = _setup.Storage.Hospitals,
-            Folds = _folds,
+            SharedHistory = _sharedHistory,
             Privacy = _setup.Privacy.Of(hospital),
             ReadFile = (_, _) => ImmutableCollectionsMarshal.AsArray(_setup.Start?.ToBytes() ?? default),
             // People simulate a job to try their code out. So its first failure ends the run.
-            OnFailed = fault => _end.TrySetException(new FaultException(fault)),
+            OnFailed = fault => _jobEnded.TrySetException(new FaultException(fault)),
         };
         if (_usesMasks)
         {
-            var studyLog = _study.Approve(hospital, security.Roster, site.Privacy, TimeProvider.System.GetUtcNow());
+            var studyLog = _study.CreateApprovedStudyLog(hospital, security.Roster, site.Privacy, TimeProvider.System.GetUtcNow());
             site = site
                 with { Studies = new HospitalStudies(studyLog, _reader, TimeProvider.System), Releases = _hospitals };
         }
         else
         {
             var authorization = new JobAuthorization(_study.Study, _study.Job, Snapshot: default);
-            site = site with { FixedAuthorization = authorization, Protect = () => new NoProtection() };
+            site = site with { FixedAuthorization = authorization, CreateSumProtection = () => new NoProtection() };
         }
         return _system.ActorOf(HospitalAgent.Props(site, MemoryJournal), actorName);
     }
@@ -172,7 +172,7 @@ internal sealed class InProcessFederation : IAsyncDisposable
     {
         var crashed = _agents[hospital];
         var restarted = StartHospital(hospital, $"restart-{Interlocked.Increment(ref _restarts)}");
-        _follower.Tell(new JobFollower.Replaced(crashed, restarted));
+        _jobFollower.Tell(new JobFollower.Replaced(crashed, restarted));
         _system.Stop(crashed);
         _agents[hospital] = restarted;
     }
@@ -213,10 +213,10 @@ internal sealed class InProcessFederation : IAsyncDisposable
     private async Task<ScheduledJob?> FindJobAsync()
     {
         var view = await AskAsync<SchedulerProtocol.View>(new SchedulerProtocol.ViewRequested());
-        return view.Jobs.Select(one => one.Job).FirstOrDefault(job => job.Name == _study.JobName);
+        return view.Jobs.Select(jobView => jobView.Job).FirstOrDefault(job => job.Name == _study.JobName);
     }
 
-    private Fault Reveal(Fault fault, ImmutableArray<EncryptedProgress> progress)
+    private Fault DecryptFault(Fault fault, ImmutableArray<EncryptedProgress> progress)
     {
         using var reader = SimulatedStudy.CreateReaderKey();
         var inbox = new ProgressInbox(_study.Job.Hash);
@@ -226,7 +226,7 @@ internal sealed class InProcessFederation : IAsyncDisposable
 
     // Decrypts the result as the researcher would. No signature is verified, because the result never left this
     // process.
-    private async Task<FinishedJob> OpenAsync(JobProtocol.JobRecords records)
+    private async Task<FinishedJob> DecryptResultAsync(JobProtocol.JobRecords records)
     {
         var released = records.Result!;
         var content = await LoadAsync(released.Result.Content);
@@ -238,10 +238,10 @@ internal sealed class InProcessFederation : IAsyncDisposable
         if (outcome.Fault is { } fault)
             throw new FaultException(fault);
 
-        var weights = _folds.Newest?.State.Weights ?? GlobalModel.None;
-        if (_folds.Newest is null
+        var weights = _sharedHistory.Newest?.State.Weights ?? GlobalModel.None;
+        if (_sharedHistory.Newest is null
             && ResultPart.Model.Decrypt(key, (await LoadAsync(released.Model)).Bytes) is { } bytes)
-            weights = GlobalModel.Unread(bytes, Digest.Of(bytes));
+            weights = GlobalModel.WithUnknownLayout(bytes, Digest.Of(bytes));
         var rounds = outcome.Rounds.Zip(records.Committed, (round, committed) => round.Complete(committed));
         return new FinishedJob(JobResult.Parse(outcome.Result), weights, [.. rounds]);
     }
@@ -258,12 +258,12 @@ internal sealed class InProcessFederation : IAsyncDisposable
     private async Task<TAnswer> AskAsync<TAnswer>(object request)
     {
         var pendingReply = _scheduler.Ask<object>(request, Timeout.InfiniteTimeSpan);
-        if (await Task.WhenAny(pendingReply, _end.Task) != pendingReply)
-            await _end.Task;
+        if (await Task.WhenAny(pendingReply, _jobEnded.Task) != pendingReply)
+            await _jobEnded.Task;
         return await pendingReply switch
         {
             TAnswer answer => answer,
-            SchedulerProtocol.CommandRefused refused => throw Explain(refused),
+            SchedulerProtocol.CommandRefused refused => throw CreateRefusalFault(refused),
             _ => throw new FaultException(new Fault(FileFaults.BlobDamaged,
                 "The journal cannot keep or give a model or a result.", "state.db",
                 "See that the disk has room. If the journal is damaged, start over with --fresh.")),
@@ -271,7 +271,7 @@ internal sealed class InProcessFederation : IAsyncDisposable
     }
 
     // The study's name is fixed in a simulation. So a name conflict means that the output folder holds another run.
-    private static FaultException Explain(SchedulerProtocol.CommandRefused refused)
+    private static FaultException CreateRefusalFault(SchedulerProtocol.CommandRefused refused)
     {
         if (!refused.Faults[0].Number.IsAnyOf(JobFaults.StudyNameTaken, HubFaults.JobNameTaken))
             return new FaultException(refused.Faults);

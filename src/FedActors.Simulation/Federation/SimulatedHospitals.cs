@@ -35,7 +35,7 @@ internal sealed class SimulatedHospitals(
             _committed = greeting.Id.Round - 1;
 
         // The journal holds another run, and the hub would continue it on these patients.
-        if (message is StudyProtocol.AnswersRequested asked && !asked.Requests.All(study.Holds))
+        if (message is StudyProtocol.AnswersRequested asked && !asked.Requests.All(study.ContainsHash))
             return true;
         if (message is StudyProtocol.AnswersRequested wanted && !haveStudyLogs)
             sender.Tell(Approve(hospital, wanted), agent);

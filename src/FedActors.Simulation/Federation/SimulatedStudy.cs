@@ -24,7 +24,7 @@ internal sealed class SimulatedStudy
     private const string Officer = "officer";
 
     // Each simulated hospital's policy and ledger set the limits, so the study sets none.
-    private static readonly PrivacyBudget AnyBudget = new(PrivacyRange.MaxEpsilon, Delta: 0.999);
+    private static readonly PrivacyBudget UnlimitedBudget = new(PrivacyRange.MaxEpsilon, Delta: 0.999);
 
     /// <param name="job">Outside any study.</param>
     /// <param name="hospitals">Sorted.</param>
@@ -36,7 +36,7 @@ internal sealed class SimulatedStudy
         // The purpose names the job. So a journal that holds another job refuses this study.
         var plan = new StudyPlan(Name, $"A simulation of the job {job.Compile().Hash}.", Ethics: "", DateOnly.MaxValue,
             [Author], hospitals, job.Settings.Dataset, Columns: ["*", StudyPlan.HospitalColumn], Jobs: [],
-            job.HasNoise ? AnyBudget : null)
+            job.HasNoise ? UnlimitedBudget : null)
         {
             MinimumCount = job.MinimumCount,
         };
@@ -66,11 +66,11 @@ internal sealed class SimulatedStudy
     public static HybridKey CreateReaderKey() => HybridKey.Draw(new FixedBytes());
 
     /// <summary>Whether this is the hash of the study or of its job.</summary>
-    public bool Holds(Digest request) => request == Study.Hash || request == Job.Hash;
+    public bool ContainsHash(Digest request) => request == Study.Hash || request == Job.Hash;
 
     /// <summary>A hospital's study log in memory, in which the officer has approved the study and its job.</summary>
     /// <param name="privacy">Null in a job without differential privacy.</param>
-    public IStoredStudyLog Approve(
+    public IStoredStudyLog CreateApprovedStudyLog(
         HospitalId hospital, Roster roster, HospitalPrivacyOptions? privacy, DateTimeOffset now)
     {
         var keys = MemberKey.List(Study.Plan, roster);

@@ -32,7 +32,7 @@ public static class ImagePage
                 $"The page needs the column '{missing}'.", "--report",
                 "Give a table with the names of the images in the column file, and with the true outcomes."));
         int[] readable = [.. Enumerable.Range(0, table.Rows).Where(row => !double.IsNaN(answers[row * outputs]))];
-        var records = PatientRecords.Of(table, readable, [.. Enumerable.Range(0, table.Rows)]).Usable(known);
+        var records = PatientRecords.Of(table, readable, [.. Enumerable.Range(0, table.Rows)]).KeepUsable(known);
         var patients = known.Tabulate(records, "the new patients");
         double[] given = [.. records.Rows.SelectMany(row => answers[(row * outputs)..((row + 1) * outputs)])];
         var threshold = model.Threshold ?? 0.5;
@@ -46,7 +46,7 @@ public static class ImagePage
         if (gallery.IsEmpty)
             throw new FaultException(new Fault(InputFaults.DataFileMissing, "No image can be shown.", "--report",
                 "Name the folder of the images with a second --data. The model must predict yes and no, or classes."));
-        var metrics = ComparedMetrics.Of(patients.Pair(given), threshold)!;
+        var metrics = ComparedMetrics.Evaluate(patients.Pair(given), threshold)!;
         return PageRenderer.Render(new LocalImageEvaluation(model.Job, known.Target.Name, metrics, gallery));
     }
 }

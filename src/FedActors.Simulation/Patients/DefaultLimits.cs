@@ -15,7 +15,7 @@ internal static class DefaultLimits
     {
         var limits = PolicyFile.DefaultUpdates;
         if (job.Access.Level > StudyAccess.DefaultMaximum)
-            notes.Add(job.Access.Forecast());
+            notes.Add(job.Access.DescribeForResearcher());
         var analysis = job.Run.Limits;
         if (analysis.PatientsPerCoefficient < limits.PatientsPerCoefficient)
             notes.Add($"The job has patients-per-coefficient = {analysis.PatientsPerCoefficient}. A hospital with the "

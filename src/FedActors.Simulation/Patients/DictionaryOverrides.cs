@@ -94,7 +94,7 @@ internal sealed class DictionaryOverrides
     private DataDictionary Read(JsonObject entries)
     {
         var faults = new List<Fault>();
-        var config = HoconFile.Parse($"{Key} {HoconWriter.WriteValue(entries)}", _path);
+        var config = HoconFile.Parse($"{Key} {HoconWriter.FormatValue(entries)}", _path);
         var dictionary = DictionarySection.Read(HoconReader.Of(config, Key, _path, faults));
         return faults.Count == 0 ? dictionary : throw new FaultException(faults);
     }

@@ -34,11 +34,11 @@ internal sealed class FindingNotes
 
     private static string Write(IEnumerable<Finding> same)
     {
-        var sorted = same.OrderBy(one => one.Hospital, StringComparer.Ordinal)
-            .ThenBy(one => one.Details, StringComparer.Ordinal).DistinctBy(one => one.Hospital).ToList();
-        var hospitals = TruncatedList.Of(sorted.ConvertAll(one => one.Hospital));
+        var sorted = same.OrderBy(finding => finding.Hospital, StringComparer.Ordinal)
+            .ThenBy(finding => finding.Details, StringComparer.Ordinal).DistinctBy(finding => finding.Hospital).ToList();
+        var hospitals = TruncatedList.Of(sorted.ConvertAll(finding => finding.Hospital));
         var first = sorted[0];
-        var place = sorted.Exists(one => one.Details != first.Details) ? $"At {first.Hospital}: " : "";
+        var place = sorted.Exists(finding => finding.Details != first.Details) ? $"At {first.Hospital}: " : "";
         return $"{hospitals}: {first.Text} {place}{first.Details}";
     }
 

@@ -27,10 +27,10 @@ internal static class InputPreparationPreview
             Start = JobStart.None,
         };
         var run = AnalysisRun.Open(withoutStart.Compile(), _ => firstSums);
-        var patients = job.Cohort.Hospitals.ToDictionary(one => one.Hospital, Open);
+        var patients = job.Cohort.Hospitals.ToDictionary(records => records.Hospital, Open);
         var state = InMemoryRun.Run(run, GlobalModel.None, patients, CancellationToken.None);
         var warnings = run.Finish(state, rounds: [], members: []).Warnings;
-        notes.AddRange(warnings.Where(one => one.Code == AnalysisFaults.InputsChanged.Code()).Select(one => one.Text));
+        notes.AddRange(warnings.Where(warning => warning.Code == AnalysisFaults.InputsChanged.Code()).Select(warning => warning.Text));
         return state;
     }
 

@@ -23,7 +23,7 @@ namespace FedActors.Simulation.Patients;
 /// dictionary, and splits off the held-out patients. Use each instance once.</summary>
 internal sealed class JobOpener(JobFile file, SimulationOptions options)
 {
-    private const string Tested = "This run would test the model on patients that the earlier job trained on.";
+    private const string LeakageMessage = "This run would test the model on patients that the earlier job trained on.";
 
     private readonly List<string> _notes = [];
 
@@ -46,35 +46,35 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
 
         var queried = options.Queried ?? PatientSqlQuery.Read(source, PatientRoles.IsName, cancellationToken);
         var table = queried;
-        if (training is not null && KeepsHeldOut(training, table))
+        if (training is not null && MustKeepHoldout(training, table))
             job = training.KeepHeldOut();
-        var start = file.Start;
+        var start = file.InitialWeights;
         TrainedModel? sourceModel = null;
         if (training is not null && job.Terms.StartFrom is { } name)
         {
-            sourceModel = ReadEarlier(name, job, table);
-            start = file.NameInFaults(() => training.TakeWeights(sourceModel));
+            sourceModel = ReadSourceModel(name, job, table);
+            start = file.WithFileInFaults(() => training.TakeWeights(sourceModel));
         }
         var columns = new SimulatedColumns(file, job, table, source);
         table = columns.Table;
-        NoteTarget(columns.Wanted.Target, table, source);
+        NoteTarget(columns.RequestedColumns.Target, table, source);
 
         var heldOutProportion = training?.HeldOut ?? 0;
-        var dataset = Divide(table, job, heldOutProportion, source);
+        var dataset = SplitCohort(table, job, heldOutProportion, source);
         _notes.AddRange(dataset.Notes);
         if (training is not null)
             CheckHoldout(table, heldOutProportion);
         var isBuiltIn = !file.RunsScript && file.Network is null;
-        var dictionary = columns.Choose(dataset, trains: training is not null && isBuiltIn, _notes);
+        var dictionary = columns.ChooseDictionary(dataset, trains: training is not null && isBuiltIn, _notes);
         var declared = job with { Settings = job.Settings with { Dictionary = dictionary.Entries } };
-        var run = file.Check(declared, dataset.Hospitals.Select(one => $"{one.Hospital}"));
+        var run = file.Check(declared, dataset.Hospitals.Select(records => $"{records.Hospital}"));
         if (sourceModel is not null)
-            run = StartFrom(sourceModel, start!, run);
+            run = WithWarmStart(sourceModel, start!, run);
         if (run.Limits.HeldOut != heldOutProportion)
-            dataset = Divide(table, job, run.Limits.HeldOut, source);
+            dataset = SplitCohort(table, job, run.Limits.HeldOut, source);
         var cohort = SelectCohort(dataset, run);
         if (!file.RunsScript && AnalysisCatalog.BuiltIn.FindListed(job) is not null)
-            NoteOwnWords(cohort, run.Limits.Columns.RemoveAll(StudyPlan.IsHospital));
+            NoteHospitalSpecificValues(cohort, run.Limits.Columns.RemoveAll(StudyPlan.IsHospital));
         return new OpenedJob(file, run, source, cohort, [.. _notes])
         {
             Dataset = dataset,
@@ -96,32 +96,32 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
 
     // The holdout stays if the table defines it, if cross-validation or repeats need it, or if the job cannot be
     // evaluated with differential privacy.
-    private bool KeepsHeldOut(TrainingRequest training, Table table) =>
+    private bool MustKeepHoldout(TrainingRequest training, Table table) =>
         HasHeldOut(table) || options.Fold is not null || options.IsRepeated || !training.MayBeTestedWithNoise;
 
     private void NoteTarget(TargetPlan target, Table table, PatientSource source)
     {
         // The count of patients who are left out does not cover single images of a patient.
-        if (table.Files is not null && ColumnChecks.WithoutTarget(target, table, mayQuote: true) is { } note)
+        if (table.Files is not null && ColumnChecks.DescribeMissingTargets(target, table, mayQuote: true) is { } note)
             _notes.Add(note);
-        if (ColumnChecks.CensoredEvent(target, source.Query) is { } censoringNote)
+        if (ColumnChecks.FindInvertedEventWarning(target, source.Query) is { } censoringNote)
             _notes.Add(censoringNote);
     }
 
     // Notes columns in which a hospital uses different values from the others.
-    private void NoteOwnWords(Cohort cohort, IEnumerable<string> columns)
+    private void NoteHospitalSpecificValues(Cohort cohort, IEnumerable<string> columns)
     {
         var hospitals = cohort.Hospitals
-            .Select(one => ($"{one.Hospital}", (int[])[.. one.Train.Rows, .. one.Test.Rows]))
+            .Select(records => ($"{records.Hospital}", (int[])[.. records.Train.Rows, .. records.Test.Rows]))
             .ToList();
-        foreach (var column in columns.Select(cohort.Table.Find).OfType<Column>().Where(one => !one.HoldsPaths))
+        foreach (var column in columns.Select(cohort.Table.Find).OfType<Column>().Where(item => !item.HoldsPaths))
         {
-            if (HospitalChecks.OwnWords(column, hospitals) is { } difference)
+            if (HospitalChecks.FindInconsistentCoding(column, hospitals) is { } difference)
                 _notes.Add(difference);
         }
     }
 
-    private Cohort Divide(Table table, JobContext job, double heldOutProportion, PatientSource source)
+    private Cohort SplitCohort(Table table, JobContext job, double heldOutProportion, PatientSource source)
     {
         var key = KeyedHoldout.PublicKey(job.Terms.Seed);
         if (options.Fold is not var (parts, part))
@@ -152,28 +152,28 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
                 + "To draw others, leave the column out.");
     }
 
-    private TrainedModel ReadEarlier(string name, JobContext job, Table table)
+    private TrainedModel ReadSourceModel(string name, JobContext job, Table table)
     {
         var isHoldoutRandom = !HasHeldOut(table);
         if (options.Fold is not null || options.IsRepeated && isHoldoutRandom)
-            throw RefuseStart(Tested, "Leave out start-from, or --folds and --repeat.");
+            throw CreateWarmStartFault(LeakageMessage, "Leave out start-from, or --folds and --repeat.");
         var folder = OutputFolder.Beside(options.FolderOf(job.ShortName), name);
         var sourceModel = TrainedModel.Read(folder);
         if (isHoldoutRandom && new ResultFolder(folder).Read()?.Summary.Seed is { } seed && seed != job.Terms.Seed)
-            throw RefuseStart($"The seed decides who is held out, and the earlier job had another one. {Tested}",
+            throw CreateWarmStartFault($"The seed decides who is held out, and the earlier job had another one. {LeakageMessage}",
                 $"Set job.seed to {seed}.");
         return sourceModel;
     }
 
-    private AnalysisRun StartFrom(TrainedModel sourceModel, GlobalModel weights, AnalysisRun run)
+    private AnalysisRun WithWarmStart(TrainedModel sourceModel, GlobalModel weights, AnalysisRun run)
     {
         var folder = OutputFolder.Beside(options.FolderOf(run.Job.ShortName), run.Job.Terms.StartFrom!);
         var path = Path.Combine(folder, "result.json");
         var result = File.Exists(path) ? JobResult.Parse(File.ReadAllBytes(path)) : null;
-        var start = file.NameInFaults(() => TrainingRequest.Inherit(run.Job, sourceModel, weights, result));
+        var start = file.WithFileInFaults(() => TrainingRequest.Inherit(run.Job, sourceModel, weights, result));
         return file.Check(run.Job with { Start = start });
     }
 
-    private FaultException RefuseStart(string what, string fix) =>
+    private FaultException CreateWarmStartFault(string what, string fix) =>
         new(new Fault(JobFaults.NoModelToStartFrom, what, $"{file.Path}: job.start-from", fix));
 }

@@ -44,7 +44,7 @@ public sealed record OpenedJob(
     public JobContext Job => Run.Job;
 
     /// <summary>The hospitals that take part. Those without a usable patient add zeros, as real ones do.</summary>
-    public ImmutableArray<HospitalId> Roster => [.. Cohort.Hospitals.Select(one => one.Hospital).Order()];
+    public ImmutableArray<HospitalId> Roster => [.. Cohort.Hospitals.Select(records => records.Hospital).Order()];
 
     /// <summary>Whether the job trains a model. Only then does a simulation compare, and keep a journal.</summary>
     public bool Trains => File.Trains;
@@ -87,7 +87,7 @@ public sealed record OpenedJob(
 
         var cohort = Cohort with
         {
-            Hospitals = [.. Cohort.Hospitals.Select(one => one.MoveTo(table))],
+            Hospitals = [.. Cohort.Hospitals.Select(hospital => hospital.MoveTo(table))],
             OfNoHospital = Cohort.OfNoHospital with { Table = table },
             Table = table,
         };

@@ -24,14 +24,14 @@ namespace FedActors.Simulation.Patients;
 internal sealed class SimulatedColumns
 {
     // A category with more values becomes an input only if the job lists it.
-    private const int MaxValues = 100;
+    private const int MaxLevels = 100;
 
     private readonly JobContext _job;
     private readonly bool _listsInputs;
     private readonly string _where;
-    private readonly HashSet<string> _named;
+    private readonly HashSet<string> _referencedColumns;
     private readonly DataDictionary _dictionary;
-    private readonly DictionaryOverrides _changes;
+    private readonly DictionaryOverrides _overrides;
     private readonly DataFrame? _frame;
 
     /// <exception cref="FaultException">The job names a column that cannot be used, or a row breaks the dictionary.
@@ -39,40 +39,40 @@ internal sealed class SimulatedColumns
     public SimulatedColumns(JobFile file, JobContext job, Table table, PatientSource source)
     {
         _job = job.WithHospitals(table.Find(PatientRoles.Hospital)?.Words ?? []);
-        var listed = file.NameInFaults(() => AnalysisCatalog.BuiltIn.FindListed(job));
+        var listed = file.WithFileInFaults(() => AnalysisCatalog.BuiltIn.FindListed(job));
         _listsInputs = listed is not null;
-        Wanted = listed ?? ListColumns(file.FinishedModel?.Design ?? ModelDesign.None);
+        RequestedColumns = listed ?? ListColumns(file.FinishedModel?.Design ?? ModelDesign.None);
         _where = source.Where;
         _frame = source.Frame;
-        _changes = new DictionaryOverrides(file);
-        _named = ListReferencedColumns(file, job, table);
+        _overrides = new DictionaryOverrides(file);
+        _referencedColumns = ListReferencedColumns(file, job, table);
         if (IsDrafted && file.RunsScript)
             table = DeclareFiles(table, source);
         if (IsDrafted && file.Network is { } network)
             table = DeclareImages(table, source, network);
-        foreach (var name in _named.Where(name => !StudyPlan.IsHospital(name)))
+        foreach (var name in _referencedColumns.Where(name => !StudyPlan.IsHospital(name)))
             RequireUsable(name, table);
-        var dictionary = IsDrafted ? _changes.Apply(Draft(table)) : new DataDictionary(job.Dictionary);
+        var dictionary = IsDrafted ? _overrides.Apply(Draft(table)) : new DataDictionary(job.Dictionary);
         _dictionary = dictionary.Expand(table.Columns.Select(column => column.Name));
-        _named.UnionWith(file.NameInFaults(() => RowFilter.Parse(WithDictionary()).Columns));
-        if (Wanted.Formula is { } formula)
-            file.NameInFaults(() => Formula.Parse(formula, "formula", WithDictionary().Columns));
+        _referencedColumns.UnionWith(file.WithFileInFaults(() => RowFilter.Parse(WithDictionary()).Columns));
+        if (RequestedColumns.Formula is { } formula)
+            file.WithFileInFaults(() => Formula.Parse(formula, "formula", WithDictionary().Columns));
         if (!_listsInputs)
-            _named.UnionWith(ListReached(file));
+            _referencedColumns.UnionWith(ListAccessedColumns(file));
 
         var check = new DictionaryCheck(table, source);
         if (IsDrafted)
         {
             var keptEntries =
-                dictionary.Entries.Where(one => IsWanted(one.Name) || !IsGuessed(one.Name) || check.Passes(one));
+                dictionary.Entries.Where(entry => IsRequested(entry.Name) || !IsInferred(entry.Name) || check.Passes(entry));
             dictionary = new DataDictionary(keptEntries);
         }
         table = check.Apply(dictionary);
-        Table = table with { Columns = table.Columns.RemoveAll(column => IsIdleAndHuge(column, table.Rows)) };
+        Table = table with { Columns = table.Columns.RemoveAll(column => IsUnusedAndOutOfRange(column, table.Rows)) };
     }
 
     /// <summary>The inputs and the target that the job lists; none if its analysis finds them elsewhere.</summary>
-    public ListedColumns Wanted { get; }
+    public ListedColumns RequestedColumns { get; }
 
     /// <summary>The checked table.</summary>
     public Table Table { get; }
@@ -85,41 +85,41 @@ internal sealed class SimulatedColumns
     /// <summary>The dictionary that the job runs with. A draft has only the columns that the job can use.</summary>
     /// <param name="trains">Whether FedActors trains a model. Ids and copies of the target would ruin it.</param>
     /// <param name="notes">Receives what the user should know.</param>
-    public DataDictionary Choose(Cohort cohort, bool trains, List<string> notes)
+    public DataDictionary ChooseDictionary(Cohort cohort, bool trains, List<string> notes)
     {
-        var selectedColumns = cohort.Table.Columns.Where(column => IsWanted(column.Name) || column.HoldsPaths).ToList();
-        var implicitInputs = selectedColumns.FindAll(column => !_named.Contains(column.Name) && !column.HoldsPaths);
+        var selectedColumns = cohort.Table.Columns.Where(column => IsRequested(column.Name) || column.HoldsPaths).ToList();
+        var implicitInputs = selectedColumns.FindAll(column => !_referencedColumns.Contains(column.Name) && !column.HoldsPaths);
         var firstNewNote = notes.Count;
         foreach (var column in implicitInputs.Where(column => _dictionary.Find(column.Name) is null))
         {
-            var reason = IsDrafted ? DictionaryDraft.ExplainUnfit(column, Table.Rows) : null;
+            var reason = IsDrafted ? DictionaryDraft.ExplainUnusable(column, Table.Rows) : null;
             reason ??= $"'{column.Name}' is not in the dictionary.";
             notes.Add($"{reason} It is not an input.");
             selectedColumns.Remove(column);
         }
-        foreach (var (column, reason) in trains ? Suspect(cohort, [.. implicitInputs.Intersect(selectedColumns)]) : [])
+        foreach (var (column, reason) in trains ? FindSuspiciousInputs(cohort, [.. implicitInputs.Intersect(selectedColumns)]) : [])
         {
-            var remedy = IsGuessed(column.Name)
+            var remedy = IsInferred(column.Name)
                 ? $"It is not an input. To use it all the same, add it: inputs = [\"*\", \"{column.Name}\"]"
                 : "To leave it out, list the job's inputs";
             notes.Add($"'{column.Name}' {reason}. {remedy}.");
-            if (IsGuessed(column.Name))
+            if (IsInferred(column.Name))
                 selectedColumns.Remove(column);
         }
-        if (trains && Wanted.Formula is null && _job.Settings.Variables.IsEmpty
-            && !_named.Contains(StudyPlan.HospitalColumn)
-            && selectedColumns.Count(column => !column.NamesFiles) == Wanted.Target.Columns.Length)
+        if (trains && RequestedColumns.Formula is null && _job.Settings.Variables.IsEmpty
+            && !_referencedColumns.Contains(StudyPlan.HospitalColumn)
+            && selectedColumns.Count(column => !column.NamesFiles) == RequestedColumns.Target.Columns.Length)
             throw new FaultException(new Fault(AnalysisFaults.MissingColumn,
                 string.Join(' ', notes.Skip(firstNewNote).Prepend("No column is left to be an input of the model.")),
                 _where,
                 "Let the query return measurements of the patients beside the target."));
         notes.AddRange(selectedColumns.AsParallel().AsOrdered()
-            .Select(column => NumberChecks.Concern(column, Table.Rows)).OfType<string>());
+            .Select(column => NumberChecks.FindWarning(column, Table.Rows)).OfType<string>());
         notes.AddRange(new EncoderCheck(Table).Advise(_dictionary));
         if (!IsDrafted)
             return _dictionary;
         var draft = _dictionary.Expand(selectedColumns.Select(column => column.Name));
-        var inferred = draft.Entries.Where(entry => IsGuessed(entry.Name)).ToList();
+        var inferred = draft.Entries.Where(entry => IsInferred(entry.Name)).ToList();
         notes.AddRange(inferred.SelectMany(DictionaryDraft.Advise));
         notes.AddRange(inferred.Select(entry => _frame?.ExplainLabels(entry)).OfType<string>());
         if (_job.HasNoise && inferred.Count > 0)
@@ -131,11 +131,11 @@ internal sealed class SimulatedColumns
     // The columns that the job lists, or that its derived variables, subgroups and formula read.
     private HashSet<string> ListReferencedColumns(JobFile file, JobContext job, Table table)
     {
-        var columns = new HashSet<string>(Wanted.Names, StringComparer.OrdinalIgnoreCase);
+        var columns = new HashSet<string>(RequestedColumns.Names, StringComparer.OrdinalIgnoreCase);
         columns.ExceptWith(job.Settings.Variables.Select(variable => variable.Name));
         var subgroups = file.Trains ? new TrainingRequest(job).Subgroups : [];
         var names = job.Settings.Variables.Select(variable => variable.Is).Concat(subgroups)
-            .Append(Wanted.Formula ?? "").SelectMany(ExpressionText.ListNames).Concat(subgroups);
+            .Append(RequestedColumns.Formula ?? "").SelectMany(ExpressionText.ListNames).Concat(subgroups);
         columns.UnionWith(names.Where(name => table.Find(name) is not null && !PatientRoles.IsRole(name)));
         return columns;
     }
@@ -143,22 +143,22 @@ internal sealed class SimulatedColumns
     private static ListedColumns ListColumns(ModelDesign model) =>
         new([.. model.Columns.Select(column => column.Name), .. model.Files], model.Target);
 
-    private bool IsGuessed(string column) => IsDrafted && !_changes.Declares(column);
+    private bool IsInferred(string column) => IsDrafted && !_overrides.Declares(column);
 
     // A value above the numeric limit would fail the job, even in a column that nothing declares or reads. Such a
     // column is dropped.
-    private bool IsIdleAndHuge(Column column, int rows)
+    private bool IsUnusedAndOutOfRange(Column column, int rows)
     {
-        var isDeclared = _dictionary.Find(column.Name) is not null && !IsGuessed(column.Name);
-        if (isDeclared || IsWanted(column.Name) || PatientRoles.IsRole(column.Name) || column.HoldsWords)
+        var isDeclared = _dictionary.Find(column.Name) is not null && !IsInferred(column.Name);
+        if (isDeclared || IsRequested(column.Name) || PatientRoles.IsRole(column.Name) || column.HoldsWords)
             return false;
-        var (min, max) = column.Range(rows);
+        var (min, max) = column.GetRange(rows);
         return min < -Cohort.MaxValue || max > Cohort.MaxValue;
     }
 
-    private bool IsWanted(string column) => _named.Contains(column) || Wanted.TakesAllColumns && _listsInputs;
+    private bool IsRequested(string column) => _referencedColumns.Contains(column) || RequestedColumns.TakesAllColumns && _listsInputs;
 
-    private ImmutableArray<string> ListReached(JobFile file) => file.Check(WithDictionary()).Limits.Columns;
+    private ImmutableArray<string> ListAccessedColumns(JobFile file) => file.Check(WithDictionary()).Limits.Columns;
 
     private JobContext WithDictionary() =>
         _job with { Settings = _job.Settings with { Dictionary = _dictionary.Entries } };
@@ -166,7 +166,7 @@ internal sealed class SimulatedColumns
     // A script gets the files of each such column, for example images and their masks.
     private Table DeclareFiles(Table table, PatientSource source)
     {
-        var entries = FileColumns.Propose(table, source).Where(entry => !Wanted.Target.Columns.Contains(entry.Name));
+        var entries = FileColumns.Propose(table, source).Where(entry => !RequestedColumns.Target.Columns.Contains(entry.Name));
         return new DictionaryCheck(table, source).Apply(new DataDictionary(entries));
     }
 
@@ -179,19 +179,19 @@ internal sealed class SimulatedColumns
 
     private void RequireUsable(string name, Table table)
     {
-        var key = Wanted.Target.Columns.Contains(name) ? "job.target" : "job.inputs";
+        var key = RequestedColumns.Target.Columns.Contains(name) ? "job.target" : "job.inputs";
         if (PatientRoles.IsRole(name))
             throw new FaultException(new Fault(AnalysisFaults.InputUnusable,
                 $"The column '{name}' has a special meaning, and no job can reach it.", key,
                 $"Let the query return it under another name too: {name} AS {name}_code."));
         if (table.Find(name) is not { } column)
         {
-            var columnNames = table.Columns.Select(one => one.Name).Where(one => !PatientRoles.IsRole(one)).ToList();
-            var hint = SpellingSuggestion.Of(name, columnNames) is { } nearest ? $"Did you mean '{nearest}'? " : "";
+            var columnNames = table.Columns.Select(item => item.Name).Where(text => !PatientRoles.IsRole(text)).ToList();
+            var hint = SpellingSuggestion.FindClosest(name, columnNames) is { } nearest ? $"Did you mean '{nearest}'? " : "";
             throw new FaultException(new Fault(DataFaults.UnknownColumn, $"The query returns no column '{name}'.",
                 _where, $"{hint}Correct {key}. The columns are: {string.Join(", ", columnNames)}."));
         }
-        if (IsGuessed(name) && DictionaryDraft.ExplainUnfit(column, table.Rows) is { } reason)
+        if (IsInferred(name) && DictionaryDraft.ExplainUnusable(column, table.Rows) is { } reason)
             throw new FaultException(
                 new Fault(AnalysisFaults.InputUnusable, $"The job cannot use '{name}'.", key, reason));
     }
@@ -200,8 +200,8 @@ internal sealed class SimulatedColumns
     private DataDictionary Draft(Table table)
     {
         var draft = DictionaryDraft.Propose(table);
-        draft = _frame?.Complete(draft) ?? draft;
-        var target = Wanted.Target;
+        draft = _frame?.WithFrameMetadata(draft) ?? draft;
+        var target = RequestedColumns.Target;
         if (draft.Find(target.Name) is not { } inferred)
             return draft;
         var entry = target.Kind switch
@@ -221,32 +221,32 @@ internal sealed class SimulatedColumns
         return new DataDictionary(draft.Entries.Replace(inferred, entry));
     }
 
-    private List<KeyValuePair<Column, string>> Suspect(Cohort cohort, List<Column> columns)
+    private List<KeyValuePair<Column, string>> FindSuspiciousInputs(Cohort cohort, List<Column> columns)
     {
         if (columns.Count == 0)
             return [];
-        var trained = cohort.Hospitals.Select(one => one.Train).ToList();
+        var trained = cohort.Hospitals.Select(records => records.Train).ToList();
         var hasSingleRows = cohort.Patients == Table.Rows;
-        var rows = trained.SelectMany(one => one.Rows).Order().ToArray();
+        var rows = trained.SelectMany(records => records.Rows).Order().ToArray();
         var firstRows = hasSingleRows ? rows : cohort.Together(trained).FirstRows;
-        var rowsByHospital = trained.ConvertAll(one => one.Rows);
-        var firstRowsByHospital = trained.ConvertAll(one => one.FirstRows);
+        var rowsByHospital = trained.ConvertAll(records => records.Rows);
+        var firstRowsByHospital = trained.ConvertAll(records => records.FirstRows);
         var reasons = columns.AsParallel().AsOrdered().Select(column => KeyValuePair.Create(column, Explain(column)!));
         return [.. reasons.Where(reason => reason.Value is not null)];
 
         string? Explain(Column column)
         {
-            if (ColumnChecks.Suspicion(column, Wanted.Target, cohort.Table, rows, rowsByHospital) is { } suspicion)
+            if (ColumnChecks.FindSuspicion(column, RequestedColumns.Target, cohort.Table, rows, rowsByHospital) is { } suspicion)
                 return suspicion;
             if (!cohort.HasPatientIds
-                && HospitalChecks.TellsPatients(column, cohort.Table, rows) is { } identifiesPatients)
+                && HospitalChecks.FindHiddenPatientId(column, cohort.Table, rows) is { } identifiesPatients)
                 return identifiesPatients;
-            if (column.Words.Length > MaxValues)
-                return $"has more than {MaxValues} different words";
+            if (column.Words.Length > MaxLevels)
+                return $"has more than {MaxLevels} different words";
             if (hasSingleRows)
                 return null;
-            return ColumnChecks.NumbersPatients(column, firstRows)
-                ?? ColumnChecks.NumbersPatients(column, firstRowsByHospital);
+            return ColumnChecks.FindPatientIdWarning(column, firstRows)
+                ?? ColumnChecks.FindPatientIdWarning(column, firstRowsByHospital);
         }
     }
 }

@@ -47,8 +47,8 @@ internal sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Not
     /// A hospital without a selected patient takes part all the same.</summary>
     public Dictionary<HospitalId, long> CountPatients()
     {
-        var trained = Training?.Data.Hospitals.ToDictionary(one => one.Hospital, one => one.Train.Units);
-        return Cohort.Hospitals.ToDictionary(one => one.Hospital, one => Math.Max(1L, Count(one)));
+        var trained = Training?.Data.Hospitals.ToDictionary(data => data.Hospital, data => data.Train.Units);
+        return Cohort.Hospitals.ToDictionary(records => records.Hospital, records => Math.Max(1L, Count(records)));
 
         int Count(HospitalRecords own) => trained?.GetValueOrDefault(own.Hospital) ?? own.Train.Count + own.Test.Count;
     }
@@ -59,9 +59,9 @@ internal sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Not
     public Dictionary<HospitalId, ITrainer> CreateTrainers()
     {
         if (Run.Job.HasNoise || Run.Limits.Validation > 0 || Training?.Data.Hospitals.Length != Cohort.Hospitals.Length)
-            return Cohort.Hospitals.ToDictionary(one => one.Hospital, ITrainer (one) => new TabularTrainer(one));
+            return Cohort.Hospitals.ToDictionary(records => records.Hospital, ITrainer (records) => new TabularTrainer(records));
         return Training.Data.Hospitals.ToDictionary(
-            one => one.Hospital, ITrainer (one) => new TabularTrainer(one.Train, one.Test.Rows > 0 ? one.Test : null));
+            data => data.Hospital, ITrainer (data) => new TabularTrainer(data.Train, data.Test.Rows > 0 ? data.Test : null));
     }
 
     /// <summary>The job's script or network for each hospital. If the job has none, FedActors' own trainers.</summary>
@@ -73,8 +73,8 @@ internal sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Not
         if (Opened.IsBuiltIn || Run.Model is not ITableModel model)
             return CreateTrainers();
         var design = model.Facts.Design;
-        var largest = Cohort.Hospitals.MaxBy(one => one.Train.Count)!.Hospital;
-        return Cohort.Hospitals.ToDictionary(one => one.Hospital, CreateTrainer);
+        var largest = Cohort.Hospitals.MaxBy(records => records.Train.Count)!.Hospital;
+        return Cohort.Hospitals.ToDictionary(records => records.Hospital, CreateTrainer);
 
         ITrainer CreateTrainer(HospitalRecords own)
         {
@@ -82,8 +82,8 @@ internal sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Not
                 return new NetworkTrainer(runner, model.Facts, own);
             var patients =
                 Opened.CreateFolder(
-                    model, own.Train.Usable(design), own.Test.Usable(design), own.Validation.Usable(design));
-            var workspace = Opened.File.PlaceScript(Path.Combine(folder, own.Hospital.FileName), log);
+                    model, own.Train.KeepUsable(design), own.Test.KeepUsable(design), own.Validation.KeepUsable(design));
+            var workspace = Opened.File.CreateScriptWorkspace(Path.Combine(folder, own.Hospital.FileName), log);
             // All hospitals have the same Python here, so one of them checks the script.
             var isChecked = own.Hospital == largest;
             var trainer = new ScriptTrainer(workspace with { HasDryRun = isChecked }, patients);

@@ -34,14 +34,14 @@ internal sealed record SimulatedTraining(OpenedJob Opened, AnalysisRun Run, Trai
             return new NetworkTrainer(runner, Model.Facts, records with { Validation = own.ValidationRecords! });
         }
         var patients = Opened.CreateFolder(Model.Weights, own.TrainRecords!, tests, own.ValidationRecords);
-        return new ScriptTrainer(Opened.File.PlaceScript(folder, _ => { }), patients);
+        return new ScriptTrainer(Opened.File.CreateScriptWorkspace(folder, _ => { }), patients);
     }
 
     /// <summary>The training whose missing values are filled as in this form. It is the same instance if that changes
     /// no row.</summary>
     public SimulatedTraining Refill(ModelDesign design)
     {
-        if (Model.Refill(design, Cohort.Table) is not { } model)
+        if (Model.WithEstimatedImputation(design, Cohort.Table) is not { } model)
             return this;
         return Refilled.GetValue(design, _ => this with
         {

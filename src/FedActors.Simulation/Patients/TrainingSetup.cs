@@ -18,12 +18,12 @@ namespace FedActors.Simulation.Patients;
 internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options, List<string> notes)
 {
     // Why the hospitals' numbers of patients who are left out can exceed the total.
-    private const string SharedAreCounted =
+    private const string SharedPatientsNote =
         "The hospitals' numbers also count patients who have records at several hospitals.";
 
-    private const int MaxCopies = 5;
-    private const int MaxNamed = 5;
-    private const int MaxCap = 1 << 24;
+    private const int MaxNearCopyNotes = 5;
+    private const int MaxHospitalsNamed = 5;
+    private const int MaxWeightCap = 1 << 24;
 
     private Cohort Cohort => opened.Cohort;
 
@@ -34,13 +34,13 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
     public SimulatedTraining Complete(TrainableModel model)
     {
         if (!opened.Job.HasNoise)
-            model = opened.File.NameInFaults(
+            model = opened.File.WithFileInFaults(
                 () => model.DecideInputs(sums => InputPreparationPreview.Run(sums, opened, notes)));
         var design = model.Facts.Design;
         var data = PrepareData(design);
 
         var patients = CountPatients(data);
-        var adjustedJob = MakeRoom(data, model);
+        var adjustedJob = WithSufficientWeightCap(data, model);
         var run = adjustedJob.Run;
         if (run.Model!.NeedsNominalPatients)
             run = opened.File.Check(run.Job with { Start = run.Job.Start with { NominalPatients = patients } });
@@ -50,22 +50,22 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         if (run.Job.HasNoise)
             model = TrainableModel.Find(run.Model)!;
         else
-            model = model.MoveTo(run.Job);
+            model = model.WithJob(run.Job);
         NoteConcerns(run, design, data);
-        return new SimulatedTraining(adjustedJob, run, model.Count(patients), data)
+        return new SimulatedTraining(adjustedJob, run, model.WithPatients(patients), data)
         {
             LeftOut = DescribeLeftOut(data, design),
         };
     }
 
-    private static string ListByHospital(IGrouping<string, PatientsLeftOut> reason)
+    private static string FormatByHospital(IGrouping<string, PatientsLeftOut> reason)
     {
-        var counts = reason.GroupBy(one => one.Hospital).Select(group =>
+        var counts = reason.GroupBy(patientsLeftOut => patientsLeftOut.Hospital).Select(group =>
         {
             var hospital = group.Key.Length > 0 ? group.Key : "no hospital";
-            return $"{group.Sum(one => one.Patients):#,0} at {hospital}";
+            return $"{group.Sum(patientsLeftOut => patientsLeftOut.Patients):#,0} at {hospital}";
         });
-        return $"{reason.Key} ({TruncatedList.Of([.. counts], MaxNamed)})";
+        return $"{reason.Key} ({TruncatedList.Of([.. counts], MaxHospitalsNamed)})";
     }
 
     private FederatedData PrepareData(ModelDesign design)
@@ -83,11 +83,11 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
 
     // Without differential privacy, a hospital is weighted by its rows. With it, the privacy unit is the patient, so
     // patients are counted.
-    private int Weigh(HospitalData hospital) => opened.Job.HasNoise ? hospital.Train.Units : hospital.Train.Rows;
+    private int GetHospitalWeight(HospitalData hospital) => opened.Job.HasNoise ? hospital.Train.Units : hospital.Train.Rows;
 
     private long CountPatients(FederatedData data)
     {
-        var counted = data.Hospitals.Sum(hospital => (long)Weigh(hospital));
+        var counted = data.Hospitals.Sum(hospital => (long)GetHospitalWeight(hospital));
         var declared = opened.Job.Settings.Patients;
         if (declared == 0 || declared == counted)
             return counted;
@@ -99,15 +99,15 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
 
     // Raises the default weight cap if a hospital exceeds it. With differential privacy, the cap also determines the
     // noise, so it is never raised automatically.
-    private OpenedJob MakeRoom(FederatedData data, TrainableModel model)
+    private OpenedJob WithSufficientWeightCap(FederatedData data, TrainableModel model)
     {
-        var largest = data.Hospitals.MaxBy(Weigh)!;
-        var patients = Weigh(largest);
+        var largest = data.Hospitals.MaxBy(GetHospitalWeight)!;
+        var patients = GetHospitalWeight(largest);
         var settings = opened.Job.Settings;
         var cap = settings.SecureAggregation.WeightCap;
         if (patients <= cap || !model.HasWeightCap)
             return opened;
-        if (patients > MaxCap || opened.Job.HasNoise || cap != new SecureAggregationPlan().WeightCap)
+        if (patients > MaxWeightCap || opened.Job.HasNoise || cap != new SecureAggregationPlan().WeightCap)
             throw new FaultException(new Fault(InputFaults.ValueOutOfRange,
                 $"{largest.Hospital} trains on {patients} patients, above the cap of {cap}.",
                 $"{Path}: job.secure-aggregation.weight-cap", $"Set it to {patients} or more."));
@@ -122,16 +122,16 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
 
     private void NoteConcerns(AnalysisRun run, ModelDesign design, FederatedData data)
     {
-        notes.AddRange(FindCopies(design).Take(MaxCopies));
+        notes.AddRange(FindNearCopiesOfTarget(design).Take(MaxNearCopyNotes));
         if (run.Job.HasNoise)
-            notes.AddRange(CheckAlone(run));
-        int[] trainingRows = [.. Cohort.Hospitals.SelectMany(one => one.Train.Rows)];
+            notes.AddRange(RunLocalChecks(run));
+        int[] trainingRows = [.. Cohort.Hospitals.SelectMany(hospital => hospital.Train.Rows)];
         notes.AddRange(
-            new InputNotes(design, new PatientRecords(Cohort.Table, trainingRows, trainingRows).Usable(design))
+            new InputNotes(design, new PatientRecords(Cohort.Table, trainingRows, trainingRows).KeepUsable(design))
             .ListUnknownWords());
-        var idleHospitals = opened.Roster.Except(data.Hospitals.Select(one => one.Hospital)).ToList();
+        var idleHospitals = opened.Roster.Except(data.Hospitals.Select(hospital => hospital.Hospital)).ToList();
         if (idleHospitals.Count > 0)
-            notes.Add(HospitalChecks.ExplainIdle(idleHospitals, "left out"));
+            notes.Add(HospitalChecks.ExplainNonTrainingHospitals(idleHospitals, "left out"));
         if (CountUnusedRecords(data) is > 0 and var records)
             notes.Add($"Records without a usable value in the target or in a term: "
                 + $"{records:#,0}. They are left out. A patient with other records still counts.");
@@ -142,24 +142,24 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
     {
         if (Cohort.Patients >= Cohort.Table.Rows || Cohort.Table.Files is not null)
             return 0;
-        var totalRows = Cohort.OfHospitals.Append(Cohort.OfNoHospital).Sum(one => one.Rows.Length);
+        var totalRows = Cohort.OfHospitals.Append(Cohort.OfNoHospital).Sum(records => records.Rows.Length);
         var testRows = data.TestsOnTraining ? 0 : data.Test.Rows;
-        var validationRows = data.Hospitals.Sum(one => one.ValidationRecords!.Rows.Length);
-        return totalRows - data.Hospitals.Sum(one => one.Train.Rows) - validationRows - testRows;
+        var validationRows = data.Hospitals.Sum(hospital => hospital.ValidationRecords!.Rows.Length);
+        return totalRows - data.Hospitals.Sum(hospital => hospital.Train.Rows) - validationRows - testRows;
     }
 
-    private IEnumerable<string> FindCopies(ModelDesign design) =>
+    private IEnumerable<string> FindNearCopiesOfTarget(ModelDesign design) =>
         from hospital in Cohort.Hospitals
         from input in design.Columns
         let training = hospital.Train
         let reason =
-            ColumnChecks.NearCopy(training.Table.Find(input.Name)!, design.Target, training.Table, training.Rows)
+            ColumnChecks.FindNearLeakage(training.Table.Find(input.Name)!, design.Target, training.Table, training.Rows)
         where reason is not null
         group (Name: $"{hospital.Hospital}", Why: reason) by input.Name into findings
-        let hospitals = TruncatedList.Of([.. findings.Select(one => one.Name)])
+        let hospitals = TruncatedList.Of([.. findings.Select(finding => finding.Name)])
         select $"{hospitals}: '{findings.Key}' {findings.First().Why}. If so, leave the column out.";
 
-    private List<string> CheckAlone(AnalysisRun run)
+    private List<string> RunLocalChecks(AnalysisRun run)
     {
         var findings = new FindingNotes();
         foreach (var hospital in Cohort.Hospitals)
@@ -172,13 +172,13 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         if (data.LeftOut.IsEmpty)
             return "";
         // A patient of several hospitals counts once.
-        var usable = Cohort.OfHospitals.Append(Cohort.OfNoHospital).Select(records => records.Usable(design));
+        var usable = Cohort.OfHospitals.Append(Cohort.OfNoHospital).Select(records => records.KeepUsable(design));
         var leftOut = Cohort.Patients - Cohort.PatientsOf(usable);
         if (leftOut == 0)
             return "";
-        var reasons = string.Join("; ", data.LeftOut.GroupBy(one => one.Reason).Select(ListByHospital));
+        var reasons = string.Join("; ", data.LeftOut.GroupBy(patientsLeftOut => patientsLeftOut.Reason).Select(FormatByHospital));
         var sentence = $"{leftOut:#,0} {(leftOut == 1 ? "patient is" : "patients are")} left out: {reasons}.";
-        var countsShared = data.LeftOut.Sum(one => one.Patients) > leftOut;
-        return countsShared ? $"{sentence} {SharedAreCounted}" : sentence;
+        var countsShared = data.LeftOut.Sum(patientsLeftOut => patientsLeftOut.Patients) > leftOut;
+        return countsShared ? $"{sentence} {SharedPatientsNote}" : sentence;
     }
 }

@@ -73,7 +73,7 @@ internal sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital
     {
         // A node refuses a delta that is too large for its patients.
         var delta = Math.Min(SimulatedPrivacy.DeltaLifetime, Math.BitDecrement(0.1 / hospital.NominalPatients));
-        var encoders = EncodedColumns.List(job.Job.Dictionary).Select(encoded => $"\"{encoded.Identify()}\"");
+        var encoders = EncodedColumns.List(job.Job.Dictionary).Select(encoded => $"\"{encoded.ComputeHash()}\"");
         File.WriteAllText(PathOf(PolicyName), $$"""
             # This policy allows what a simulation allows. Never use it at a hospital: begin with hocon/policy.conf.
             policy {
@@ -127,7 +127,7 @@ internal sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital
     {
         ["python"] = local.FindPython() ?? local.Python,
         ["gpus"] = local.Gpus,
-        ["reads"] = HoconWriter.List(local.Reads),
+        ["reads"] = HoconWriter.CreateList(local.Reads),
         ["variables"] = JsonSerializer.SerializeToNode(local.Variables),
         ["sandbox"] = "optional",
     };

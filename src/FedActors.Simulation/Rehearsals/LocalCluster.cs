@@ -53,9 +53,9 @@ internal sealed class LocalCluster : IAsyncDisposable
         };
         node["hub"]!["address"] = $"{_addresses[0]}";
         var cluster = node["hub"]!["cluster"]!;
-        cluster["nodes"] = HoconWriter.List(_seeds);
+        cluster["nodes"] = HoconWriter.CreateList(_seeds);
         cluster["self"] = _seeds[0];
-        cluster["hospitals"] = HoconWriter.List(hospitals);
+        cluster["hospitals"] = HoconWriter.CreateList(hospitals);
         var file = _federation.WriteNodeFile(LocalFederation.Hub, HoconWriter.Write(node));
         return [.. Hubs.Select(Launch)];
 
@@ -74,7 +74,7 @@ internal sealed class LocalCluster : IAsyncDisposable
     {
         var hospital = ReadTemplate("hospital-member.conf")["hospital"]!.DeepClone().AsObject();
         var self = ReserveAddress();
-        hospital["cluster"]!["nodes"] = HoconWriter.List(_seeds);
+        hospital["cluster"]!["nodes"] = HoconWriter.CreateList(_seeds);
         hospital["cluster"]!["self"] = $"{self}";
         hospital["management"]!["port"] = self.Port + 1;
         return hospital;

@@ -19,7 +19,7 @@ public sealed class LocalFederation
     /// <summary>The name of the researcher in a rehearsal.</summary>
     public const string Researcher = "researcher-1";
 
-    private static readonly TimeSpan Lifetime = TimeSpan.FromDays(CertificateAuthority.FileDays);
+    private static readonly TimeSpan Lifetime = TimeSpan.FromDays(CertificateAuthority.DefaultValidityDays);
 
     private readonly string _office;
     private readonly string _sites;

@@ -48,7 +48,7 @@ internal sealed class LocalPostgres : IAsyncDisposable
     /// <exception cref="FaultException">FA-8004: PostgreSQL is not installed.</exception>
     public LocalPostgres(int port, string password)
     {
-        var programs = FindPrograms() ?? throw Refuse("A cluster needs a PostgreSQL server, and none is installed.");
+        var programs = FindBinFolder() ?? throw CreateUnavailableFault("A cluster needs a PostgreSQL server, and none is installed.");
         var start = new ProcessStartInfo("/bin/sh", ["-c", Script, "sh", programs, $"{port}"])
         {
             RedirectStandardInput = true,
@@ -64,13 +64,13 @@ internal sealed class LocalPostgres : IAsyncDisposable
         }
         catch (Win32Exception e)
         {
-            throw Refuse($"PostgreSQL cannot be started: {e.Message}.");
+            throw CreateUnavailableFault($"PostgreSQL cannot be started: {e.Message}.");
         }
         _shell.StandardInput.WriteLine(password);
     }
 
     /// <summary>The folder of the server's programs; null if none is installed.</summary>
-    public static string? FindPrograms()
+    public static string? FindBinFolder()
     {
         var onPath = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator);
         var versions = VersionFolders.Where(location => Directory.Exists(location.Key))
@@ -90,7 +90,7 @@ internal sealed class LocalPostgres : IAsyncDisposable
             return folder;
         var reason = await _shell.StandardError.ReadToEndAsync(cancellationToken);
         throw new FaultException(new Fault(SimulationFaults.PostgresUnavailable,
-            $"PostgreSQL has not started: {reason.Trim().ReplaceLineEndings(" ")}", FindPrograms()!,
+            $"PostgreSQL has not started: {reason.Trim().ReplaceLineEndings(" ")}", FindBinFolder()!,
             "Remove the cause. For root, the server runs as the user nobody, who must be able to read this folder."));
     }
 
@@ -101,6 +101,6 @@ internal sealed class LocalPostgres : IAsyncDisposable
         _shell.Dispose();
     }
 
-    private static FaultException Refuse(string what) =>
+    private static FaultException CreateUnavailableFault(string what) =>
         new(new Fault(SimulationFaults.PostgresUnavailable, what, "--cluster", HowToInstall));
 }

@@ -31,7 +31,7 @@ public sealed class RehearsedJob
         if (opened.File.Network is not null && !EnvironmentCheck.HasSandbox)
             _notes.Add(LocalRunner.NoSandbox);
         Hospitals = ChooseHospitals(training);
-        Text = WriteForHub();
+        Text = BuildJobFileText();
     }
 
     /// <summary>The job's query, patients and program.</summary>
@@ -63,7 +63,7 @@ public sealed class RehearsedJob
     public static RehearsedJob Load(SimulationOptions options, long freeBytes, CancellationToken cancellationToken)
     {
         var file = options.OpenFile();
-        if (file.Read().Terms.StartFrom is { } sourceJob && !file.TestsPlannedJob)
+        if (file.Read().Terms.StartFrom is { } sourceJob && !file.EvaluatesPlannedJob)
             throw new FaultException(new Fault(SimulationFaults.NotForRehearsal,
                 $"The job starts from the model of '{sourceJob}', but a rehearsal's hub is new and has no models.",
                 $"{file.Path}: job.start-from",
@@ -91,8 +91,8 @@ public sealed class RehearsedJob
     private ImmutableArray<RehearsedHospital> ChooseHospitals(SimulatedTraining? training)
     {
         var cohort = Opened.Dataset;
-        var patients = training?.Data.Hospitals.ToDictionary(one => one.Hospital, one => one.Train.Units)
-            ?? cohort.Hospitals.ToDictionary(one => one.Hospital, one => one.Train.Count);
+        var patients = training?.Data.Hospitals.ToDictionary(data => data.Hospital, data => data.Train.Units)
+            ?? cohort.Hospitals.ToDictionary(hospitalRecords => hospitalRecords.Hospital, hospitalRecords => hospitalRecords.Train.Count);
         var sites = SiteNames.Choose(training?.Opened.Roster ?? [.. patients.Keys]);
         var renamed = sites.Where(site => $"{site.Key}" != site.Value)
             .Select(site => $"'{site.Key}' is {site.Value}").ToList();
@@ -101,7 +101,7 @@ public sealed class RehearsedJob
                 + "from its name, so the model can differ from the simulation's.");
         if (cohort.OfNoHospital.Count > 0)
             _notes.Add($"Patients of no hospital that trains: {cohort.OfNoHospital.Count:#,0}. No node gets them.");
-        return [.. cohort.Hospitals.Where(one => sites.ContainsKey(one.Hospital)).Select(CreateHospital)];
+        return [.. cohort.Hospitals.Where(hospitalRecords => sites.ContainsKey(hospitalRecords.Hospital)).Select(CreateHospital)];
 
         RehearsedHospital CreateHospital(HospitalRecords records)
         {
@@ -116,32 +116,32 @@ public sealed class RehearsedJob
 
     // The researcher has no access to the table. So the job file states everything that a simulation would infer from
     // it.
-    private string WriteForHub()
+    private string BuildJobFileText()
     {
         var file = Opened.File;
         var job = file.ListSettings();
         job.Remove(DictionaryFile.Key);
         job["dataset"] = Dataset;
-        var sites = Hospitals.ToDictionary(one => one.Records.Hospital, one => one.Site);
+        var sites = Hospitals.ToDictionary(hospital => hospital.Records.Hospital, hospital => hospital.Site);
         if (!Job.Participation.Require.IsEmpty)
             job["participation"]!["require"] =
-                HoconWriter.List(Job.Participation.Require.Select(one => sites.GetValueOrDefault(one, $"{one}")));
+                HoconWriter.CreateList(Job.Participation.Require.Select(hospital => sites.GetValueOrDefault(hospital, $"{hospital}")));
         if (job["model"] is JsonObject model)
-            DescribeFiles(model);
+            MakeFilePathsAbsolute(model);
         if (Model is not null)
-            DescribeTraining(job, Model);
+            SetTrainingKeys(job, Model);
         return HoconWriter.Write(new JsonObject { ["job"] = job }) + $"job.{DictionaryFile.Write(Job.Dictionary)}";
     }
 
-    private void DescribeFiles(JsonObject model)
+    private void MakeFilePathsAbsolute(JsonObject model)
     {
         ScriptSection.FixFolder(model, Opened.File.Path);
         MakeAbsolute(model, "file", Opened.File);
-        if (!Opened.File.TestsPlannedJob)
+        if (!Opened.File.EvaluatesPlannedJob)
             MakeAbsolute(model, "from", Opened.File);
     }
 
-    private void DescribeTraining(JsonObject job, TrainableModel model)
+    private void SetTrainingKeys(JsonObject job, TrainableModel model)
     {
         // A hospital's nominal patient count can exceed its true count, so the total is stated explicitly.
         if (model.Weights.NeedsNominalPatients)

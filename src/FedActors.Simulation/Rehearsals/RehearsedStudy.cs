@@ -26,10 +26,10 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
     /// <summary>The keys that the rehearsal keeps of a study file, or else gives its own study.</summary>
     public JsonObject Keys { get; init; } = new()
     {
-        ["columns"] = HoconWriter.List(["*", StudyPlan.HospitalColumn]),
+        ["columns"] = HoconWriter.CreateList(["*", StudyPlan.HospitalColumn]),
         ["explore"] = new JsonObject
         {
-            ["analyses"] = HoconWriter.List(AnalysisCatalog.BuiltIn.Kinds.Select(kind => kind.Name)),
+            ["analyses"] = HoconWriter.CreateList(AnalysisCatalog.BuiltIn.Kinds.Select(kind => kind.Name)),
             ["jobs"] = ExploringJobs,
         },
         ["privacy"] = new JsonObject
@@ -76,7 +76,7 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
         [
             .. StudyFile.SortJobFiles(files).Select(
                 file => options with { JobFile = file, Overrides = options.Overrides.Add(dataset), Study = plan })
-                .Select(one => RehearsedJob.Load(one, freeBytes, cancellationToken)),
+                .Select(simulationOptions => RehearsedJob.Load(simulationOptions, freeBytes, cancellationToken)),
         ];
         if (jobs.IsEmpty || jobs.Skip(1).Any(job => !SharesHospitals(job, jobs[0])))
             throw new FaultException(new Fault(SimulationFaults.NotForRehearsal,
@@ -98,10 +98,10 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
         study["minimum-count"] = Setup.Job.MinimumCount;
         study["purpose"] = Purpose;
         study["ends"] = $"{now.AddDays(30):yyyy-MM-dd}";
-        study["people"] = HoconWriter.List([LocalFederation.Researcher]);
-        study["hospitals"] = HoconWriter.List(Setup.Hospitals.Select(one => one.Site));
+        study["people"] = HoconWriter.CreateList([LocalFederation.Researcher]);
+        study["hospitals"] = HoconWriter.CreateList(Setup.Hospitals.Select(hospital => hospital.Site));
         study["dataset"] = Setup.Dataset;
-        study["jobs"] = HoconWriter.List(Jobs.Select(NameFile));
+        study["jobs"] = HoconWriter.CreateList(Jobs.Select(NameFile));
         return HoconWriter.Write(new JsonObject { ["study"] = study });
     }
 

@@ -32,10 +32,10 @@ internal sealed class Comparison : IDisposable
     private readonly IRunObserver _observer;
     private readonly RunIdentity _identity;
     private readonly ResultFolder _results;
-    private readonly RoundLog _rounds;
+    private readonly RoundLog _roundLog;
     private readonly double _threshold;
     private SimulatedTraining _job;
-    private Task<Baselines>? _others;                                           // null until their training begins
+    private Task<Baselines>? _baselines;                                           // null until their training begins
 
     /// <inheritdoc cref="OutputFolder.Open" path="/exception"/>
     public Comparison(SimulatedJob job, SimulatedTraining training, SimulationOptions options, IRunObserver observer)
@@ -47,7 +47,7 @@ internal sealed class Comparison : IDisposable
         _threshold = training.Model.ChooseThreshold(training.Data);
         Folder = OutputFolder.Open(options.FolderOf(job.Run.Job.ShortName), options.Fresh);
         _results = new ResultFolder(Folder.Path);
-        _rounds = new RoundLog(training, job.Notes, Folder, observer);
+        _roundLog = new RoundLog(training, job.Notes, Folder, observer);
     }
 
     /// <summary>The run holds it until the comparison is disposed.</summary>
@@ -60,7 +60,7 @@ internal sealed class Comparison : IDisposable
 
     private bool IsBuiltIn => _job.Opened.IsBuiltIn;
 
-    private bool Compares => _options.Compares;
+    private bool IsComparisonRequested => _options.Compares;
 
     /// <summary>Call this before the federation starts.</summary>
     public void Begin(CancellationToken cancellationToken)
@@ -73,29 +73,29 @@ internal sealed class Comparison : IDisposable
 
         // Built-in models train their baselines concurrently. A script's baselines would compete with it for resources
         // such as a GPU.
-        if (Compares && IsBuiltIn)
-            _others = BaselineRuns.StartAsync(_job, _threshold, Folder.Trainers, cancellationToken);
+        if (IsComparisonRequested && IsBuiltIn)
+            _baselines = BaselineRuns.StartAsync(_job, _threshold, Folder.Trainers, cancellationToken);
     }
 
     /// <summary>Adds the journal's storage, and the held-out patients on whom each round is evaluated.</summary>
-    public FederationSetup AddTo(FederationSetup setup) => setup with
+    public FederationSetup Configure(FederationSetup setup) => setup with
     {
         Storage = SimulationStorage.In(Folder.Path),
         Judged = IsBuiltIn ? design => _job.Refill(design).Data.Test : null,
     };
 
-    public void Follow(FederationProgress progress) => _rounds.Follow(progress);
+    public void Follow(FederationProgress progress) => _roundLog.Follow(progress);
 
     public void Note(string text) => _observer.Note(text);
 
     /// <summary>Makes all baseline models use the imputed values of the federated model.</summary>
-    public void AdoptFills(JobResult result)
+    public void AdoptImputedValues(JobResult result)
     {
         var refilled = _job.Refill(result.ModelFacts!.Design);
         if (ReferenceEquals(refilled, _job))
             return;
         _job = refilled;
-        _others = null;
+        _baselines = null;
     }
 
     /// <summary>Null unless the folder has all results that this run would write.</summary>
@@ -103,7 +103,7 @@ internal sealed class Comparison : IDisposable
     {
         if (!WasFinished(finished) || _results.Read() is not { Summary: var stored })
             return null;
-        if (stored.WeightsSha256 != $"{finished.Weights.Hash}" || Compares && !stored.IsCompared)
+        if (stored.WeightsSha256 != $"{finished.Weights.Hash}" || IsComparisonRequested && !stored.IsCompared)
             return null;
         if (_options.LeavesHospitalsOut && stored.Unseen is null)
             return null;
@@ -111,7 +111,7 @@ internal sealed class Comparison : IDisposable
             return null;
         foreach (var warning in stored.Warnings)
             _observer.Note(warning);
-        return Describe(stored, finished);
+        return CreateComparedRun(stored, finished);
     }
 
     /// <summary>Saves the model and the result, and then waits for the other models.</summary>
@@ -123,21 +123,21 @@ internal sealed class Comparison : IDisposable
     {
         var result = finished.Result;
         var model = TrainedModel.Read(result, finished.Weights.As(Model.Facts.Layout));
-        _results.WriteModel(_rounds.Lines, model with { Graph = _job.Opened.File.Graph });
+        _results.WriteModel(_roundLog.Lines, model with { Graph = _job.Opened.File.Graph });
         _results.WriteResult(result);
-        if (_others is { IsCompleted: false })
+        if (_baselines is { IsCompleted: false })
             _observer.Note("The model is saved. The models for the comparison are not ready yet.");
 
         var testPredictions = await TestPredictions.RunAsync(_job, model.Weights, Folder.Trainers, cancellationToken);
 
         // A script may send neither predictions nor metrics. Then there is nothing to compare.
         var isMeasured = testPredictions.All.Truth.Rows > 0 || testPredictions.All.Own.Any(sums => sums.Patients > 0);
-        var compares = Compares && isMeasured;
+        var compares = IsComparisonRequested && isMeasured;
         var baselines = compares
-            ? await TrainOthersAsync(cancellationToken).WaitAsync(cancellationToken)
+            ? await TrainBaselinesAsync(cancellationToken).WaitAsync(cancellationToken)
             : Baselines.LeftOut(_job.Data);
 
-        var summary = RunMetrics.SummaryOf(_job, model, testPredictions, _threshold, finished, baselines, privacy);
+        var summary = RunMetrics.CreateSummary(_job, model, testPredictions, _threshold, finished, baselines, privacy);
         var remarks = ListRemarks(summary, result, testPredictions).ToList();
         summary = summary with
         {
@@ -146,7 +146,7 @@ internal sealed class Comparison : IDisposable
             SetupSha256 = _identity.Setup,
             PlanSha256 = $"{_identity.Job.Hash}",
         };
-        var unreportedWarnings = result.Warnings.Where(one => !_rounds.Told.Contains(one.Text)).Select(one => $"{one}");
+        var unreportedWarnings = result.Warnings.Where(item => !_roundLog.Told.Contains(item.Text)).Select(item => $"{item}");
         foreach (var note in unreportedWarnings.Concat(findings).Concat(remarks))
             _observer.Note(note);
         return report with
@@ -156,10 +156,10 @@ internal sealed class Comparison : IDisposable
         };
     }
 
-    public ComparedRun Describe(RunSummary summary, FinishedJob finished)
+    public ComparedRun CreateComparedRun(RunSummary summary, FinishedJob finished)
     {
         var nouns = CaseNouns.Choose(_job.Opened.Source.Story, Model.Facts, new Labels(_job.Opened.Job.Columns).Name);
-        return new ComparedRun(summary, [.. _rounds.Lines], nouns, WasFinished(finished), _rounds.CommittedBefore)
+        return new ComparedRun(summary, [.. _roundLog.Lines], nouns, WasFinished(finished), _roundLog.CommittedBefore)
         {
             Warning = Model.FindWarning(RoundRecord.ListIterations(finished.Rounds)),
         };
@@ -170,12 +170,12 @@ internal sealed class Comparison : IDisposable
     private static HospitalCounts CountPatients(HospitalData hospital)
     {
         var train = hospital.Train;
-        var positives = Enumerable.Range(0, train.Rows).Where(row => train.Labels[row] == 1).Select(train.UnitOf);
+        var positives = Enumerable.Range(0, train.Rows).Where(row => train.Labels[row] == 1).Select(train.GetUnit);
         return new HospitalCounts($"{hospital.Hospital}", train.Units, positives.Distinct().Count());
     }
 
     private bool WasFinished(FinishedJob finished) =>
-        _rounds.CommittedBefore == RoundRecord.ListIterations(finished.Rounds).Length;
+        _roundLog.CommittedBefore == RoundRecord.ListIterations(finished.Rounds).Length;
 
     // Whether a finished run may be repeated from scratch. A built-in job without differential privacy reproduces the
     // same rounds. With differential privacy it would spend budget again, and a script may take days.
@@ -189,10 +189,10 @@ internal sealed class Comparison : IDisposable
         return storedSummary.PlanSha256 != $"{_identity.Job.Hash}";
     }
 
-    private Task<Baselines> TrainOthersAsync(CancellationToken cancellationToken)
+    private Task<Baselines> TrainBaselinesAsync(CancellationToken cancellationToken)
     {
-        if (_others is not null)
-            return _others;
+        if (_baselines is not null)
+            return _baselines;
         _observer.Note("The model is saved. For the comparison, the simulation now trains the other models.");
         return BaselineRuns.StartAsync(_job, _threshold, Folder.Trainers, cancellationToken);
     }
@@ -200,7 +200,7 @@ internal sealed class Comparison : IDisposable
     private IEnumerable<string> ListRemarks(RunSummary summary, JobResult result, TestPredictions testPredictions)
     {
         if (testPredictions.All.Truth.Rows > 0 && double.IsNaN(summary.Federated.Main ?? double.NaN))
-            yield return $"The {RunMetrics.NameMainMetric(Model)} cannot be computed, "
+            yield return $"The {RunMetrics.GetPrimaryMetricName(Model)} cannot be computed, "
                 + "because no two test patients have outcomes that differ. Hold out more patients, or use --folds.";
         if (result is { AllHaveTrained: true, Metrics: null }
             && _job.Cohort.Hospitals.Any(hospital => hospital.Test.Count > 0))
@@ -218,17 +218,17 @@ internal sealed class Comparison : IDisposable
         RunSummary summary, JobResult result, TrainedModel model, TestPredictions testPredictions,
         CancellationToken cancellationToken)
     {
-        var plural = ResultText.Capital(_job.Opened.Source.Story.Plural);
+        var plural = ResultText.Capitalize(_job.Opened.Source.Story.Plural);
         var view = new ComparisonView(
-            summary, [.. _rounds.Lines], [.. _job.Data.Hospitals.Select(CountPatients)], WriteCommand())
+            summary, [.. _roundLog.Lines], [.. _job.Data.Hospitals.Select(CountPatients)], FormatCommandLine())
         {
             Pictures = testPredictions.Pictures,
-            PatientsByHospital = HospitalsTable.Write(_job.Cohort, model.Design, plural),
+            PatientsByHospital = HospitalsTable.Create(_job.Cohort, model.Design, plural),
         };
         if (testPredictions.All.Truth.Rows == 0)
             return view;
         if (IsBuiltIn)
-            view = view with { Images = FillGallery(testPredictions.All, cancellationToken) };
+            view = view with { Images = CreateGallery(testPredictions.All, cancellationToken) };
         var needsLocalEvaluation = result.Metrics is null or { Outcome: OutcomeKind.Nothing }
             || _job.Cohort.OfNoHospital.Count > 0;
         if (needsLocalEvaluation && summary.Patients.HeldOut > 0)
@@ -236,7 +236,7 @@ internal sealed class Comparison : IDisposable
         return view;
     }
 
-    private ImageGallery FillGallery(Predictions predictions, CancellationToken cancellationToken)
+    private ImageGallery CreateGallery(Predictions predictions, CancellationToken cancellationToken)
     {
         var gallery = new ImageGallery(predictions, Model.Facts.Classes, _threshold);
         var testRecords = PatientRecords.All(_job.Data.TestRecords);
@@ -249,7 +249,7 @@ internal sealed class Comparison : IDisposable
         return gallery;
     }
 
-    private string WriteCommand()
+    private string FormatCommandLine()
     {
         var setOptions =
             string.Concat(_options.Overrides.Select(pair => " --set " + Quote($"{pair.Key}={pair.Value}")));
@@ -259,7 +259,7 @@ internal sealed class Comparison : IDisposable
         return $"fedactors simulate {Quote(_options.JobFile)}{data}{setOptions}{unseen}{fold}";
 
         // A shell would split or expand other characters.
-        static string Quote(string text) => text.All(one => char.IsLetterOrDigit(one) || "=./_-:,".Contains(one))
+        static string Quote(string text) => text.All(item => char.IsLetterOrDigit(item) || "=./_-:,".Contains(item))
             ? text
             : $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";
     }

@@ -24,10 +24,10 @@ public interface IRunObserver
 /// <param name="Hospitals">The number of hospitals.</param>
 /// <param name="Rounds">The number of rounds of the job.</param>
 /// <param name="CommittedRounds">Rounds that an earlier run committed; 0 for a new run.</param>
-/// <param name="Figure">The name of the metric that is shown for each round.</param>
+/// <param name="MetricName">The name of the metric that is shown for each round.</param>
 public sealed record RunHeader(
     string Job, string Algorithm, int Hospitals, int Rounds, int CommittedRounds, string OutDirectory,
-    string Figure = "AUROC")
+    string MetricName = "AUROC")
 {
     /// <summary>The length of the job in words, if <see cref="Rounds"/> is only a limit; else null.</summary>
     public string? OpenEnd { get; init; }

@@ -55,7 +55,7 @@ internal sealed class RoundLog(
         folder.WriteDictionary(job.Run.Job.Dictionary);
         _lines.AddRange(committed.Select(Describe).OfType<RoundLine>());
         CommittedBefore = _lines.Count;
-        var figure = job.Opened.IsBuiltIn ? RunMetrics.NameMainMetric(job.Model) : "";
+        var figure = job.Opened.IsBuiltIn ? RunMetrics.GetPrimaryMetricName(job.Model) : "";
         observer.Started(new RunHeader(job.Run.Job.ShortName, schedule.Algorithm, job.Opened.Roster.Length,
             schedule.LastRound, CommittedBefore, folder.Path, figure)
         {
@@ -93,7 +93,7 @@ internal sealed class RoundLog(
         var test = _previous?.FindEvaluation();
         _previous = record;
         return RoundRecord.ListIterations([record]) is [var trained]
-            ? RunMetrics.LineOf(job, trained, _spentParts) with { ByHospitals = test }
+            ? RunMetrics.CreateRoundLine(job, trained, _spentParts) with { ByHospitals = test }
             : null;
     }
 }

@@ -22,7 +22,7 @@ internal sealed class RunIdentity
         var signed = job.Opened.Job;
         var withPatients = signed with { Settings = signed.Settings with { Dataset = $"{HashPatients(job)}" } };
         Job = withPatients.Compile();
-        Setup = $"{TrainableModel.WithoutEnding(withPatients).Compile().Hash}";
+        Setup = $"{TrainableModel.WithoutStoppingSettings(withPatients).Compile().Hash}";
     }
 
     /// <summary>The job as the federation gets it.</summary>
@@ -35,7 +35,7 @@ internal sealed class RunIdentity
     public static string HashEvaluation(SimulatedTraining job, double threshold)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        double[] settings = [threshold, job.Model.Specificity, .. job.Data.Hospitals.Select(one => one.Test.Rows)];
+        double[] settings = [threshold, job.Model.Specificity, .. job.Data.Hospitals.Select(data => data.Test.Rows)];
         hash.AppendData(MemoryMarshal.AsBytes(settings.AsSpan()));
         hash.AppendData(MemoryMarshal.AsBytes(job.Model.Times.AsSpan()));
         Append(hash, job.Data.Test);
@@ -94,7 +94,7 @@ internal sealed class RunIdentity
     private static void AppendOthers(IncrementalHash hash, SimulatedTraining job, HospitalRecords hospital)
     {
         var design = job.Model.Facts.Design;
-        if (hospital.Validation.Usable(design) is { Count: > 0 } validation)
+        if (hospital.Validation.KeepUsable(design) is { Count: > 0 } validation)
             Append(hash, design.Tabulate(validation, job.Opened.Source.Where));
         foreach (var variable in job.Model.Subgroups.Variables)
         {

@@ -21,13 +21,13 @@ namespace FedActors.Simulation.Runs;
 /// models.</summary>
 internal static class RunMetrics
 {
-    private const string Untested =
+    private const string NoEvaluationMessage =
         "The script sent no predictions and no declared metric, so nobody knows how good the model is. "
             + "docs/trainers.md shows how to send them.";
 
     /// <summary>The content of <c>summary.json</c>, without warnings.</summary>
     /// <param name="testPredictions">The federated model's predictions for the test patients.</param>
-    public static RunSummary SummaryOf(
+    public static RunSummary CreateSummary(
         SimulatedTraining job, TrainedModel trainedModel, TestPredictions testPredictions, double threshold,
         FinishedJob model,
         Baselines baselines, SimulatedPrivacy privacy)
@@ -35,7 +35,7 @@ internal static class RunMetrics
         var schedule = job.Model.Schedule;
         var data = job.Data;
         var records = RoundRecord.ListIterations(model.Rounds);
-        var federated = MetricsOf(data, testPredictions, threshold);
+        var federated = ComputeMetrics(data, testPredictions, threshold);
         var outcomes = testPredictions.All.Truth.Rows > 0 ? testPredictions.All.Truth : data.Test.Outcomes;
         var maxWeightDifference = baselines.PooledParameters.IsEmpty
             ? double.NaN
@@ -53,29 +53,29 @@ internal static class RunMetrics
             baselines.Alone,
             baselines.Ensemble,
             model.Result.SecureAggregation!,
-            PrivacyOf(job, model.Result, hospitals, privacy) with { Caveat = string.Join(' ', ListCaveats(job)) },
+            SummarisePrivacy(job, model.Result, hospitals, privacy) with { Caveat = string.Join(' ', ListCaveats(job)) },
             new TrafficSummary(records.Sum(record => record.BytesUp), records.Sum(record => record.BytesDown)),
-            ParticipationOf(hospitals, records),
+            SummariseParticipation(hospitals, records),
             $"{model.Weights.Hash}",
             new HeldOutSummary(outcomes.Rows, outcomes.Labels.Count(1.0)),
-            PeakMemoryMb(),
+            GetPeakMemoryMb(),
             modelRound,
             StoppedEarly: schedule.OpenEnd is null && records.Length < schedule.LastRound,
             evaluations.Where(evaluation => evaluation.Round <= modelRound).MaxBy(evaluation => evaluation.Round))
         {
-            Patients = CountAsTrained(PatientsOf(job, trainedModel.Design), job, model.Result),
+            Patients = WithTestPatientsAsTrained(CountPatients(job, trainedModel.Design), job, model.Result),
             WithoutNoise = baselines.WithoutNoise,
             ModelSha256 = model.Result.ModelSha256!,
             Threshold = job.Model.Facts.Outcome == OutcomeKind.Binary ? threshold : null,
             AtSpecificity = federated.Auroc >= 0
-                ? AtSpecificity(testPredictions.All, job.Model.Specificity)
+                ? ComputeSensitivity(testPredictions.All, job.Model.Specificity)
                 : null,
         };
     }
 
     /// <param name="chargedReleases">The releases charged by all attempts up to this round. For a hospital that missed
     /// some of them, the line's epsilon is an upper bound.</param>
-    public static RoundLine LineOf(SimulatedTraining job, RoundRecord record, long chargedReleases)
+    public static RoundLine CreateRoundLine(SimulatedTraining job, RoundRecord record, long chargedReleases)
     {
         var metrics = HeldOutEvaluation.FindMetrics(record);
         var dropped = record.Dropped.Select(drop =>
@@ -95,7 +95,7 @@ internal static class RunMetrics
         };
     }
 
-    public static string NameMainMetric(TrainableModel model) => MetricInfo.Of(model.Weights.ListMetrics()[0]).Name;
+    public static string GetPrimaryMetricName(TrainableModel model) => MetricInfo.Of(model.Weights.ListMetrics()[0]).Name;
 
     private static ImmutableArray<string> ListCaveats(SimulatedTraining job)
     {
@@ -105,72 +105,72 @@ internal static class RunMetrics
             + "patients of both jobs, the two epsilons add up. If that job had no noise, there is no bound for them."];
     }
 
-    private static ComparedMetrics MetricsOf(FederatedData data, TestPredictions testPredictions, double threshold)
+    private static ComparedMetrics ComputeMetrics(FederatedData data, TestPredictions testPredictions, double threshold)
     {
-        if (ComparedMetrics.Of(testPredictions.All, threshold) is not { } all)
-            return ComparedMetrics.Fail(data.Test.Rows, Untested) with { ByHospital = [] };
+        if (ComparedMetrics.Evaluate(testPredictions.All, threshold) is not { } all)
+            return ComparedMetrics.CreateFailed(data.Test.Rows, NoEvaluationMessage) with { ByHospital = [] };
         var byHospital = new List<ComparedMetrics>();
-        foreach (var (at, one) in data.Hospitals.Index().Where(one => one.Item.Test.Rows > 0))
+        foreach (var (index, one) in data.Hospitals.Index().Where(item => item.Item.Test.Rows > 0))
         {
-            if (ComparedMetrics.Of(testPredictions.AtHospital(at), threshold) is { } federated)
+            if (ComparedMetrics.Evaluate(testPredictions.AtHospital(index), threshold) is { } federated)
                 byHospital.Add(federated with { Hospital = $"{one.Hospital}" });
         }
         return all with { ByHospital = byHospital };
     }
 
     // If the final model was trained on all patients, count the test patients as trained, not as held out.
-    private static PatientsSummary CountAsTrained(PatientsSummary patients, SimulatedTraining job, JobResult result)
+    private static PatientsSummary WithTestPatientsAsTrained(PatientsSummary patients, SimulatedTraining job, JobResult result)
     {
         var cohort = job.Cohort;
         var design = result.ModelFacts!.Design;
-        var testPatients = cohort.PatientsOf([.. cohort.Hospitals.Select(one => one.Test.Usable(design))]);
+        var testPatients = cohort.PatientsOf([.. cohort.Hospitals.Select(records => records.Test.KeepUsable(design))]);
         if (!result.AllHaveTrained || testPatients == 0)
             return patients;
         return patients with { Trained = patients.Trained + testPatients, HeldOut = 0 };
     }
 
-    private static PatientsSummary PatientsOf(SimulatedTraining job, ModelDesign design)
+    private static PatientsSummary CountPatients(SimulatedTraining job, ModelDesign design)
     {
         var cohort = job.Cohort;
         return new PatientsSummary(
             cohort.Patients, cohort.Table.Rows,
-            cohort.PatientsOf([.. cohort.Hospitals.Select(one => one.Train.Usable(design))]),
-            cohort.PatientsOf([cohort.OfNoHospital.Usable(design),
-                .. cohort.Hospitals.Select(one => one.Test.Usable(design))]),
-            [.. job.Data.LeftOut.GroupBy(one => (one.Hospital, one.Reason)).Select(group =>
-                new PatientsLeftOut(group.Key.Hospital, group.Sum(one => one.Patients), group.Key.Reason))])
+            cohort.PatientsOf([.. cohort.Hospitals.Select(records => records.Train.KeepUsable(design))]),
+            cohort.PatientsOf([cohort.OfNoHospital.KeepUsable(design),
+                .. cohort.Hospitals.Select(records => records.Test.KeepUsable(design))]),
+            [.. job.Data.LeftOut.GroupBy(patientsLeftOut => (patientsLeftOut.Hospital, patientsLeftOut.Reason)).Select(group =>
+                new PatientsLeftOut(group.Key.Hospital, group.Sum(patientsLeftOut => patientsLeftOut.Patients), group.Key.Reason))])
         {
-            Validation = cohort.PatientsOf([.. cohort.Hospitals.Select(one => one.Validation.Usable(design))]),
+            Validation = cohort.PatientsOf([.. cohort.Hospitals.Select(records => records.Validation.KeepUsable(design))]),
         };
     }
 
-    private static SensitivityAt AtSpecificity(Predictions predictions, double specificity)
+    private static SensitivityAt ComputeSensitivity(Predictions predictions, double specificity)
     {
         var point = RocCurve.Of(predictions.Answers.Span, predictions.Truth.Labels).At(specificity);
         return new SensitivityAt(point.Specificity, point.Sensitivity, point.Threshold);
     }
 
-    private static double PeakMemoryMb()
+    private static double GetPeakMemoryMb()
     {
         using var process = System.Diagnostics.Process.GetCurrentProcess();
         return Math.Round(process.PeakWorkingSet64 / 1e6, 1);
     }
 
-    private static ParticipationSummary ParticipationOf(HospitalId[] hospitals, ImmutableArray<RoundRecord> records) =>
+    private static ParticipationSummary SummariseParticipation(HospitalId[] hospitals, ImmutableArray<RoundRecord> records) =>
         new(hospitals.Count(hospital => records.Any(record =>
                 record.Included.Contains(hospital) || record.Dropped.Any(drop => drop.Hospital == hospital))),
             hospitals.Count(hospital => records.All(record => record.Included.Contains(hospital))),
             records.Sum(record => record.Dropped.Length));
 
-    private static PrivacySummary PrivacyOf(
+    private static PrivacySummary SummarisePrivacy(
         SimulatedTraining job, JobResult result, HospitalId[] hospitals, SimulatedPrivacy privacy)
     {
         if (job.Model.Noise is not { } noise)
             return PrivacySummary.None(hospitals.Select(hospital => $"{hospital}"));
         var mode = noise.Privacy.Mode;
-        var cost = job.Run.Price();
-        var spent = privacy.Spent.Select(one =>
-            new HospitalPrivacy($"{one.Hospital}", one.Spent.Epsilon, one.Spent.Delta, one.Limit.Epsilon));
+        var cost = job.Run.ComputePrivacyCost();
+        var spent = privacy.Spent.Select(item =>
+            new HospitalPrivacy($"{item.Hospital}", item.Spent.Epsilon, item.Spent.Delta, item.Limit.Epsilon));
         var multiplier = result.Privacy.NoiseMultiplier ?? noise.Multiplier;
         return new PrivacySummary(EnumNames.Of(mode), cost.Epsilon, cost.Delta, multiplier, [.. spent])
         {

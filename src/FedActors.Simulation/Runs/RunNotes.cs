@@ -15,7 +15,7 @@ public static class RunNotes
         var summary = outcome.Summary;
         if (outcome.Warning is { } warning)
             yield return $"Warning {warning}";
-        foreach (var line in summary.Federated.Failed is null ? ExplainFigures(summary) : [])
+        foreach (var line in summary.Federated.Failed is null ? ExplainMetrics(summary) : [])
             yield return line;
         if (summary.Patients.WithoutPart is > 0 and var leftOut)
             yield return $"Left out: {leftOut:#,0} of {summary.Patients.Total:#,0} {outcome.Words.Case}. "
@@ -24,7 +24,7 @@ public static class RunNotes
         yield return participation.IncludedEveryRound == summary.Hospitals
             ? $"Took part: all {summary.Hospitals:#,0} hospitals in every round."
             : $"Took part: {participation.IncludedEveryRound:#,0} of {summary.Hospitals:#,0} hospitals in every round; "
-                + $"{NameMissing(outcome)}.";
+                + $"{DescribeDropouts(outcome)}.";
         yield return summary.SecureAggregation.Enabled
             ? "Secure aggregation: on. The hub could read nothing. Hospitals could read only sums of at least "
                 + $"{summary.SecureAggregation.Threshold:#,0} hospitals."
@@ -33,14 +33,14 @@ public static class RunNotes
             yield return line;
     }
 
-    private static IEnumerable<string> ExplainFigures(RunSummary summary)
+    private static IEnumerable<string> ExplainMetrics(RunSummary summary)
     {
-        foreach (var reason in summary.NotCompared())
+        foreach (var reason in summary.ExplainMissingComparisons())
             yield return reason;
         var federated = summary.Federated;
         foreach (var metric in federated.ListLeading())
         {
-            var interval = ResultText.Between(federated.FindInterval(metric), value => ResultText.Of(metric, value));
+            var interval = ResultText.FormatInterval(federated.FindInterval(metric), value => ResultText.FormatMetric(metric, value));
             if (interval.Length > 0)
                 yield return $"95 % interval of the federated model's {MetricInfo.Of(metric).Name}: {interval}.";
         }
@@ -54,7 +54,7 @@ public static class RunNotes
         if (isBinary)
             yield return "AUROC: 1 means that every positive case ranks above every negative case; 0.5 means chance. "
                 + "The other metrics count a probability of at least "
-                + $"{ResultText.Choice(summary.Threshold ?? 0.5)} as positive.";
+                + $"{ResultText.ExactPercent(summary.Threshold ?? 0.5)} as positive.";
     }
 
     private static IEnumerable<string> ExplainPrivacy(PrivacySummary privacy)
@@ -65,23 +65,23 @@ public static class RunNotes
             yield break;
         }
         yield return $"Differential privacy: {privacy.Mode}, "
-            + $"epsilon at most {ResultText.Bound(privacy.Epsilon)} "
-            + $"at delta {ResultText.Bound(privacy.Delta)} for one {privacy.Unit}, added or removed.";
+            + $"epsilon at most {ResultText.PrivacyBound(privacy.Epsilon)} "
+            + $"at delta {ResultText.PrivacyBound(privacy.Delta)} for one {privacy.Unit}, added or removed.";
         if (privacy.Caveat.Length > 0)
             yield return privacy.Caveat;
         // Hospitals with the same policy and the same jobs have spent the same budget. They share one line.
-        foreach (var group in privacy.ByHospital.GroupBy(one => (one.Epsilon, one.Delta, one.Budget))
+        foreach (var group in privacy.ByHospital.GroupBy(hospitalPrivacy => (hospitalPrivacy.Epsilon, hospitalPrivacy.Delta, hospitalPrivacy.Budget))
             .OrderByDescending(group => group.Key.Epsilon))
         {
-            var hospitalList = NameHospitals([.. group.Select(one => one.Hospital)], privacy.ByHospital.Length);
+            var hospitalList = FormatHospitals([.. group.Select(hospitalPrivacy => hospitalPrivacy.Hospital)], privacy.ByHospital.Length);
             yield return $"Spent in the ledgers of this run by {hospitalList}: "
-                + $"epsilon {ResultText.Bound(group.Key.Epsilon)} "
-                + $"of {ResultText.Bound(group.Key.Budget)} at delta {ResultText.Bound(group.Key.Delta)}; "
+                + $"epsilon {ResultText.PrivacyBound(group.Key.Epsilon)} "
+                + $"of {ResultText.PrivacyBound(group.Key.Budget)} at delta {ResultText.PrivacyBound(group.Key.Delta)}; "
                 + $"{NumberText.Of(group.First().Left, 4)} left.";
         }
     }
 
-    private static string NameMissing(ComparedRun outcome)
+    private static string DescribeDropouts(ComparedRun outcome)
     {
         var dropouts = outcome.Rounds
             .SelectMany(line => line.Dropped)
@@ -95,7 +95,7 @@ public static class RunNotes
         return dropouts.Count <= 5 ? shown : $"{shown}; and {dropouts.Count - 5:#,0} more in the report";
     }
 
-    private static string NameHospitals(List<string> hospitals, int totalHospitals)
+    private static string FormatHospitals(List<string> hospitals, int totalHospitals)
     {
         if (hospitals.Count == totalHospitals)
             return $"each of the {totalHospitals:#,0} hospitals";

@@ -25,7 +25,7 @@ public static class SimulatedFrame
     {
         var frame = request.RequireFrame();
         var source = request.ReadJob();
-        var study = request.ReadVocabulary();
+        var study = request.ReadDefinitions();
         var name = ChooseName(source, study, frame);
         var file = source.Rename(name).Open(study);
         if (file.HasQuery)
@@ -53,7 +53,7 @@ public static class SimulatedFrame
     /// <exception cref="FaultException">The job or its patients have faults.</exception>
     public static DataDictionary DeclareColumns(NotebookRequest request, CancellationToken cancellationToken)
     {
-        var file = request.ReadJob().Open(request.ReadVocabulary());
+        var file = request.ReadJob().Open(request.ReadDefinitions());
         var source = request.RequireFrame().ToSource();
         var table = PatientSqlQuery.Read(source, PatientRoles.IsName, cancellationToken);
         return new SimulatedColumns(file, file.Read(), table, source).Declared;

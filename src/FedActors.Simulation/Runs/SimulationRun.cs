@@ -22,7 +22,7 @@ public sealed class SimulationRun
     private readonly SimulatedJob _job;
     private readonly SimulationOptions _options;
     private readonly Comparison? _comparison;
-    private readonly UnseenHospitals? _unseen;
+    private readonly UnseenHospitals? _leaveOneOut;
     private readonly FindingNotes _findings = new();
     private readonly ConcurrentQueue<string> _scriptWarnings = [];
     private readonly ConcurrentDictionary<string, bool> _logged = [];
@@ -33,7 +33,7 @@ public sealed class SimulationRun
         _job = job;
         _options = options;
         _comparison = comparison;
-        _unseen = leaveOneOut;
+        _leaveOneOut = leaveOneOut;
     }
 
     /// <exception cref="FaultException">The job, its data or the folder do not allow the run, or a sum ends the job.
@@ -64,7 +64,7 @@ public sealed class SimulationRun
     {
         var run = new SimulationRun(fold, options);
         using var privacy = run.OpenLedgers();
-        return await run.FederateAsync(privacy, usesMasks: false, cancellationToken);
+        return await run.RunFederationAsync(privacy, usesMasks: false, cancellationToken);
     }
 
     private async Task<RunOutcome> RunAsync(CancellationToken cancellationToken)
@@ -72,11 +72,11 @@ public sealed class SimulationRun
         _comparison?.Begin(cancellationToken);
         using var privacy = OpenLedgers();
         PageRenderer.WarmUp(_job.Training?.Model.Facts);
-        var finished = await FederateAsync(privacy, usesMasks: null, cancellationToken);
+        var finished = await RunFederationAsync(privacy, usesMasks: null, cancellationToken);
 
         var result = finished.Result;
         var outcome = new RunOutcome(result, _job.Source.Story, _options.FolderOf(_job.Run.Job.ShortName));
-        _comparison?.AdoptFills(result);
+        _comparison?.AdoptImputedValues(result);
         if (_comparison?.FindStored(finished) is { } stored)
             return outcome with { Comparison = stored };
 
@@ -89,16 +89,16 @@ public sealed class SimulationRun
         var results = new ResultFolder(outcome.OutDirectory);
         if (_comparison is null)
         {
-            results.ProtectSimulation();
+            results.ThrowIfHoldsSimulation();
             results.WriteResult(result);
             outcome = outcome with { Notes = view.Notes, DefaultAccess = _job.Opened.DescribeDefaultAccess() };
         }
         else
         {
             view = await _comparison.CompareAsync(view, finished, _findings.List(), privacy, cancellationToken);
-            if (_unseen is not null)
-                view = await _unseen.AddToAsync(view, _comparison.Folder.Trainers, cancellationToken);
-            outcome = outcome with { Comparison = _comparison.Describe(view.Comparison!.Summary, finished) };
+            if (_leaveOneOut is not null)
+                view = await _leaveOneOut.AddToAsync(view, _comparison.Folder.Trainers, cancellationToken);
+            outcome = outcome with { Comparison = _comparison.CreateComparedRun(view.Comparison!.Summary, finished) };
         }
         results.WriteReport(view);
         return outcome;
@@ -113,7 +113,7 @@ public sealed class SimulationRun
             _comparison?.Folder.Ledgers, _job.CountPatients(), TimeProvider.System, patientId: patientId);
     }
 
-    private async Task<FinishedJob> FederateAsync(
+    private async Task<FinishedJob> RunFederationAsync(
         SimulatedPrivacy privacy, bool? usesMasks, CancellationToken cancellationToken)
     {
         var setup = new FederationSetup
@@ -131,9 +131,9 @@ public sealed class SimulationRun
                 ? _job.CreateTrainers(scratch.FullName, Log, warn: null)
                 : _job.CreateTrainers(_comparison.Folder.Trainers, Log, _scriptWarnings.Enqueue);
             var hospitals = _job.Cohort.Hospitals.ToDictionary(
-                one => one.Hospital, IHospitalData (one) => _findings.Watch(one, trainers[one.Hospital]));
+                records => records.Hospital, IHospitalData (records) => _findings.Watch(records, trainers[records.Hospital]));
             await using var federation = InProcessFederation.Start(
-                _comparison?.Job ?? _job.Opened.Run.Compiled, hospitals, _comparison?.AddTo(setup) ?? setup);
+                _comparison?.Job ?? _job.Opened.Run.Compiled, hospitals, _comparison?.Configure(setup) ?? setup);
             var finished = await federation.RunAsync(Follow, cancellationToken);
             foreach (var warning in _scriptWarnings.Distinct())
                 finished = finished with { Result = finished.Result.Warn(TrainingFaults.ScriptRemembers, warning) };

@@ -56,7 +56,7 @@ public static class StudySimulation
         if (source.Result is null)
             throw new FaultException(new Fault(JobFaults.NoModelToStartFrom, $"Job '{name}' has failed.",
                 $"{job.JobFile}: job.model.from", "Correct that job first."));
-        var folder = HoconWriter.WriteText(Path.GetFullPath(source.Folder));
+        var folder = HoconWriter.FormatText(Path.GetFullPath(source.Folder));
         return job with { Overrides = job.Overrides.Add(new("job.model.from", folder)) };
     }
 

@@ -35,7 +35,7 @@ public sealed class UnseenHospitals
     /// <summary>The option of <c>fedactors simulate</c>.</summary>
     public const string Option = "--leave-one-hospital-out";
 
-    private readonly SimulatedTraining _whole;
+    private readonly SimulatedTraining _fullTraining;
     private readonly SimulationOptions _options;
     private readonly IRunObserver _observer;
     private readonly TrainFold _train;
@@ -44,28 +44,28 @@ public sealed class UnseenHospitals
     /// <exception cref="FaultException">No hospital of this job can be unseen.</exception>
     internal UnseenHospitals(SimulatedJob job, SimulationOptions options, IRunObserver observer, TrainFold train)
     {
-        _whole = job.Training ?? throw Refuse("The job trains no model.",
+        _fullTraining = job.Training ?? throw CreateFault("The job trains no model.",
             "Leave out the option. A regression has the key leave-one-hospital-out.");
         _options = options;
         _observer = observer;
         _train = train;
         if (options.Fold is not null)
-            throw Refuse("Each hospital tests with all its patients, so --folds would change nothing there.",
+            throw CreateFault("Each hospital tests with all its patients, so --folds would change nothing there.",
                 "Leave out one of the two options.");
-        if (_whole.Run.Job.Terms.StartFrom is { } sourceJob)
-            throw Refuse($"The job starts from the model of '{sourceJob}', which may have seen every hospital.",
+        if (_fullTraining.Run.Job.Terms.StartFrom is { } sourceJob)
+            throw CreateFault($"The job starts from the model of '{sourceJob}', which may have seen every hospital.",
                 "Leave out start-from, or the option.");
-        if (_whole.Model.Facts.Design.Columns.Any(input => ReadsHospital(input.Name)))
-            throw Refuse("The hospital is an input of the model, so the model cannot predict for another one.",
+        if (_fullTraining.Model.Facts.Design.Columns.Any(input => ReadsHospital(input.Name)))
+            throw CreateFault("The hospital is an input of the model, so the model cannot predict for another one.",
                 "Leave out that input, or the option.");
-        if (_whole.Data.Hospitals.Length < 2)
-            throw Refuse("Only one hospital trains.", "Check the column hospital, and job.where.");
+        if (_fullTraining.Data.Hospitals.Length < 2)
+            throw CreateFault("Only one hospital trains.", "Check the column hospital, and job.where.");
     }
 
-    private Cohort Cohort => _whole.Cohort;
+    private Cohort Cohort => _fullTraining.Cohort;
 
     // A filter cannot name a hospital that the fold lacks. So the fold gets the rows that the filter has kept.
-    private bool SelectsHospitals => RowFilter.Parse(_whole.Run.Job).Columns.Any(ReadsHospital);
+    private bool SelectsHospitals => RowFilter.Parse(_fullTraining.Run.Job).Columns.Any(ReadsHospital);
 
     /// <summary>The report with the test at each hospital. A fold that fails says why.</summary>
     /// <param name="report">Has the comparison of the whole job.</param>
@@ -75,20 +75,20 @@ public sealed class UnseenHospitals
     {
         var unseen = new List<UnseenHospital>();
         var failures = new List<Fault>();
-        var hospitals = _whole.Data.Hospitals;
-        foreach (var (at, hospital) in hospitals.Index())
+        var hospitals = _fullTraining.Data.Hospitals;
+        foreach (var (index, hospital) in hospitals.Index())
         {
-            _observer.Note($"Training without {hospital.Hospital}: {at + 1:#,0} of {hospitals.Length:#,0}.");
+            _observer.Note($"Training without {hospital.Hospital}: {index + 1:#,0} of {hospitals.Length:#,0}.");
             try
             {
-                unseen.Add(await TestAsync(hospital.Hospital, folder, cancellationToken));
+                unseen.Add(await EvaluateFoldAsync(hospital.Hospital, folder, cancellationToken));
             }
             catch (FaultException e)
             {
                 var fault = e.Faults[0] with { What = $"Without {hospital.Hospital}: {e.Faults[0].What}" };
                 failures.Add(fault);
                 var cases = hospital.Train.Rows + hospital.Test.Rows;
-                var failed = ComparedMetrics.Fail(cases, $"{fault.Code}: {fault.What}");
+                var failed = ComparedMetrics.CreateFailed(cases, $"{fault.Code}: {fault.What}");
                 unseen.Add(new UnseenHospital($"{hospital.Hospital}", failed, failed, failed));
             }
         }
@@ -98,35 +98,35 @@ public sealed class UnseenHospitals
         return report with { Comparison = comparison with { Summary = comparison.Summary with { Unseen = unseen } } };
     }
 
-    private static FaultException Refuse(string what, string fix) =>
+    private static FaultException CreateFault(string what, string fix) =>
         new(new Fault(InputFaults.NotAllowedTogether, what, Option, fix));
 
-    private bool ReadsHospital(string column) => _whole.Run.Job.Columns.AddSources([column]).Any(StudyPlan.IsHospital);
+    private bool ReadsHospital(string column) => _fullTraining.Run.Job.Columns.WithSourceColumns([column]).Any(StudyPlan.IsHospital);
 
-    private async Task<UnseenHospital> TestAsync(
+    private async Task<UnseenHospital> EvaluateFoldAsync(
         HospitalId hospital, string folder, CancellationToken cancellationToken)
     {
-        var leftOutHospital = Cohort.Hospitals.Single(one => one.Hospital == hospital);
+        var leftOutHospital = Cohort.Hospitals.Single(records => records.Hospital == hospital);
         var patients = PatientRecords.All([leftOutHospital.Train, leftOutHospital.Validation, leftOutHospital.Test]);
-        var rows = ListOtherRows(hospital);
+        var rows = ListRowsOfOtherPatients(hospital);
         var options = _options with
         {
-            Queried = _whole.Opened.Queried.KeepRows(rows),
-            Overrides = [.. _options.Overrides, .. ListChangedKeys(hospital)],
+            Queried = _fullTraining.Opened.Queried.KeepRows(rows),
+            Overrides = [.. _options.Overrides, .. ListFoldOverrides(hospital)],
         };
         var opened = OpenedJob.Open(options.OpenFile(), options, cancellationToken).FitMasks();
-        var fold = SimulatedJob.Prepare(await opened.ReadFilesAsync(_whole.Opened.Runner, cancellationToken), options);
+        var fold = SimulatedJob.Prepare(await opened.ReadFilesAsync(_fullTraining.Opened.Runner, cancellationToken), options);
         var finished = await _train(fold, options, cancellationToken);
 
         var training = fold.Training!.Refill(finished.Result.ModelFacts!.Design);
         var threshold = training.Model.ChooseThreshold(training.Data);
         var model = TrainedModel.Read(finished.Result, finished.Weights.As(training.Model.Facts.Layout));
-        var test = opened.IsBuiltIn ? Aim(training, model, patients) : AimProgram(patients, rows);
+        var test = opened.IsBuiltIn ? WithTestPatients(training, model, patients) : WithTestPatientsForScript(patients, rows);
         // A network's terms have the scales of its fold.
         if (model.Facts.Network is not null)
             test = test with { Model = training.Model };
         var testPredictions = await TestPredictions.RunAsync(test, model.Weights, folder, cancellationToken);
-        var federated = ComparedMetrics.Of(testPredictions.All, threshold) ?? throw Refuse(
+        var federated = ComparedMetrics.Evaluate(testPredictions.All, threshold) ?? throw CreateFault(
             "The script sent no predictions and no declared metric.", "docs/trainers.md shows how to send them.");
 
         var baselines = _options.Compares
@@ -136,10 +136,10 @@ public sealed class UnseenHospitals
     }
 
     // Also removes the records that the hospital's patients have at other hospitals.
-    private int[] ListOtherRows(HospitalId hospital)
+    private int[] ListRowsOfOtherPatients(HospitalId hospital)
     {
-        var dataset = _whole.Opened.Dataset;
-        var leftOutHospital = dataset.Hospitals.Single(one => one.Hospital == hospital);
+        var dataset = _fullTraining.Opened.Dataset;
+        var leftOutHospital = dataset.Hospitals.Single(hospitalRecords => hospitalRecords.Hospital == hospital);
         var leftOutPatients = leftOutHospital.Train.Rows.Concat(leftOutHospital.Test.Rows).Select(GetPatientKey)
             .ToHashSet();
         var rows = SelectsHospitals
@@ -151,13 +151,13 @@ public sealed class UnseenHospitals
     }
 
     // Overrides the job keys that would be wrong in a fold, mostly because they count or name hospitals.
-    private IEnumerable<KeyValuePair<string, string>> ListChangedKeys(HospitalId hospital)
+    private IEnumerable<KeyValuePair<string, string>> ListFoldOverrides(HospitalId hospital)
     {
-        var job = _whole.Opened.File.Read();
-        var otherHospitals = _whole.Data.Hospitals.Length - 1;
+        var job = _fullTraining.Opened.File.Read();
+        var otherHospitals = _fullTraining.Data.Hospitals.Length - 1;
         var count = otherHospitals.ToString(CultureInfo.InvariantCulture);
         // The left-out hospital is the fold's test.
-        if (!_whole.Model.NeedsOtherPatients)
+        if (!_fullTraining.Model.NeedsOtherPatients)
         {
             yield return new("job.evaluation.held-out", "0");
             yield return new("job.evaluation.subgroups", "[]");
@@ -166,7 +166,7 @@ public sealed class UnseenHospitals
             yield return new("job.participation.minimum", count);
         if (job.Participation.Require.Contains(hospital))
         {
-            var required = job.Participation.Require.Remove(hospital).Select(one => $"{one}");
+            var required = job.Participation.Require.Remove(hospital).Select(id => $"{id}");
             yield return new("job.participation.require", JsonSerializer.Serialize(required));
         }
         if (job.Privacy.IsDistributed && job.Privacy.MinimumSurvivors > otherHospitals)
@@ -178,29 +178,29 @@ public sealed class UnseenHospitals
     }
 
     // The patients get the preparation of the fold's model, as they would in 'fedactors predict'.
-    private SimulatedTraining Aim(SimulatedTraining fold, TrainedModel model, PatientRecords patients)
+    private SimulatedTraining WithTestPatients(SimulatedTraining fold, TrainedModel model, PatientRecords patients)
     {
-        var table = model.Known(Cohort.Table);
+        var table = model.NormalizeValues(Cohort.Table);
         if (TableRules.FindMismatch(model.Design.Columns, model.Design.Target, table) is { } mismatch)
             throw new FaultException(mismatch with { Fix = "Give the job a dictionary." });
-        var usable = (patients with { Table = table }).Usable(model.Design);
+        var usable = (patients with { Table = table }).KeepUsable(model.Design);
         if (usable.Rows.Length == 0)
             throw new FaultException(new Fault(AnalysisFaults.EmptyHospital,
                 "No patient of that hospital has all values that the model needs.", Option, "Check its inputs."));
-        var test = model.Design.Tabulate(usable, _whole.Opened.Source.Where);
+        var test = model.Design.Tabulate(usable, _fullTraining.Opened.Source.Where);
         return fold with { Data = new FederatedData(fold.Data.Hospitals, test) { TestRecords = [usable] } };
     }
 
     // A script prepares its inputs itself, and takes all its patients from one table.
-    private SimulatedTraining AimProgram(PatientRecords patients, int[] otherRows)
+    private SimulatedTraining WithTestPatientsForScript(PatientRecords patients, int[] otherRows)
     {
-        var design = _whole.Model.Facts.Design;
-        var usable = patients.Usable(design);
-        var otherHospitals = _whole.Data.Hospitals
-            .Select(one => one with { TrainRecords = one.TrainRecords!.Where(IsOther) })
-            .Where(one => one.TrainRecords!.Rows.Length > 0);
-        var test = design.Tabulate(usable, _whole.Opened.Source.Where);
-        return _whole with { Data = new FederatedData([.. otherHospitals], test) { TestRecords = [usable] } };
+        var design = _fullTraining.Model.Facts.Design;
+        var usable = patients.KeepUsable(design);
+        var otherHospitals = _fullTraining.Data.Hospitals
+            .Select(data => data with { TrainRecords = data.TrainRecords!.Where(IsOther) })
+            .Where(data => data.TrainRecords!.Rows.Length > 0);
+        var test = design.Tabulate(usable, _fullTraining.Opened.Source.Where);
+        return _fullTraining with { Data = new FederatedData([.. otherHospitals], test) { TestRecords = [usable] } };
 
         bool IsOther(int row) => Array.BinarySearch(otherRows, row) >= 0;
     }

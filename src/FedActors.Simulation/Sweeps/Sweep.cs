@@ -51,14 +51,14 @@ public sealed record Sweep(int Folds, int Repeats, ImmutableArray<SweptKey> Keys
         SimulationOptions options, Func<SimulationOptions, Task<RunOutcome>> simulate, Action<string> log)
     {
         // Read all settings first, so that a wrong value stops the sweep before its first run.
-        var settings = ListSettings();
+        var settings = ListCombinations();
         var terms = settings.ConvertAll(
             setting => ReadTerms(options with { Overrides = options.Overrides.AddRange(setting) }));
         options = options with { OutDirectory = options.FolderOf($"{terms[0].Name}.study") };
         var rows = new List<SweepRow>();
         foreach (var (setting, job) in settings.Zip(terms))
         {
-            var keys = setting.Select(one => $"{one.Key}={one.Value}");
+            var keys = setting.Select(pair => $"{pair.Key}={pair.Value}");
             var name = setting.IsEmpty ? "the job as it is" : string.Join(", ", keys);
             var summaries = new List<RunSummary>();
             try
@@ -95,7 +95,7 @@ public sealed record Sweep(int Folds, int Repeats, ImmutableArray<SweptKey> Keys
     }
 
     // If the values had to be shortened or sanitised, a hash keeps the folder names distinct.
-    private static string NameFolder(ImmutableArray<KeyValuePair<string, string>> setting)
+    private static string GetFolderPrefix(ImmutableArray<KeyValuePair<string, string>> setting)
     {
         var text = string.Concat(setting.Select(pair => $"{pair.Key.Split('.')[^1]}={pair.Value}-"));
         var safeText = string.Concat(text.Where(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '=').Take(80));
@@ -111,13 +111,13 @@ public sealed record Sweep(int Folds, int Repeats, ImmutableArray<SweptKey> Keys
         let part = Folds > 1 ? $"-part{fold + 1}of{Folds}" : ""
         select options with
         {
-            OutDirectory = Path.Combine(options.OutDirectory!, $"{NameFolder(setting)}seed{seed}{part}"),
+            OutDirectory = Path.Combine(options.OutDirectory!, $"{GetFolderPrefix(setting)}seed{seed}{part}"),
             Overrides = [.. options.Overrides, .. setting, new("job.seed", seed)],
             Fold = Folds > 1 ? (Folds, fold) : null,
             IsRepeated = Repeats > 1,
         };
 
-    private List<ImmutableArray<KeyValuePair<string, string>>> ListSettings()
+    private List<ImmutableArray<KeyValuePair<string, string>>> ListCombinations()
     {
         List<ImmutableArray<KeyValuePair<string, string>>> settings = [[]];
         foreach (var key in Keys)

@@ -21,7 +21,7 @@ public sealed record SweepResult(Sweep Sweep, ImmutableArray<SweepRow> Rows)
     /// Learning 2003;52:239.</remarks>
     public MeanMetric Average(Metric metric, SweptModel model)
     {
-        double[] values = [.. model.Runs.Select(run => run.Of(metric)).Where(double.IsFinite)];
+        double[] values = [.. model.Runs.Select(run => run.GetValue(metric)).Where(double.IsFinite)];
         var isPartial = values.Length > 0 && values.Length < model.Runs.Length;
         if (values.Distinct().Count() < 2)
             return new MeanMetric(values.FirstOrDefault(double.NaN), Interval: null, values.Length, isPartial);
@@ -50,7 +50,7 @@ public sealed record SweepResult(Sweep Sweep, ImmutableArray<SweepRow> Rows)
             yield return "The settings are tested on different patients. If the queries return the same patients, "
                 + "add a column named patient to each query.";
         var metrics = ListMetrics();
-        if (Rows.SelectMany(row => row.ListModels()).Any(model => metrics.Exists(one => Average(one, model).IsPartial)))
+        if (Rows.SelectMany(row => row.ListModels()).Any(model => metrics.Exists(item => Average(item, model).IsPartial)))
             yield return "'from N': only N runs have this metric. In the others, all test patients may have the "
                 + "same outcome. Use fewer folds.";
     }
@@ -74,7 +74,7 @@ public sealed record SweepRow(string Setting, ImmutableArray<RunSummary> Runs, F
             Collect("federated", run => run.Federated),
             Collect("pooled", run => run.Pooled),
             Collect("alone", run => run.Alone.Mean),
-            new(Unseen, [.. Runs.Select(run => run.Unseen?.Average(one => one.Federated)).OfType<Metrics>()]),
+            new(Unseen, [.. Runs.Select(run => run.Unseen?.Average(hospital => hospital.Federated)).OfType<Metrics>()]),
         ];
         return models.Where(model => !model.Runs.IsEmpty);
     }

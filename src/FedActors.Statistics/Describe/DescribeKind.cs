@@ -33,7 +33,7 @@ public sealed class DescribeKind : AnalysisKind<DescribeSettings>
     {
         var inputs = Bind(settings, job);
         if (job.HasNoise)
-            return new NoisyDescription(inputs).Compose();
+            return new NoisyDescription(inputs).CreateAnalysis();
         var description = new DescriptionStage(inputs);
         return new AnalysisSequence(description.Cohort, new DataCheckStage(job, description.Cohort), description);
     }

@@ -24,7 +24,7 @@ internal sealed class DescriptionStage(DescribedColumns inputs) : IAnalysis
     public CohortCountStage Cohort { get; } = new(inputs.Job, SelectRows(inputs), inputs.Reached.Columns)
     {
         ImputesValues = true,
-        FurtherColumns = inputs.Names,
+        AdditionalColumns = inputs.Names,
     };
 
     public AnalysisLimits Limits => field ??= inputs.Reached with
@@ -112,7 +112,7 @@ internal sealed class DescriptionStage(DescribedColumns inputs) : IAnalysis
         state.Find<Sums>()!.Totals.Skip(sum).FirstOrDefault([]);
 
     private TableCounts PlanTable(AnalysisState state) =>
-        PlanTable(divides: Cohort.Read(state).Further is [0] && MayDivide(inputs.Target));
+        PlanTable(divides: Cohort.Read(state).AdditionalCounts is [0] && MayDivide(inputs.Target));
 
     private long MeasureMaxLengths(bool divides)
     {

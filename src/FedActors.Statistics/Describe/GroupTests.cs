@@ -82,21 +82,21 @@ internal static class GroupTests
     }
 
     /// <summary>The standardised difference of the means; for more groups, the mean over all pairs.</summary>
-    public static double CompareMeans(NumberSummary[] groups) => AverageOverPairs(groups, (one, other) =>
-        Math.Abs(one.Mean - other.Mean) / Math.Sqrt((Square(one.Deviation) + Square(other.Deviation)) / 2));
+    public static double CompareMeans(NumberSummary[] groups) => AverageOverPairs(groups, (summary, other) =>
+        Math.Abs(summary.Mean - other.Mean) / Math.Sqrt((Square(summary.Deviation) + Square(other.Deviation)) / 2));
 
     /// <summary>The standardised difference of the shares; for more groups, the mean over all pairs.</summary>
     public static double CompareShares(double[][] groups)
     {
         var shares = Array.ConvertAll(groups, group => Array.ConvertAll(group, count => count / group.Sum()));
-        return AverageOverPairs(shares, (one, other) =>
+        return AverageOverPairs(shares, (item, other) =>
         {
             // Groups without a common value are infinitely far apart.
-            if (!one.Zip(other).Any(pair => pair.First > 0 && pair.Second > 0))
+            if (!item.Zip(other).Any(pair => pair.First > 0 && pair.Second > 0))
                 return double.NaN;
-            double[] differences = [.. one.Zip(other, (a, b) => a - b)];
+            double[] differences = [.. item.Zip(other, (a, b) => a - b)];
             var test = Significance.TestAllZero(
-                "", differences, (i, j) => (Covary(one, i, j) + Covary(other, i, j)) / 2);
+                "", differences, (i, j) => (Covary(item, i, j) + Covary(other, i, j)) / 2);
             return test.Df == 0 ? 0 : Math.Sqrt(test.Statistic);
         });
 
@@ -104,7 +104,7 @@ internal static class GroupTests
     }
 
     private static double AverageOverPairs<T>(T[] groups, Func<T, T, double> distance) =>
-        groups.SelectMany((one, k) => groups.Skip(k + 1).Select(other => distance(one, other))).Average();
+        groups.SelectMany((item, k) => groups.Skip(k + 1).Select(other => distance(item, other))).Average();
 
     private static double[] AddUp(double[][] groups) => [.. groups[0].Select((_, k) => groups.Sum(group => group[k]))];
 

@@ -51,8 +51,8 @@ public sealed record Histogram(ImmutableArray<double> Edges)
         var counts = new double[Length];
         foreach (var value in values)
         {
-            var at = Edges.BinarySearch(value);
-            counts[at >= 0 ? at + 1 : ~at]++;
+            var index = Edges.BinarySearch(value);
+            counts[index >= 0 ? index + 1 : ~index]++;
         }
         return counts;
     }

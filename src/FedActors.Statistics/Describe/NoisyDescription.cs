@@ -41,8 +41,8 @@ internal sealed class NoisyDescription
         selection.Event = null;
         if (target.Column.Length > 0)
         {
-            _by = BindGroups(Expression.Read(dictionary.Find(target.Column)!));
-            selection.Need("by", _by.Value);
+            _by = BindGroups(Expression.FromColumn(dictionary.Find(target.Column)!));
+            selection.Require("by", _by.Value);
         }
         var budget = RepeatedSum.PlanBudget(inputs.Job);
         _cohort = new NoisyCohort(inputs.Job, selection, budget, GetRequiredSampleSize, inputs.Reached.Columns)
@@ -61,7 +61,7 @@ internal sealed class NoisyDescription
 
     private double Weight => 1 / Math.Sqrt(_columns.Length);
 
-    public AnalysisSequence Compose()
+    public AnalysisSequence CreateAnalysis()
     {
         var query = new CellsQuery([.. _columns.Select(column => column.Encoding)], GroupLength, Weight);
         var cells = _cohort.CreateQuestion(Groups * GroupLength, () => query);
@@ -78,7 +78,7 @@ internal sealed class NoisyDescription
 
     private static NoisyColumn Bind(DataDictionary dictionary, string name)
     {
-        var value = Expression.Read(dictionary.Find(name)!);
+        var value = Expression.FromColumn(dictionary.Find(name)!);
         var isNumber = value.Kind == ValueKind.Number;
         return new NoisyColumn(value, isNumber ? NoisyCohort.RequireRange(value, "dictionary") : null);
     }
@@ -102,7 +102,7 @@ internal sealed class NoisyDescription
     {
         var groups = ReadGroups(RepeatedSum.Read(state)!);
         var table = new Table(_cohort, groups);
-        table.AddRow("", "", "patients", group => _cohort.Show(group.Patients, group.NoiseOfPatients));
+        table.AddRow("", "", "patients", group => _cohort.RoundOrSuppress(group.Patients, group.NoiseOfPatients));
         foreach (var (k, column) in _columns.Index())
             table.AddColumn(column, k);
 
@@ -111,7 +111,7 @@ internal sealed class NoisyDescription
             .Explain("Means, standard deviations and shares come from noisy sums, without rounding any value. Shares "
                 + "are of the patients with a value. Their 95 % intervals (delta method) include the noise. With "
                 + "noise, there are no quartiles, and the groups were not tested.")
-            .WithUnits(_columns.Select(one => KeyValuePair.Create(one.Value.Column!.Name, one.Value.Column.Unit)));
+            .WithUnits(_columns.Select(noisyColumn => KeyValuePair.Create(noisyColumn.Value.Column!.Name, noisyColumn.Value.Column.Unit)));
         if (table.Hidden.Count > 0)
             result = result.Warn(NoiseFaults.HiddenByNoise,
                 $"The noise hides figures of {TruncatedList.Quote(table.Hidden)}. "
@@ -179,10 +179,10 @@ internal sealed class NoisyDescription
             foreach (var (cell, level) in column.Levels.Index().Skip(column.Value.Kind == ValueKind.Boolean ? 1 : 0))
                 AddEstimate(column.Name, level, "share", ValueRange.YesOrNo,
                     group => EstimateIfReliable(
-                        group, (observedCells, noise) => NoisyEstimate.MeasureShare(observedCells, cell, noise)));
+                        group, (observedCells, noise) => NoisyEstimate.EstimateProportion(observedCells, cell, noise)));
             if (Rows.Skip(firstRow).Any(row => row.Figures.Contains(double.NaN)))
                 Hidden.Add(column.Name);
-            AddRow(column.Name, "", "missing", group => cohort.Show(group.Columns[index][^1], group.Noise));
+            AddRow(column.Name, "", "missing", group => cohort.RoundOrSuppress(group.Columns[index][^1], group.Noise));
 
             T? EstimateIfReliable<T>(Group group, Func<double[], double, T> estimator) where T : struct
             {
@@ -207,7 +207,7 @@ internal sealed class NoisyDescription
             }
 
             (double Value, double Low, double High) GetClampedEstimate(Group group) =>
-                estimator(group)?.Limit(range) ?? (double.NaN, double.NaN, double.NaN);
+                estimator(group)?.ClampInterval(range) ?? (double.NaN, double.NaN, double.NaN);
         }
     }
 
@@ -219,11 +219,11 @@ internal sealed class NoisyDescription
         {
             foreach (var row in patient)
             {
-                var at = (int)row.Outcome * GroupLength;
+                var index = (int)row.Outcome * GroupLength;
                 for (var k = 0; k < Columns.Length; k++)
                 {
-                    Columns[k].Add(row.Values[k], Weight * row.Weight, vector[at..]);
-                    at += Columns[k].Cells;
+                    Columns[k].Add(row.Values[k], Weight * row.Weight, vector[index..]);
+                    index += Columns[k].Cells;
                 }
             }
         }

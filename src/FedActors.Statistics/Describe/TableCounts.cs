@@ -19,7 +19,7 @@ public sealed class TableCounts(IEnumerable<DeclaredColumn> inputs, DeclaredColu
     /// <summary>One for each group, and the last one for all patients.</summary>
     public int Lines => Groups.Length + 1;
 
-    public int Length => LinesAt + Lines + Columns.Sum(Measure);
+    public int Length => LinesAt + Lines + Columns.Sum(GetLength);
 
     // A number divides the patients only if it has no other values than 0 and 1.
     private ImmutableArray<string> Groups => _by switch
@@ -54,11 +54,11 @@ public sealed class TableCounts(IEnumerable<DeclaredColumn> inputs, DeclaredColu
         if (_by is { IsCategory: true } && groups[^1].Patients == 0)
             groups.RemoveAt(groups.Count - 1);
         var columns = new List<ColumnDescription>();
-        var at = LinesAt + Lines;
+        var index = LinesAt + Lines;
         foreach (var column in Columns)
         {
-            columns.Add(Describe(column, totals.Slice(at, Measure(column)), patients[^1], groups.Count));
-            at += Measure(column);
+            columns.Add(Describe(column, totals.Slice(index, GetLength(column)), patients[^1], groups.Count));
+            index += GetLength(column);
         }
         return new PatientStatistics((int)totals[0], patients[^1], (long)totals[RecordsAt], [.. groups], [.. columns])
         {
@@ -80,7 +80,7 @@ public sealed class TableCounts(IEnumerable<DeclaredColumn> inputs, DeclaredColu
     private static double FindDeviation(double variance, long count) =>
         Math.Sqrt(variance) * Math.Sqrt(count / Math.Max(1.0, count - 1));
 
-    private int Measure(TableColumn column) =>
+    private int GetLength(TableColumn column) =>
         Lines * (1 + column.Levels.Length) + (column.IsNumber ? MomentSums.Length : 0);
 
     private ColumnDescription Describe(TableColumn column, ReadOnlySpan<double> totals, long patients, int groups)

@@ -90,7 +90,7 @@ public sealed class TableOne(
 
     private JobResult WarnOfSparseTables(JobResult result)
     {
-        var sparse = _comparisons.Where(one => one.IsSparse).Select(one => one.Difference.Column).ToList();
+        var sparse = _comparisons.Where(comparison => comparison.IsSparse).Select(comparison => comparison.Difference.Column).ToList();
         if (sparse.Count == 0)
             return result;
         return result.Warn(AnalysisFaults.AssumptionDoubtful, "The chi-square test is only approximate for "
@@ -142,7 +142,7 @@ public sealed class TableOne(
     private void AddNumbers(ColumnDescription column, ColumnCounts counts)
     {
         var name = column.Column;
-        var refinement = refined.FirstOrDefault(one => one.Histogram.Column.Column == name);
+        var refinement = refined.FirstOrDefault(refinedColumn => refinedColumn.Histogram.Column.Column == name);
         AddStatistic("mean", column.Mean, group => group.Mean);
         AddStatistic("deviation", column.Deviation, group => group.Deviation);
         if (!HasQuartiles)

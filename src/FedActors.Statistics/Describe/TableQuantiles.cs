@@ -30,13 +30,13 @@ internal sealed class TableQuantiles(TableCounts table, PatientStatistics first)
     public List<ColumnHistogram> ReadHistograms(ImmutableArray<double> totals)
     {
         var histograms = new List<ColumnHistogram>();
-        var at = 0;
+        var index = 0;
         foreach (var (_, described, bins) in _numbers)
         {
-            var lines = totals.Slice(at, Lines * bins.Length).Select(count => (long)count).Chunk(bins.Length)
+            var lines = totals.Slice(index, Lines * bins.Length).Select(count => (long)count).Chunk(bins.Length)
                 .Select(counts => counts.ToImmutableArray()).ToArray();
             histograms.Add(new ColumnHistogram(described, bins, lines[^1], lines[..^1]));
-            at += Lines * bins.Length;
+            index += Lines * bins.Length;
         }
         return histograms;
     }
@@ -47,7 +47,7 @@ internal sealed class TableQuantiles(TableCounts table, PatientStatistics first)
         Columns =
         [
             .. first.Columns.Select(
-                column => refined.Find(one => one.Histogram.Column == column)?.Describe() ?? column),
+                column => refined.Find(refinedColumn => refinedColumn.Histogram.Column == column)?.Describe() ?? column),
         ],
     };
 
@@ -63,14 +63,14 @@ internal sealed class TableQuantiles(TableCounts table, PatientStatistics first)
     public static List<RefinedColumn> ReadQuartiles(List<ColumnHistogram> histograms, ImmutableArray<double> totals)
     {
         var columns = new List<RefinedColumn>();
-        var at = 0;
+        var index = 0;
         foreach (var histogram in histograms)
         {
             var summaries = new List<NumberSummary?>();
             foreach (var line in histogram.PlanQuartiles())
             {
-                summaries.Add(line?.Read(totals.AsSpan()[at..]));
-                at += line?.Length ?? 0;
+                summaries.Add(line?.Read(totals.AsSpan()[index..]));
+                index += line?.Length ?? 0;
             }
             columns.Add(new RefinedColumn(histogram, [.. summaries[..^1]], summaries[^1]));
         }

@@ -35,15 +35,15 @@ internal sealed class Contrasts
     /// <exception cref="FaultException">FA-1070: a text is no sum of these.</exception>
     public Contrasts(ImmutableArray<NamedContrast> contrasts, IReadOnlyCollection<string> names)
     {
-        var hasValidNames = contrasts.All(one => HospitalId.IsPlain(one.Name) && one.Name != "all");
+        var hasValidNames = contrasts.All(contrast => HospitalId.IsPlain(contrast.Name) && contrast.Name != "all");
         if (contrasts.Length > MaxContrasts || !hasValidNames
-            || contrasts.DistinctBy(one => one.Name).Count() < contrasts.Length)
+            || contrasts.DistinctBy(contrast => contrast.Name).Count() < contrasts.Length)
             throw SettingFault.Refuse(
                 InputFaults.ValueOutOfRange, "contrasts", "The contrasts need other names, or are too many.",
                 $"Give up to {MaxContrasts} of them a name of letters, digits, '-' and '_'. The name all is taken.");
         _contrasts = [.. contrasts.Select(
-            one => (one.Name,
-                ParseLinearCombination(new ExpressionSource(one.Sum, $"contrasts.{one.Name}", Usage), names)))];
+            contrast => (contrast.Name,
+                ParseLinearCombination(new ExpressionSource(contrast.Sum, $"contrasts.{contrast.Name}", Usage), names)))];
     }
 
     public AnalysisLimits Limits => new(0) { MaxCells = CellsOfContrast * _contrasts.Count };
@@ -71,7 +71,7 @@ internal sealed class Contrasts
 
     private static List<Part> ParseLinearCombination(ExpressionSource source, IReadOnlyCollection<string> names)
     {
-        return [.. Expand(Parser.Read(source), factor: 1)];
+        return [.. Expand(Parser.Parse(source), factor: 1)];
 
         IEnumerable<Part> Expand(Syntax syntax, double factor)
         {

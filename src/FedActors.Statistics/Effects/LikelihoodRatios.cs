@@ -48,7 +48,7 @@ internal sealed class LikelihoodRatios
     {
         var input = _main.CreateInput(state);
         double[] scales =
-            [.. _main.CreateDesign(state).Columns.Select(one => one.Term == term ? double.PositiveInfinity : 1)];
+            [.. _main.CreateDesign(state).Columns.Select(column => column.Term == term ? double.PositiveInfinity : 1)];
         return input with
         {
             Read = async (patients, cancellationToken) =>

@@ -52,8 +52,8 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         var estimates = main.Estimate(state);
         var counts = main.Cohort.Read(state);
         if (main.Model.Spec is { PredictsRisks: true, Event: not null } && !hasWeights && !counts.HasSeveralRows)
-            result = treatment.AddCounts(treatment.AddNames(result), counts);
-        if (state.Find<Predicted>() is not { } predicted || !estimates.HasErrors)
+            result = treatment.AddCounts(treatment.WithLabels(result), counts);
+        if (state.Find<Predicted>() is not { } predicted || !estimates.HasStandardErrors)
             return result.ExpectEffects().Warn(AnalysisFaults.EstimateMissing,
                 "The result has no mean for each arm, because the fit has no finite estimates.");
         var sums = new Totals(CreateLayout(state), predicted.Numbers);
@@ -72,7 +72,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
             GetNumberNeededToTreat(effect)));
         foreach (var term in terms)
             result = result.AddEffect(term);
-        return ExplainOffset(treatment.AddNames(result))
+        return ExplainOffset(treatment.WithLabels(result))
             .Add(MarginalRow.Table.Write(rows))
             .Explain($"For each value of {Labels.Quote(treatment.Variable.Value)}, "
                 + "we averaged the model's predictions as if all "
@@ -84,7 +84,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
     {
         if (main.Model.Formula.Offsets.IsEmpty)
             return result;
-        var offset = string.Join(" + ", main.Model.Formula.Offsets.Select(one => one.Name));
+        var offset = string.Join(" + ", main.Model.Formula.Offsets.Select(expression => expression.Name));
         return result.AddLabel(ResultRoles.Offset, offset).Explain("The mean of each arm keeps each patient's own "
             + $"offset, {offset}. So it is no rate per unit of follow-up.");
     }
@@ -154,7 +154,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         var layout = CreateLayout(state);
         var sum = new LocalSum(layout, likelihood, point, method.Prepare(observed, fit, point));
         // Skip the manipulation check: the observed rows have passed it, and counterfactual rows have no outcomes.
-        var scaling = method with { IsJudged = false, Likelihood = likelihood with { Intercept = InterceptKind.None } };
+        var scaling = method with { ChecksForManipulation = false, Likelihood = likelihood with { Intercept = InterceptKind.None } };
         var hasHospitalIntercepts = likelihood.Intercept == InterceptKind.EachHospital;
         var hospitalIntercept = hasHospitalIntercepts
             ? HospitalIntercept.Find(likelihood, scaling.Prepare(observed, fit, point), point)
@@ -211,9 +211,9 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
             var slopes = _slopes.AsSpan(arm * layout.Columns, layout.Columns);
             for (var row = 0; row < rows.Rows; row++)
             {
-                var linearPredictor = assigned.Score(row, point.AsSpan(0, layout.Columns));
-                var slope = rows.GetWeight(row) * Distribution.Slope(linearPredictor);
-                _contributions[rows.UnitOf(row)][arm] += rows.GetWeight(row) * Distribution.Predict(linearPredictor);
+                var linearPredictor = assigned.ComputeLinearPredictor(row, point.AsSpan(0, layout.Columns));
+                var slope = rows.GetWeight(row) * Distribution.GetMeanDerivative(linearPredictor);
+                _contributions[rows.GetUnit(row)][arm] += rows.GetWeight(row) * Distribution.Predict(linearPredictor);
                 TensorPrimitives.MultiplyAdd(assigned.Row(row), slope, slopes, slopes);
                 _byIntercept[arm] += slope;
             }
@@ -224,7 +224,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         {
             for (var row = 0; row < observed.Rows; row++)
             {
-                var predictions = _contributions[observed.UnitOf(row)].AsSpan(0, layout.Arms);
+                var predictions = _contributions[observed.GetUnit(row)].AsSpan(0, layout.Arms);
                 TensorPrimitives.Add(predictions, observed.GetWeight(row) * observed.Labels[row], predictions);
             }
             return ToNumbers(observed);
@@ -235,10 +235,10 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
             OuterProducts.Add(_byIntercept, 1 / information, _ofIntercept);
             for (var row = 0; row < rows.Rows; row++)
             {
-                var linearPredictor = rows.Score(row, point.AsSpan(0, layout.Columns));
+                var linearPredictor = rows.ComputeLinearPredictor(row, point.AsSpan(0, layout.Columns));
                 var step = -rows.GetWeight(row) * Distribution.Evaluate(rows.Labels[row], linearPredictor)
-                    .Residual / information;
-                var moves = _contributions[rows.UnitOf(row)].AsSpan(layout.MovesAt);
+                    .Gradient / information;
+                var moves = _contributions[rows.GetUnit(row)].AsSpan(layout.MovesAt);
                 TensorPrimitives.MultiplyAdd(_byIntercept, step, moves, moves);
             }
         }
@@ -246,7 +246,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         public double[] ToNumbers(PatientTable observed)
         {
             for (var row = 0; row < observed.Rows; row++)
-                _contributions[observed.UnitOf(row)][layout.Arms] += observed.GetWeight(row);
+                _contributions[observed.GetUnit(row)][layout.Arms] += observed.GetWeight(row);
             var totals = Enumerable.Range(0, layout.Arms + 1).Select(k => _contributions.Sum(part => part[k]));
             return [.. totals, .. _slopes, .. _ofIntercept, .. OuterProducts.Sum(_contributions, layout.Part)];
         }
@@ -268,7 +268,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         /// <summary>The delta method, with the patients' inputs as fixed.</summary>
         public double MeasureVariance(double[] meanGradient, Estimates estimates)
         {
-            var coefficientVariance = estimates.ReadVariance(Differentiate(meanGradient));
+            var coefficientVariance = estimates.GetVariance(Differentiate(meanGradient));
             if (estimates.Method.Likelihood.Intercept != InterceptKind.EachHospital)
                 return coefficientVariance;
             if (estimates.Method.ChooseErrors(estimates.Fit) != StandardErrors.Model)

@@ -16,11 +16,11 @@ internal sealed class Subgroup
     public Subgroup(FormulaModel main, Treatment treatment, string text)
     {
         var category = ParseCategory(main, treatment, text);
-        Asked = new Variable(category);
+        RequestedVariable = new Variable(category);
         Variable = new Variable(RemoveSmallLevels(category, main.Formula));
 
         var hasValue = Expression.Combine(ValueKind.Condition, level => double.IsNaN(level[0]) ? 0 : 1, Variable.Value);
-        IsKnown = new Variable(hasValue with { Name = $"(a value in {Name})" });
+        HasValue = new Variable(hasValue with { Name = $"(a value in {Name})" });
         Rows.Keep(Selection.DescribeMissing(Variable.Value), hasValue);
 
         Covariates = SelectCovariates(main.Formula, treatment);
@@ -31,12 +31,12 @@ internal sealed class Subgroup
     public Variable Variable { get; }
 
     /// <summary>The subgroup variable as the job requests it, with all levels.</summary>
-    public Variable Asked { get; }
+    public Variable RequestedVariable { get; }
 
     public string Name => Variable.Name;
 
     /// <summary>Indicates the rows in which the subgroup variable is not missing.</summary>
-    public Variable IsKnown { get; }
+    public Variable HasValue { get; }
 
     /// <summary>Keeps the rows that have a value.</summary>
     public Selection Rows { get; } = new();
@@ -47,7 +47,7 @@ internal sealed class Subgroup
     public FormulaModel Model { get; }
 
     /// <summary>The key under which the job records the terms that only this subgroup's model omits.</summary>
-    public string OwnKey => $"{Key}: {Name}";
+    public string OmittedTermsKey => $"{Key}: {Name}";
 
     private static Expression ParseCategory(FormulaModel main, Treatment treatment, string text)
     {
@@ -67,7 +67,7 @@ internal sealed class Subgroup
     [
         .. formula.Terms
             .Where(term => !term.Variables.Contains(treatment.Variable))
-            .Where(term => !formula.Changes.LeavesOut(OwnKey, [.. term.Variables.Select(variable => variable.Name)])),
+            .Where(term => !formula.Changes.LeavesOut(OmittedTermsKey, [.. term.Variables.Select(variable => variable.Name)])),
     ];
 
     // outcome ~ covariates + subgroup + subgroup:treatment. The treatment has no main effect, so the interaction's
@@ -82,5 +82,5 @@ internal sealed class Subgroup
 
     // If the subgroup is also a covariate, both must be the same variable, with the same levels.
     private Variable SubstituteSubgroup(Variable covariate) =>
-        covariate.Spline is null && Treatment.IsNamed(covariate, Asked.Name) ? Variable : covariate;
+        covariate.Spline is null && Treatment.IsNamed(covariate, RequestedVariable.Name) ? Variable : covariate;
 }

@@ -27,10 +27,10 @@ internal sealed class SubgroupRule(
     {
         foreach (var subgroup in subgroups)
         {
-            selection.Partial.Add(subgroup.Asked.Value);
+            selection.Partial.Add(subgroup.RequestedVariable.Value);
             var crossedVariables = subgroup.Covariates.Select(term => term.Variables).Append([arms]).Append([Outcome]);
             foreach (var variables in crossedVariables)
-                selection.Count(new Grouping(Key, [subgroup.IsKnown, .. variables]) { Role = GroupRole.Counted });
+                selection.Count(new Grouping(Key, [subgroup.HasValue, .. variables]) { Role = GroupRole.Counted });
         }
         selection.Revisions.Add(Revise);
     }
@@ -78,8 +78,8 @@ internal sealed class SubgroupRule(
         var smallCounts = new SmallCounts(minimum);
         foreach (var term in subgroup.Covariates)
         {
-            if (Count(counts, subgroup.IsKnown, isTrue: true, term.Variables).Any(smallCounts.IsSmall))
-                changes = changes.Add(new LeftOutTerm(subgroup.OwnKey, [.. term.Variables.Select(one => one.Name)]),
+            if (Count(counts, subgroup.HasValue, isTrue: true, term.Variables).Any(smallCounts.IsSmall))
+                changes = changes.Add(new LeftOutTerm(subgroup.OmittedTermsKey, [.. term.Variables.Select(variable => variable.Name)]),
                     $"In the model of '{subgroup.Name}', '{term.Name}' has a group of fewer than "
                     + $"{minimum}. So the effects in that subgroup are not adjusted for it. {SmallCounts.Remedies}");
         }
@@ -91,18 +91,18 @@ internal sealed class SubgroupRule(
     {
         if (counts.HasSeveralRows)
             return "Some patients have several rows, but a subgroup counts each row as a patient.";
-        var patients = Count(counts, subgroup.IsKnown, isTrue: true, arms).Sum();
+        var patients = Count(counts, subgroup.HasValue, isTrue: true, arms).Sum();
         if (patients == 0)
             return $"No analysed patient has a value in '{subgroup.Name}'.";
-        var contributingHospitals = counts.CountHolders(subgroup.Asked.Value);
+        var contributingHospitals = counts.CountHospitalsWithValue(subgroup.RequestedVariable.Value);
         if (contributingHospitals < Math.Min(RemainingHospitals.DefaultMinimum, counts.HospitalsWithPatients))
             return $"Fewer than {RemainingHospitals.DefaultMinimum} hospitals have '{subgroup.Name}', "
                 + "so its sums would reveal their own figures.";
         if (patients < (double)patientsPerCoefficient * subgroup.Model.CreateDesign(counts).Columns.Length)
             return $"The model of '{subgroup.Name}' has fewer than {patientsPerCoefficient} patients for each "
                 + "coefficient.";
-        var withValue = Count(counts, subgroup.IsKnown, isTrue: true, Outcome);
-        var withoutValue = Count(counts, subgroup.IsKnown, isTrue: false, Outcome);
+        var withValue = Count(counts, subgroup.HasValue, isTrue: true, Outcome);
+        var withoutValue = Count(counts, subgroup.HasValue, isTrue: false, Outcome);
         if (withValue.Where((count, outcome) => count < minimum && withoutValue[outcome] > 0).Any())
             return $"Among the patients who have '{subgroup.Name}', fewer than {minimum} have one of the outcomes.";
         return null;

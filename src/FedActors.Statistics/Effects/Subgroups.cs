@@ -37,9 +37,9 @@ internal sealed class Subgroups
             throw SettingFault.Forbid(Key, $"a job has at most {MaxSubgroups} of them");
         _model = model;
         _treatment = treatment;
-        _subgroups = [.. texts.Select(text => new Subgroup(model, treatment, text)).DistinctBy(one => one.Name)];
-        _subgroups.RemoveAll(one => model.Formula.Changes.LeavesOut(Key, one.Name));
-        var parameters = _subgroups.Select(one => one.Model.WidestMethod.Parameters).DefaultIfEmpty().Max();
+        _subgroups = [.. texts.Select(text => new Subgroup(model, treatment, text)).DistinctBy(subgroup => subgroup.Name)];
+        _subgroups.RemoveAll(subgroup => model.Formula.Changes.LeavesOut(Key, subgroup.Name));
+        var parameters = _subgroups.Select(subgroup => subgroup.Model.WidestMethod.Parameters).DefaultIfEmpty().Max();
         ParallelFitStage.CheckSize(_subgroups.Count, parameters, Key);
     }
 
@@ -49,7 +49,7 @@ internal sealed class Subgroups
         var arms = _treatment.Arms;
         foreach (var subgroup in _subgroups)
         {
-            var requested = subgroup.Asked;
+            var requested = subgroup.RequestedVariable;
             selection.Read(Key, requested.Value);
             Variable[][] tables =
             [
@@ -74,7 +74,7 @@ internal sealed class Subgroups
     /// <param name="usesLikelihoodRatio">Whether likelihood ratios test the interactions, and not Wald's tests.</param>
     public IEnumerable<IAnalysis> ListParts(FormulaFit main, bool usesLikelihoodRatio)
     {
-        var models = _subgroups.Select(one => one.Model)
+        var models = _subgroups.Select(subgroup => subgroup.Model)
             .Concat(usesLikelihoodRatio ? _subgroups.Select(RemoveInteraction) : [])
             .ToList();
         var fits = new ParallelFitStage(main.Job, Key, main.MaxSums,
@@ -83,7 +83,7 @@ internal sealed class Subgroups
         {
             Widest = models.Select(model => model.WidestMethod),
         };
-        var cells = CellsOfLevel * (1 + _subgroups.Sum(one => one.Asked.Value.Levels.Length));
+        var cells = CellsOfLevel * (1 + _subgroups.Sum(subgroup => subgroup.RequestedVariable.Value.Levels.Length));
         yield return fits;
         yield return new PublicationStage(new AnalysisLimits(0) { MaxCells = cells },
             (state, result) => Publish(main, state, fits.Estimate(state), result));
@@ -103,17 +103,17 @@ internal sealed class Subgroups
         // For likelihood-ratio tests, the fits without an interaction follow the fits of all subgroups.
         var hasReducedFits = fits.Count > _subgroups.Count;
         var overall = main.CreateDesign(state).Columns.Index()
-            .Single(one => one.Item.Term?.Variables.Contains(_treatment.Variable) == true);
+            .Single(item => item.Item.Term?.Variables.Contains(_treatment.Variable) == true);
         List<SubgroupRow> rows = [CountArms(counts, smallCounts, SubgroupRow.All, subgroup: null, level: 0)];
-        result = _treatment.AddNames(result).AddEffect(Estimate(main.Estimate(state), overall.Index, SubgroupRow.All));
+        result = _treatment.WithLabels(result).AddEffect(Estimate(main.Estimate(state), overall.Index, SubgroupRow.All));
         foreach (var (k, subgroup) in _subgroups.Index())
         {
-            var (variable, model) = (subgroup.Asked, subgroup.Model);
+            var (variable, model) = (subgroup.RequestedVariable, subgroup.Model);
             var sizes = counts.Read(variable, _treatment.Arms).Chunk(_treatment.Arms.Value.Levels.Length)
                 .Select(byArm => byArm.Sum()).ToList();
             var columnByLevel = model.CreateDesign(counts).Columns.Index()
-                .Where(one => one.Item.Term == model.Formula.Terms[^1])
-                .ToDictionary(one => subgroup.Variable.Value.Levels[one.Item.Factors[0].Index], one => one.Index);
+                .Where(item => item.Item.Term == model.Formula.Terms[^1])
+                .ToDictionary(item => subgroup.Variable.Value.Levels[item.Item.Factors[0].Index], item => item.Index);
             var levelColumns = new List<int>();
             foreach (var (level, value) in variable.Value.Levels.Index().Where(level => sizes[level.Index] > 0))
             {
@@ -125,18 +125,18 @@ internal sealed class Subgroups
                     effect = Estimate(fits[k], index, name);
                 }
                 rows.Add(CountArms(counts, smallCounts, name, variable, level));
-                result = result.AddEffect(effect).AddLabel(name, labels.NameSubgroup(variable.Value, level));
+                result = result.AddEffect(effect).AddLabel(name, labels.GetSubgroupLabel(variable.Value, level));
             }
             var title = $"interaction: {variable.Name}";
             var test = hasReducedFits
                 ? LikelihoodRatios.Test(title, fits[k], fits[_subgroups.Count + k])
                 : TestEquality(title, fits[k], [.. levelColumns]);
             result = result.Add(test)
-                .AddLabel(title, $"Interaction with {labels.Name(variable.Value)}")
-                .AddLabel(ResultRoles.NameSubgroup(variable.Name), labels.Name(variable.Value));
+                .AddLabel(title, $"Interaction with {labels.GetLabel(variable.Value)}")
+                .AddLabel(ResultRoles.NameSubgroup(variable.Name), labels.GetLabel(variable.Value));
             result = AddWarnings(
                 result, variable, hasMissingValues: sizes.Sum() < counts.Used,
-                lacksEstimate: levelColumns.Exists(position => !fits[k].Exists(position)));
+                lacksEstimate: levelColumns.Exists(position => !fits[k].HasEstimate(position)));
         }
         return result.Add(SubgroupRow.Table.Write(rows)).Explain(
             $"For each subgroup, we added it and its interaction with {Labels.Quote(_treatment.Variable.Value)} "
@@ -196,11 +196,11 @@ internal sealed class Subgroups
 
     private static ResultTest TestEquality(string name, Estimates fit, int[] indices)
     {
-        if (!fit.HasErrors || !Array.TrueForAll(indices, fit.Exists))
+        if (!fit.HasStandardErrors || !Array.TrueForAll(indices, fit.HasEstimate))
             return new ResultTest(name, double.NaN, indices.Length - 1, double.NaN);
         var (first, others) = (indices[0], indices[1..]);
-        return Significance.TestAllZero(name, Array.ConvertAll(others, index => fit.Read(index) - fit.Read(first)),
-            (i, j) => fit.ReadCovariance(others[i], others[j]) - fit.ReadCovariance(others[i], first)
-                - fit.ReadCovariance(first, others[j]) + fit.ReadCovariance(first, first));
+        return Significance.TestAllZero(name, Array.ConvertAll(others, index => fit.GetCoefficient(index) - fit.GetCoefficient(first)),
+            (i, j) => fit.GetCovariance(others[i], others[j]) - fit.GetCovariance(others[i], first)
+                - fit.GetCovariance(first, others[j]) + fit.GetCovariance(first, first));
     }
 }

@@ -22,10 +22,10 @@ internal sealed class Treatment
     public Treatment(FormulaModel model, string name)
     {
         var formula = model.Formula;
-        Variable = formula.Variables.FirstOrDefault(one => IsNamed(one, name) && one.Spline is null)
+        Variable = formula.Variables.FirstOrDefault(variable => IsNamed(variable, name) && variable.Spline is null)
             ?? throw SettingFault.Refuse(
                 InputFaults.UnknownName, Key, UntrustedText.Safe($"'{name}' is no term of the formula."),
-                $"Write one of: {string.Join(", ", formula.Variables.Select(one => one.Name))}.");
+                $"Write one of: {string.Join(", ", formula.Variables.Select(variable => variable.Name))}.");
         var others = formula.Inputs.Where(input => !ReferenceEquals(input, Variable.Value));
         if (others.FirstOrDefault(input => input.Columns.Intersect(Variable.Value.Columns).Any()) is { } other)
             throw SettingFault.Refuse(InputFaults.NotAllowedTogether, Key,
@@ -49,7 +49,7 @@ internal sealed class Treatment
     /// <summary>Lets the first sum count the arms, and their outcomes.</summary>
     public void AddTo(Selection selection)
     {
-        selection.Refuse(Arms.Value.Test(level => level == Expression.NoLevel), Key,
+        selection.AddValueRule(Arms.Value.ToCondition(level => level == Expression.NoLevel), Key,
             $"'{Arms.Name}' has values between the multiples of its step.", "Declare it as a category.");
         selection.Count(new Grouping(Key, Arms) { Role = GroupRole.Counted });
         selection.Count(new Grouping(Key, Arms, _model.Spec.EventOrOutcome) { Role = GroupRole.Counted });
@@ -73,7 +73,7 @@ internal sealed class Treatment
         {
             var patients = table[arm].Sum();
             var events = table[arm][ColumnSizes.Yes];
-            var (low, high) = Interval.OfCount(events, patients);
+            var (low, high) = Interval.ClopperPearson(events, patients);
             return new ArmRow(Arms.Value.Levels[arm], smallCounts.Round(patients), smallCounts.Round(events),
                 smallCounts.Screen(events / patients, patients), smallCounts.Screen(low, patients),
                 smallCounts.Screen(high, patients));
@@ -90,14 +90,14 @@ internal sealed class Treatment
         : arm);
 
     /// <summary>The result with the labels of the treatment and its arms.</summary>
-    public JobResult AddNames(JobResult result) => AddNames(result, Arms.Value, _model.Labels);
+    public JobResult WithLabels(JobResult result) => AddNames(result, Arms.Value, _model.Labels);
 
-    /// <inheritdoc cref="AddNames(JobResult)"/>
+    /// <inheritdoc cref="WithLabels(JobResult)"/>
     public static JobResult AddNames(JobResult result, Expression arms, Labels labels)
     {
-        result = result.AddLabel(ResultRoles.Treatment, labels.Name(arms));
+        result = result.AddLabel(ResultRoles.Treatment, labels.GetLabel(arms));
         foreach (var (index, arm) in arms.Levels.Index())
-            result = result.AddLabel(ResultRoles.NameArm(arm), labels.NameLevel(arms, index));
+            result = result.AddLabel(ResultRoles.NameArm(arm), labels.GetLevelLabel(arms, index));
         return result;
     }
 }

@@ -38,11 +38,11 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
 
     public int Length => ByOutputAt + (Histogram is null ? 0 : CreateOutputSumVector(Evaluator).Length);
 
-    private int ByOutputAt => SumVectorAt + CreateTally().Length;
+    private int ByOutputAt => SumVectorAt + CreateSumVector().Length;
 
     /// <summary>The lengths of both sums. Sums can decide whether a target is a number, or yes or no.</summary>
     /// <param name="decisions">As in <see cref="EvaluationGoal.Decisions"/>.</param>
-    public static MaxVectorLengths MeasureMaxLengths(TargetPlan target, params ImmutableArray<double> decisions)
+    public static MaxVectorLengths GetMaxVectorLengths(TargetPlan target, params ImmutableArray<double> decisions)
     {
         // The histogram of yes or no is longer than each sum for numbers.
         var isDecided = target.Kind is OutcomeKind.Class or OutcomeKind.Labels or OutcomeKind.Survival;
@@ -50,17 +50,17 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
         var longest = new BaselineHazard([.. new double[BaselineHazard.MaxTimes]], CumulativeHazard: [], Centre: 0);
         var evaluator = Evaluator.Create(new EvaluationGoal(evaluated) { Decisions = decisions, Baseline = longest });
         var histogram = SumVector.Create(evaluator.HistogramLength, 0);
-        var measures = evaluator.CreateTally().Length + CreateOutputSumVector(evaluator).Length;
+        var measures = evaluator.CreateSumVector().Length + CreateOutputSumVector(evaluator).Length;
         return new MaxVectorLengths(SumVectorAt + Math.Max(histogram.Length, measures));
     }
 
-    public SumVector CreateTally() =>
-        Histogram is null ? SumVector.Create(Evaluator.HistogramLength, 0) : Evaluator.CreateTally();
+    public SumVector CreateSumVector() =>
+        Histogram is null ? SumVector.Create(Evaluator.HistogramLength, 0) : Evaluator.CreateSumVector();
 
     /// <summary>The totals of this sum, and of the one before it.</summary>
     public EvaluationSums Read(DecryptedSum sum)
     {
-        var vector = CreateTally().Read(sum.Totals.AsSpan()[SumVectorAt..]);
+        var vector = CreateSumVector().Read(sum.Totals.AsSpan()[SumVectorAt..]);
         var sums = new EvaluationSums(
             sum.Totals[PatientsAt], sum.Totals[FailuresAt], sum.Totals[OtherOutcomesAt], vector.Counts);
         if (Histogram is null)
@@ -84,12 +84,12 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
         }
         if (rows.Truth.Rows == 0)
             return;
-        var vector = CreateTally();
+        var vector = CreateSumVector();
         if (Histogram is null)
             Evaluator.CountScores(rows, vector.Counts);
         else
-            Evaluator.Measure(rows, Histogram, vector);
-        answer.Span[PatientsAt] = rows.PatientsOf(rows.Truth.Rows);
+            Evaluator.Accumulate(rows, Histogram, vector);
+        answer.Span[PatientsAt] = rows.CountPatients(rows.Truth.Rows);
         answer.Span[OtherOutcomesAt] = rows.Match == OutcomeMatch.OtherValues ? 1 : 0;
         if (Histogram is not null && InvertedScoreCheck.Run(rows, patients, Outcome) is { } finding)
             answer.Span[patients.IsChecked(finding) ? CheckedAt : ContradictionsAt] = 1;
@@ -109,8 +109,8 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
     {
         var vector = CreateOutputSumVector(Evaluator);
         var outputs = Evaluator.RankedOutputs;
-        OutputSums.Measure(rows, Evaluator.Rank(rows, histogram), Threshold, vector, first: 0);
-        WithinHospitals.Measure(rows, outputs, vector, first: OutputSums.Ratios * outputs);
+        OutputSums.Accumulate(rows, Evaluator.Rank(rows, histogram), Threshold, vector, first: 0);
+        WithinHospitals.Accumulate(rows, outputs, vector, first: OutputSums.Ratios * outputs);
         return vector;
     }
 }

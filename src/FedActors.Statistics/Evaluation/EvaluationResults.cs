@@ -48,6 +48,6 @@ public static class EvaluationResults
     /// <param name="shown">The metric that the job has chosen.</param>
     /// <param name="round">As <see cref="RoundFigure.Round"/>.</param>
     public static RoundFigure ToFigure(this Metrics metrics, Metric shown, int round) => new(
-        RoundFigure.ByHospitals, round, MetricInfo.Of(shown).Name, metrics.Of(shown),
+        RoundFigure.ByHospitals, round, MetricInfo.Of(shown).Name, metrics.GetValue(shown),
         JsonSerializer.Serialize(metrics, MetricsJson.Compact));
 }

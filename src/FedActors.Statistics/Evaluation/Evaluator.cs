@@ -35,7 +35,7 @@ public abstract class Evaluator
     /// <summary>The outputs whose scores are ranked for an AUROC.</summary>
     internal virtual int RankedOutputs => 0;
 
-    /// <summary>The ratios of <see cref="MeasureMetrics"/>. They are the first ones of each sum vector.</summary>
+    /// <summary>The ratios of <see cref="AccumulateMetrics"/>. They are the first ones of each sum vector.</summary>
     internal abstract int MetricRatios { get; }
 
     /// <exception cref="ArgumentException">The target has no predictions.</exception>
@@ -67,11 +67,11 @@ public abstract class Evaluator
         RequireFinite(rows);
 
         var evaluator = Create(EvaluationGoal.Describe(rows.Truth) with { Threshold = threshold });
-        evaluator.CheckAnswers(rows);
+        evaluator.CheckPredictions(rows);
         var ranking = Ranking.RankExactly(rows, evaluator.RankedOutputs);
         var vector = SumVector.Create(0, RatioSums.Length * evaluator.MetricRatios);
-        evaluator.MeasureMetrics(rows, ranking, vector);
-        return evaluator.AddCounts(evaluator.ReadMetrics(vector, ranking.Ranks), vector);
+        evaluator.AccumulateMetrics(rows, ranking, vector);
+        return evaluator.WithCounts(evaluator.ReadMetrics(vector, ranking.Ranks), vector);
     }
 
     /// <summary>Both sums of a job's end, for rows that are all available locally. A simulation does so for patients of
@@ -81,41 +81,41 @@ public abstract class Evaluator
     {
         var histogram = new double[HistogramLength];
         CountScores(rows, histogram);
-        var vector = CreateTally();
-        Measure(rows, histogram, vector);
+        var vector = CreateSumVector();
+        Accumulate(rows, histogram, vector);
         return Publish(histogram, vector, result);
     }
 
     /// <summary>The shape of the one sum of an evaluation between two rounds of training.</summary>
-    public SumVector CreateInterimTally() => SumVector.Create(HistogramLength, RatioSums.Length * MetricRatios);
+    public SumVector CreateInterimSumVector() => SumVector.Create(HistogramLength, RatioSums.Length * MetricRatios);
 
     /// <summary>A hospital's part of that sum.</summary>
     /// <inheritdoc cref="Estimate" path="/exception"/>
-    public SumVector MeasureInterim(Predictions rows)
+    public SumVector ComputeInterimSums(Predictions rows)
     {
         RequireFinite(rows);
-        var vector = CreateInterimTally();
+        var vector = CreateInterimSumVector();
         CountScores(rows, vector.Counts);
-        MeasureMetrics(rows, Rank(rows, vector.Counts), vector);
+        AccumulateMetrics(rows, Rank(rows, vector.Counts), vector);
         return vector;
     }
 
-    /// <summary>The metrics from the totals of <see cref="MeasureInterim"/>.</summary>
+    /// <summary>The metrics from the totals of <see cref="ComputeInterimSums"/>.</summary>
     public Metrics ReadInterim(ReadOnlySpan<double> totals)
     {
-        var vector = CreateInterimTally().Read(totals);
+        var vector = CreateInterimSumVector().Read(totals);
         return ReadRound(vector, ReadRanks(vector.Counts));
     }
 
     internal static double Logit(double probability) => Math.Log(probability / (1 - probability));
 
     /// <exception cref="ArgumentException">No model of this outcome can give these finite predictions.</exception>
-    internal virtual void CheckAnswers(Predictions rows)
+    internal virtual void CheckPredictions(Predictions rows)
     {
     }
 
     /// <summary>Adds the ratios that are the metrics.</summary>
-    internal abstract void MeasureMetrics(Predictions rows, Ranking ranking, SumVector vector);
+    internal abstract void AccumulateMetrics(Predictions rows, Ranking ranking, SumVector vector);
 
     /// <param name="ranks">One for each of the <see cref="RankedOutputs"/>.</param>
     internal abstract EvaluatedMetrics ReadMetrics(SumVector vector, Ranks[] ranks);
@@ -130,11 +130,11 @@ public abstract class Evaluator
     /// <summary>Returns a function from a row and an output to a bin. The bins are quantiles of all evaluated
     /// rows.</summary>
     /// <inheritdoc cref="ReadRanks" path="/param"/>
-    internal virtual Func<int, int, int> BindEqualBins(Predictions rows, double[] histogram, int count) =>
+    internal virtual Func<int, int, int> CreateQuantileBinner(Predictions rows, double[] histogram, int count) =>
         Ranking.None.FindBin;
 
     /// <summary>The metrics with counts of cases. A published result has none.</summary>
-    internal virtual EvaluatedMetrics AddCounts(EvaluatedMetrics metrics, SumVector vector) => metrics;
+    internal virtual EvaluatedMetrics WithCounts(EvaluatedMetrics metrics, SumVector vector) => metrics;
 
     /// <summary>The metrics of a round. They give the same bits on every platform.</summary>
     internal virtual Metrics ReadRound(SumVector vector, Ranks[] ranks) => ReadMetrics(vector, ranks).ToPlain();
@@ -142,18 +142,18 @@ public abstract class Evaluator
     /// <summary>A hospital's part of the first sum.</summary>
     internal abstract void CountScores(Predictions rows, double[] histogram);
 
-    internal abstract SumVector CreateTally();
+    internal abstract SumVector CreateSumVector();
 
     /// <summary>A hospital's part of the second sum.</summary>
     /// <param name="histogram">The first sum.</param>
-    internal abstract void Measure(Predictions rows, double[] histogram, SumVector vector);
+    internal abstract void Accumulate(Predictions rows, double[] histogram, SumVector vector);
 
     /// <summary>Adds metrics, tables and curves. Adds nothing if an outcome has no patient.</summary>
     internal abstract JobResult Publish(double[] histogram, SumVector vector, JobResult result);
 
     /// <summary>The one sum of an evaluation with differential privacy.</summary>
     /// <exception cref="NotSupportedException">No proof covers this outcome.</exception>
-    public virtual NoisyEvaluation PlanWithNoise(NoisyOutcome outcome) =>
+    public virtual NoisyEvaluation CreateNoisyEvaluation(NoisyOutcome outcome) =>
         throw new NotSupportedException("This outcome has no evaluation with noise.");
 
     private protected static int FindBin(double distance, int bins = Bins)
@@ -168,13 +168,13 @@ public abstract class Evaluator
 
     /// <summary>The group of each bin, for a calibration curve.</summary>
     /// <param name="counts">The rows of all hospitals in each bin.</param>
-    private protected static int[] DivideForCalibration(double[] counts) =>
+    private protected static int[] GroupBinsForCalibration(double[] counts) =>
         Divide(counts, Math.Clamp((int)(counts.Sum() / RowsInGroup), 2, MaxGroups));
 
     /// <summary>Adds two ratios for each group of scores: the mean prediction and the mean label.</summary>
     /// <param name="bins">The bin of each row.</param>
     /// <param name="groups">The group of each bin.</param>
-    private protected static void MeasureCalibration(
+    private protected static void AccumulateCalibration(
         Predictions rows, int[] bins, int[] groups, SumVector vector, int first)
     {
         var predictions = rows.Answers.ToArray();
@@ -188,7 +188,7 @@ public abstract class Evaluator
         }
     }
 
-    /// <summary>The groups of <see cref="MeasureCalibration"/> that are neither empty nor small, from the lowest
+    /// <summary>The groups of <see cref="AccumulateCalibration"/> that are neither empty nor small, from the lowest
     /// scores on.</summary>
     private protected static List<ScoreGroup> ReadCalibration(SumVector vector, int first, SmallCounts smallCounts) =>
     [

@@ -21,7 +21,7 @@ internal static class InvertedScoreCheck
         if (rows.Truth.Kind == OutcomeKind.Nothing || rows.Answers.Length < rows.Truth.Rows * rows.Outputs)
             return null;
         var finding = Enumerable.Range(0, rows.Outputs).Select(output => CompareOutput(rows, output))
-            .FirstOrDefault(one => one is not null)?.DescribeOutcome(outcome.Length > 0 ? outcome : "outcome", outcome);
+            .FirstOrDefault(dataFinding => dataFinding is not null)?.DescribeOutcome(outcome.Length > 0 ? outcome : "outcome", outcome);
         if (finding is not null)
             hospital.OnFinding(finding);
         return finding;
@@ -49,9 +49,9 @@ internal static class InvertedScoreCheck
         for (var row = 0; row < scores.Length; row++)
         {
             scores[row] = rows.Answers.Span[row * rows.Outputs + output];
-            outcomes[row] = hasClasses ? Convert.ToDouble(rows.Truth.Has(row, output)) : rows.Truth.Labels[row];
+            outcomes[row] = hasClasses ? Convert.ToDouble(rows.Truth.HasLabel(row, output)) : rows.Truth.Labels[row];
         }
         var chance = new SignificanceLevel(ManyComparisons);
-        return Correlation.FindContradiction(scores, outcomes, rows.PatientsOf(scores.Length), chance);
+        return Correlation.FindContradiction(scores, outcomes, rows.CountPatients(scores.Length), chance);
     }
 }

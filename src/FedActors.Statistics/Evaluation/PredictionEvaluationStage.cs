@@ -29,7 +29,7 @@ public sealed class PredictionEvaluationStage(
         Sums = ["counts of patients by outcome and by range of prediction", "sums of the errors of the predictions"],
     };
 
-    public MaxVectorLengths MaxVectorLengths { get; init; } = EvaluationQuestion.MeasureMaxLengths(new TargetPlan());
+    public MaxVectorLengths MaxVectorLengths { get; init; } = EvaluationQuestion.GetMaxVectorLengths(new TargetPlan());
 
     /// <summary>Begins the warning if there is an obstacle.</summary>
     public string Refusal { get; init; } = "The model was not tested.";

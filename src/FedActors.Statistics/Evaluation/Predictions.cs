@@ -39,7 +39,7 @@ public sealed record Predictions
     public ReadOnlyMemory<int> TableRows { get; init; }
 
     /// <summary>The number of patients that the first <paramref name="cases"/> belong to.</summary>
-    public int PatientsOf(int cases) => cases == 0 || Patients.IsEmpty ? cases : Patients.Span[cases - 1] + 1;
+    public int CountPatients(int cases) => cases == 0 || Patients.IsEmpty ? cases : Patients.Span[cases - 1] + 1;
 
     /// <summary>The number of predicted values for each case.</summary>
     public int Outputs => Truth.Kind is OutcomeKind.Class or OutcomeKind.Labels ? Truth.Classes : 1;
@@ -67,7 +67,7 @@ public sealed record Predictions
         {
             var patientOffset = patients.Count == 0 ? 0 : patients[^1] + 1;
             for (var cases = 1; cases <= part.Truth.Rows; cases++)
-                patients.Add(patientOffset + part.PatientsOf(cases) - 1);
+                patients.Add(patientOffset + part.CountPatients(cases) - 1);
         }
         double[] answers = [.. parts.SelectMany(part => part.Answers.ToArray())];
         var metrics = parts.SelectMany(part => part.Own).GroupBy(sums => sums.Metric);
@@ -84,10 +84,10 @@ public sealed record Predictions
     public static double ComputeLoss(double probability) => -Math.Log(Math.Max(probability, MinProbability));
 
     /// <summary>One of the <see cref="Outputs"/> of a case.</summary>
-    public double GetAnswer(int row, int output) => Answers.Span[row * Outputs + output];
+    public double GetValue(int row, int output) => Answers.Span[row * Outputs + output];
 
     /// <summary>For probabilities: whether the event whose probability is this output has happened.</summary>
-    public bool IsPositive(int row, int output) => Truth.Has(row, Truth.Kind == OutcomeKind.Binary ? 1 : output);
+    public bool IsPositive(int row, int output) => Truth.HasLabel(row, Truth.Kind == OutcomeKind.Binary ? 1 : output);
 
     /// <summary>For classes: the first one with the highest probability.</summary>
     public int FindMostProbable(int row) => FindMostProbable(Answers.Span.Slice(row * Outputs, Outputs));
@@ -97,13 +97,13 @@ public sealed record Predictions
         probabilities.IndexOf(TensorPrimitives.Max(probabilities));
 
     /// <summary>For probabilities: the log loss of a case. For several labels, it is their mean.</summary>
-    public double MeasureLoss(int row)
+    public double ComputeRowLoss(int row)
     {
         if (Truth.Kind == OutcomeKind.Class)
-            return ComputeLoss(GetAnswer(row, (int)Truth.Labels[row]));
+            return ComputeLoss(GetValue(row, (int)Truth.Labels[row]));
         var sum = 0.0;
         for (var k = 0; k < Outputs; k++)
-            sum += ComputeLoss(IsPositive(row, k) ? GetAnswer(row, k) : 1 - GetAnswer(row, k));
+            sum += ComputeLoss(IsPositive(row, k) ? GetValue(row, k) : 1 - GetValue(row, k));
         return sum / Outputs;
     }
 
@@ -111,7 +111,7 @@ public sealed record Predictions
     /// mean.</summary>
     /// <param name="threshold">For yes or no: the probability from which a case counts as positive. Several labels
     /// use one half.</param>
-    public double MeasureAccuracy(int row, double threshold)
+    public double ComputeRowAccuracy(int row, double threshold)
     {
         if (Truth.Kind == OutcomeKind.Class)
             return FindMostProbable(row) == Truth.Labels[row] ? 1 : 0;
@@ -119,7 +119,7 @@ public sealed record Predictions
         var correct = 0.0;
         for (var k = 0; k < Outputs; k++)
         {
-            var isPredictedPositive = GetAnswer(row, k) >= cutoff;
+            var isPredictedPositive = GetValue(row, k) >= cutoff;
             correct += isPredictedPositive == IsPositive(row, k) ? 1 : 0;
         }
         return correct / Outputs;
@@ -136,7 +136,7 @@ public sealed record Predictions
             Answers.Span.Slice(row * Outputs, Outputs).CopyTo(answers.AsSpan(index * Outputs));
             if (index == 0)
                 continue;
-            var isSamePatient = PatientsOf(row + 1) == PatientsOf(cases[index - 1] + 1);
+            var isSamePatient = CountPatients(row + 1) == CountPatients(cases[index - 1] + 1);
             patients[index] = patients[index - 1] + (isSamePatient ? 0 : 1);
         }
         return new Predictions(answers, Truth.Select(cases)) { Patients = patients };

@@ -21,7 +21,7 @@ public sealed record SumVector(double[] Counts, double[] Reals)
     /// <summary>Reads the sum of tallies that have the shape of this one.</summary>
     public SumVector Read(ReadOnlySpan<double> totals)
     {
-        var reals = MultiWordEncoding.Read(totals[Counts.Length..Length]) ?? throw Minimiser.RefuseScale("large");
+        var reals = MultiWordEncoding.Read(totals[Counts.Length..Length]) ?? throw Minimiser.CreateScaleFault("large");
         return new SumVector(totals[..Counts.Length].ToArray(), reals);
     }
 

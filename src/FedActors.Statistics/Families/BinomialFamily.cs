@@ -30,7 +30,7 @@ public sealed class BinomialFamily : GlmFamily, IProvenWithNoise
         if (!model.Outcome.Range.IsWithin(ValueRange.YesOrNo))
             throw model.Formula.Refuse(
                 $"The outcome '{model.Outcome.Name}' can have other values than 0 and 1.", Outcomes.Fix);
-        selection.Need("formula", model.Outcome);
+        selection.Require("formula", model.Outcome);
         selection.Event = model.Outcome;
     }
 
@@ -61,7 +61,7 @@ public sealed class BinomialDistribution : Distribution
 {
     public override double Predict(double linearPredictor) => 1 / (1 + Math.Exp(-linearPredictor));
 
-    public override double Slope(double linearPredictor) => Evaluate(outcome: 0, linearPredictor).Curvature;
+    public override double GetMeanDerivative(double linearPredictor) => Evaluate(outcome: 0, linearPredictor).Curvature;
 
     public override double Link(double mean) => PortableMath.Log(mean / (1 - mean));
 

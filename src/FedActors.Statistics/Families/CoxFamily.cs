@@ -50,7 +50,7 @@ internal class CoxSpec(Formula formula, SurvivalOutcome outcome, bool isBreslow)
 
     public override IEnumerable<string> Describe(Design design)
     {
-        var strata = string.Join(" and ", Formula.Strata.Select(one => one.Name).Prepend("hospital"));
+        var strata = string.Join(" and ", Formula.Strata.Select(variable => variable.Name).Prepend("hospital"));
         var ties = isBreslow ? "Breslow" : "Efron";
         return base.Describe(design)
             .Prepend($"The model is stratified by {strata}, and uses {ties}'s method for tied times.");

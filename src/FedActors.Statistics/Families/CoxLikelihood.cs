@@ -9,7 +9,7 @@ namespace FedActors.Statistics.Families;
 /// <param name="SecondHessian">With g² instead of g.</param>
 internal sealed record TimeTrend(double EventsAtZero, double[] Gradient, double[] Hessian, double[] SecondHessian)
 {
-    public static int Measure(int columns) => 1 + columns + 2 * PackedSymmetricMatrix.Length(columns);
+    public static int GetLength(int columns) => 1 + columns + 2 * PackedSymmetricMatrix.Length(columns);
 
     public static TimeTrend Read(double[] numbers, int columns)
     {
@@ -32,14 +32,14 @@ public sealed record CoxLikelihood(int Columns, bool IsBreslow) : Likelihood(Col
     public override Derivatives Differentiate(PatientTable rows, double[] point)
     {
         var gradient = new double[Columns];
-        var hessian = new double[Derivatives.MeasureHessian(Columns)];
+        var hessian = new double[Derivatives.GetHessianLength(Columns)];
         var loss = Open(rows).Add(point, gradient, hessian);
         return new Derivatives(rows.Rows, loss, gradient, hessian);
     }
 
     public override IEnumerable<double[]> ListScores(PatientTable rows, double[] point) => Open(rows).ListScores(point);
 
-    public override int MeasureDiagnostics() => IsWide ? 0 : TimeTrend.Measure(Columns);
+    public override int GetDiagnosticsLength() => IsWide ? 0 : TimeTrend.GetLength(Columns);
 
     public override double[] SumDiagnostics(PatientTable rows, PatientTable prepared, Fit fit)
     {

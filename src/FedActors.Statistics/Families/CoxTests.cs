@@ -60,7 +60,7 @@ internal sealed class CoxTests(FinishedFit finished)
         ResultTest[] tests =
         [
             Significance.TestChiSquare("likelihood ratio", 2 * (atZero.Loss - AtEstimate.Loss), _freeColumns.Length),
-            Estimates.Test("Wald", _freeColumns),
+            Estimates.ComputeWaldTest("Wald", _freeColumns),
             Significance.TestAllZero(
                 "score", SelectAt(atZero.Gradient, _freeColumns), (i, j) =>
                     atZero.ReadCurvature(_freeColumns[i], _freeColumns[j])),

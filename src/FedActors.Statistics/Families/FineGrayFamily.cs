@@ -37,7 +37,7 @@ internal sealed class FineGrayFamily : RegressionFamily
                 $"The job names no cause of '{status.Name}'. Its first value means censored.",
                 $"Write etype with one of: {string.Join(", ", status.Levels.Skip(1))}.");
         var name = $"{status.Name} == {Syntax.QuoteText(keys.Etype!)}";
-        var causeOutcome = outcome with { Event = status.Test(level => level == cause) with { Name = name } };
+        var causeOutcome = outcome with { Event = status.ToCondition(level => level == cause) with { Name = name } };
         return new Subdistribution(formula, causeOutcome, status, cause, keys.IsBreslow);
     }
 }
@@ -61,12 +61,12 @@ internal sealed class Subdistribution(
     public override ModelOptions Options => ModelOptions.Offsets | ModelOptions.Strata | ModelOptions.HospitalStrata
         | ModelOptions.RobustErrors | ModelOptions.Subgroups | ModelOptions.Ties | ModelOptions.Cause;
 
-    public override string NameOutcome(Design design, Labels labels) => labels.NameGroup(status, cause);
+    public override string GetOutcomeLabel(Design design, Labels labels) => labels.GetGroupLabel(status, cause);
 
     public override void AddTo(Selection selection)
     {
         base.AddTo(selection);
-        selection.Need("formula", status);
+        selection.Require("formula", status);
         selection.Causes = DefineEndings();
         selection.Count(new Grouping("formula", selection.Causes) { Role = GroupRole.Counted });
     }
@@ -105,7 +105,7 @@ internal sealed class Subdistribution(
         var survivalBefore = new Dictionary<double, double>();
         var survival = 1.0;
         var remaining = times.Length;
-        foreach (var tie in times.Zip(causes).GroupBy(one => one.First, one => one.Second).OrderBy(tie => tie.Key))
+        foreach (var tie in times.Zip(causes).GroupBy(item => item.First, item => item.Second).OrderBy(tie => tie.Key))
         {
             survivalBefore[tie.Key] = survival;
             remaining -= tie.Count();

@@ -27,7 +27,7 @@ internal sealed record FirthLikelihood(int Columns, InterceptKind Intercept)
 /// <summary>The first of the two sums of a step: the plain derivatives.</summary>
 internal sealed class FirthInformationStep(FitMethod method, Fit fit) : IFitStep
 {
-    public int Length => Derivatives.Measure(method.Columns);
+    public int Length => Derivatives.GetLength(method.Columns);
 
     public double[] Sum(PatientTable rows) => method.Differentiate(rows, fit, fit.Search!.Propose()).ToNumbers();
 
@@ -45,7 +45,7 @@ internal sealed class FirthScoreStep(FitMethod method, Fit fit) : IFitStep
 {
     private static readonly BinomialDistribution Logistic = new();
 
-    public int Length => Derivatives.Measure(method.Columns);
+    public int Length => Derivatives.GetLength(method.Columns);
 
     /// <summary>The information without its aliased columns; null if rounding hides the curvature of another.
     /// </summary>
@@ -68,7 +68,7 @@ internal sealed class FirthScoreStep(FitMethod method, Fit fit) : IFitStep
         for (var row = 0; row < rows.Rows; row++)
         {
             var inputs = rows.Row(row).ToArray();
-            var (_, risk, variance) = Logistic.Evaluate(0, rows.Score(row, point));
+            var (_, risk, variance) = Logistic.Evaluate(0, rows.ComputeLinearPredictor(row, point));
             var leverage = rows.GetWeight(row) * variance * DeterministicSum.Dot(inputs, information.Solve(inputs));
             TensorPrimitives.FusedMultiplyAdd(inputs, leverage * (risk - 0.5), gradient, gradient);
             OuterProducts.Add(inputs, leverage * variance, hessian);

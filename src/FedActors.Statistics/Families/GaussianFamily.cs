@@ -55,14 +55,14 @@ public sealed class GaussianDistribution : Distribution
 
     public override double Predict(double linearPredictor) => linearPredictor;
 
-    public override double Slope(double linearPredictor) => 1;
+    public override double GetMeanDerivative(double linearPredictor) => 1;
 
     public override double Link(double mean) => mean;
 
     public override RowLoss Evaluate(double outcome, double linearPredictor) =>
         new((linearPredictor - outcome) * (linearPredictor - outcome) / 2, linearPredictor - outcome, 1);
 
-    public override NullModelTerm ShareNullModel(double outcome, double offset) => new(outcome - offset, Exposure: 1);
+    public override NullModelTerm GetNullModelTerm(double outcome, double offset) => new(outcome - offset, Exposure: 1);
 }
 
 /// <summary>The likelihood of a linear regression.</summary>
@@ -72,7 +72,7 @@ public sealed record LeastSquares(int Columns, InterceptKind Intercept)
     public override LossShape Shape => LossShape.Quadratic;
 
     // Each row has the same curvature at every point, so no point can select one.
-    public override void Judge(PatientTable rows, double[] point)
+    public override void CheckForManipulation(PatientTable rows, double[] point)
     {
     }
 
@@ -80,6 +80,6 @@ public sealed record LeastSquares(int Columns, InterceptKind Intercept)
         2 * final.Derivatives.Loss / Math.Max(1, residualDf);
 
     // With precision weights, it lacks a constant. A test subtracts two maxima, which magnifies their last bits.
-    public override double ComputeMaximum(FinalSums final, double observations) =>
+    public override double ComputeMaxLogLikelihood(FinalSums final, double observations) =>
         -observations / 2 * (PortableMath.Log(4 * Math.PI * final.Derivatives.Loss / observations) + 1);
 }

@@ -59,7 +59,7 @@ internal class GlmSpec(GlmFamily family, Formula formula) : ModelSpec(formula)
     {
         base.AddTo(selection);
         if (family.Outcomes is { } rule)
-            selection.Refuse(Outcome.Test(value => !rule.Allows(value)), Formula.Binder.Source.Key,
+            selection.AddValueRule(Outcome.ToCondition(value => !rule.Allows(value)), Formula.Binder.Source.Key,
                 $"The outcome '{Outcome.Name}' {rule.Complaint}.", rule.Fix);
     }
 

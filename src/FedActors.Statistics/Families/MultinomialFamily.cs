@@ -35,8 +35,8 @@ internal sealed class MultinomialSpec(Formula formula) : CategoricalSpec(formula
         return Formula.HasHospitalStrata ? pooled.Stratify() : pooled;
     }
 
-    public override string NameOutcome(Design design, Labels labels) =>
-        $"{labels.Name(Outcome)} (against {labels.NameLevel(Outcome, ListClasses(design)[0])})";
+    public override string GetOutcomeLabel(Design design, Labels labels) =>
+        $"{labels.GetLabel(Outcome)} (against {labels.GetLevelLabel(Outcome, ListClasses(design)[0])})";
 
     public override IEnumerable<Coefficient> ListCoefficients(
         Design design, List<Coefficient> columns, Labels labels) =>
@@ -45,7 +45,7 @@ internal sealed class MultinomialSpec(Formula formula) : CategoricalSpec(formula
         select column with
         {
             Name = $"{Outcome.Levels[level]}:{column.Name}",
-            Label = $"{labels.NameLevel(Outcome, level)} – {column.Label}",
+            Label = $"{labels.GetLevelLabel(Outcome, level)} – {column.Label}",
         };
 
     public override IEnumerable<string> Describe(Design design) =>
@@ -73,7 +73,7 @@ public sealed record MultinomialLikelihood(int Columns, InterceptKind Intercept,
                part => part with { Parameter = shift + part.Parameter })] },
     ];
 
-    public override void Judge(PatientTable rows, double[] point) =>
+    public override void CheckForManipulation(PatientTable rows, double[] point) =>
         Tripwire.CheckClasses(rows, (row, label) => ComputeLogit(rows.Row(row), Classes.IndexOf(label), point));
 
     public override Likelihood Stratify() => new HospitalIntercepts(this);
@@ -164,12 +164,12 @@ public sealed record MultinomialLikelihood(int Columns, InterceptKind Intercept,
     /// <summary>Each hospital has an intercept of its own for each class but the first.</summary>
     private sealed record HospitalIntercepts(MultinomialLikelihood Slopes) : ProfileLikelihood(Slopes.Columns)
     {
-        protected override RowLikelihood Whole => Slopes with { Columns = Columns + 1 };
+        protected override RowLikelihood FullLikelihood => Slopes with { Columns = Columns + 1 };
 
-        protected override int[] Shared { get; } =
+        protected override int[] SharedParameters { get; } =
             [.. Enumerable.Range(0, Slopes.Parameters).Select(slope => slope + slope / Slopes.Columns + 1)];
 
-        protected override int[] Own { get; } =
+        protected override int[] LocalParameters { get; } =
             [.. Slopes.Classes.Skip(1).Select((_, block) => block * (Slopes.Columns + 1))];
 
         public override Ridge Penalise(Ridge perColumn) => Slopes.Penalise(perColumn);
@@ -177,6 +177,6 @@ public sealed record MultinomialLikelihood(int Columns, InterceptKind Intercept,
         public override Contrast[] ListTerms(Contrast[] perColumn, ColumnMoments moments) =>
             Slopes.ListTerms(perColumn, moments);
 
-        public override void Judge(PatientTable rows, double[] point) => Slopes.Judge(rows, point);
+        public override void CheckForManipulation(PatientTable rows, double[] point) => Slopes.CheckForManipulation(rows, point);
     }
 }

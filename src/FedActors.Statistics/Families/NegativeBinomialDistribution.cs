@@ -25,7 +25,7 @@ internal sealed class NegativeBinomialDistribution(double theta) : PoissonDistri
             Compare(outcome, linearPredictor) - (outcome + Theta) * excess, share * (mean - outcome), share * mean);
     }
 
-    public override double Saturate(double outcome) =>
+    public override double GetSaturatedLogLikelihood(double outcome) =>
         SumGammaRatio(outcome).Loss + Compare(outcome, 0) - SpecialFunctions.GammaLn(outcome + 1)
         - (outcome + Theta) * StableMath.Log1p(outcome / Theta);
 
@@ -60,7 +60,7 @@ internal sealed class NegativeBinomialDistribution(double theta) : PoissonDistri
         var from = Integrate(DirectTerms - 0.5);
         var to = Integrate(outcome - 0.5);
         return new RowLoss(
-            sum + to.Loss - from.Loss, slope + to.Residual - from.Residual, curvature + to.Curvature - from.Curvature);
+            sum + to.Loss - from.Loss, slope + to.Gradient - from.Gradient, curvature + to.Curvature - from.Curvature);
     }
 
     private RowLoss Integrate(double k)

@@ -39,7 +39,7 @@ internal sealed class NegativeBinomialFamily : GlmFamily
         public override Likelihood CreateLikelihood(Design design) =>
             new NegativeBinomialLikelihood(design.Columns.Length, Intercept);
 
-        public override string NameFitted(FinishedFit finished) =>
+        public override string GetFittedModelTitle(FinishedFit finished) =>
             FindTheta(finished) is null ? new PoissonFamily().Title : Title;
 
         public override IEnumerable<string> ListConcerns(FinishedFit finished)
@@ -84,16 +84,16 @@ internal sealed record NegativeBinomialLikelihood(int Columns, InterceptKind Int
         var theta = totals[SquaredMeansAt] / totals[ExcessAt];
         if (HasTheta(search.Point) || theta is not (> 0 and < MaxTheta))
             return finished;
-        var start = search.Status == FitStatus.Converged ? search.Point : Begin(finished.Moments!);
+        var start = search.Status == FitStatus.Converged ? search.Point : CreateInitialParameters(finished.Moments!);
         var next = MinimiserState.Begin([.. start, PortableMath.Log(theta)]);
         return finished with { Stage = FitStage.Search, Search = next, Final = null };
     }
 
     public override int CountMaxSums(int maxInSearch) => 2 * base.CountMaxSums(maxInSearch);
 
-    public override int MeasureSearch() => Math.Max(base.MeasureSearch(), ThetaStep.Measure(Columns));
+    public override int GetSearchVectorLength() => Math.Max(base.GetSearchVectorLength(), ThetaStep.GetVectorLength(Columns));
 
-    public override int MeasureDiagnostics() => SquaredMeansAt + 1;
+    public override int GetDiagnosticsLength() => SquaredMeansAt + 1;
 
     public override double[] SumDiagnostics(PatientTable rows, PatientTable prepared, Fit fit)
     {
@@ -105,7 +105,7 @@ internal sealed record NegativeBinomialLikelihood(int Columns, InterceptKind Int
             if (weight == 0)
                 continue;
             var outcome = prepared.Labels[row];
-            var mean = Distribution.Predict(prepared.Score(row, fit.Search!.Point.AsSpan(0, Columns)));
+            var mean = Distribution.Predict(prepared.ComputeLinearPredictor(row, fit.Search!.Point.AsSpan(0, Columns)));
             excess += weight * ((outcome - mean) * (outcome - mean) - outcome);
             squaredMeans += weight * mean * mean;
         }

@@ -42,8 +42,8 @@ internal sealed class OrdinalSpec(Formula formula) : CategoricalSpec(formula, is
     // The checks take an ordered outcome as a number. Its middle classes differ between hospitals by nature.
     public override void DeclareOutcome(Selection selection) => selection.Outcome = Outcome with { Levels = [] };
 
-    public override string NameOutcome(Design design, Labels labels) =>
-        $"{labels.Name(Outcome)} (towards {labels.NameLevel(Outcome, ListClasses(design)[^1])})";
+    public override string GetOutcomeLabel(Design design, Labels labels) =>
+        $"{labels.GetLabel(Outcome)} (towards {labels.GetLevelLabel(Outcome, ListClasses(design)[^1])})";
 
     public override IEnumerable<Coefficient> ListCoefficients(Design design, List<Coefficient> columns, Labels labels)
     {
@@ -52,7 +52,7 @@ internal sealed class OrdinalSpec(Formula formula) : CategoricalSpec(formula, is
         var classes = ListClasses(design);
         var thresholds = classes.Zip(classes.Skip(1), (below, above) => new Coefficient(
             $"{Outcome.Levels[below]}|{Outcome.Levels[above]}",
-            $"Threshold: {labels.NameLevel(Outcome, below)} | {labels.NameLevel(Outcome, above)}", Term: null));
+            $"Threshold: {labels.GetLevelLabel(Outcome, below)} | {labels.GetLevelLabel(Outcome, above)}", Term: null));
         return columns.Concat(thresholds);
     }
 
@@ -71,18 +71,18 @@ internal sealed class OrdinalSpec(Formula formula) : CategoricalSpec(formula, is
     private sealed record HospitalShift(int Columns, ImmutableArray<int> Classes, int FixedThresholds)
         : ProfileLikelihood(Columns)
     {
-        protected override RowLikelihood Whole { get; } = new ProportionalOdds(Columns + 1, Classes);
+        protected override RowLikelihood FullLikelihood { get; } = new ProportionalOdds(Columns + 1, Classes);
 
-        protected override int[] Shared { get; } =
+        protected override int[] SharedParameters { get; } =
             [.. Enumerable.Range(1, Columns), .. Enumerable.Range(Columns + 1, Math.Max(0, Classes.Length - 1))
                 .Skip(FixedThresholds)];
 
-        protected override int[] Own => [0];
+        protected override int[] LocalParameters => [0];
 
-        public override double[] Begin(ColumnMoments moments)
+        public override double[] CreateInitialParameters(ColumnMoments moments)
         {
-            var start = Whole.Begin(moments);
-            return [.. new double[Columns], .. Shared[Columns..].Select(index => start[index] - start[Columns + 1])];
+            var start = FullLikelihood.CreateInitialParameters(moments);
+            return [.. new double[Columns], .. SharedParameters[Columns..].Select(index => start[index] - start[Columns + 1])];
         }
     }
 
@@ -99,7 +99,7 @@ internal sealed class OrdinalSpec(Formula formula) : CategoricalSpec(formula, is
         public override Likelihood Stratify() => new HospitalShift(Columns, Classes, FixedThresholds: 0);
 
         // All classes are equally likely at the mean offset.
-        public override double[] Begin(ColumnMoments moments) =>
+        public override double[] CreateInitialParameters(ColumnMoments moments) =>
             [.. new double[Columns], .. Enumerable.Range(1, Thresholds).Select(
                 k => PortableMath.Log((double)k / (Classes.Length - k)) + moments.MeanOffset)];
 
@@ -116,7 +116,7 @@ internal sealed class OrdinalSpec(Formula formula) : CategoricalSpec(formula, is
         {
             var rank = Classes.IndexOf((int)rows.Labels[row]);
             var weight = rows.GetWeight(row);
-            var linearPredictor = rows.Score(row, point.AsSpan(0, Columns));
+            var linearPredictor = rows.ComputeLinearPredictor(row, point.AsSpan(0, Columns));
             var upper = rank < Thresholds ? point[Columns + rank] - linearPredictor : double.PositiveInfinity;
             var lower = rank > 0 ? point[Columns + rank - 1] - linearPredictor : double.NegativeInfinity;
 
@@ -137,7 +137,7 @@ internal sealed class OrdinalSpec(Formula formula) : CategoricalSpec(formula, is
 
             double AddPart(RowLoss part, double[] derivatives)
             {
-                TensorPrimitives.MultiplyAdd(derivatives, weight * part.Residual, gradient, gradient);
+                TensorPrimitives.MultiplyAdd(derivatives, weight * part.Gradient, gradient, gradient);
                 OuterProducts.Add(derivatives, weight * part.Curvature, hessian);
                 return weight * part.Loss;
             }

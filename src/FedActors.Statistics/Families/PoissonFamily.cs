@@ -81,7 +81,7 @@ internal class PoissonDistribution : Distribution
 
     public override double Predict(double linearPredictor) => Math.Exp(linearPredictor);
 
-    public override double Slope(double linearPredictor) => Math.Exp(linearPredictor);
+    public override double GetMeanDerivative(double linearPredictor) => Math.Exp(linearPredictor);
 
     public override double Link(double mean) => PortableMath.Log(mean);
 
@@ -91,10 +91,10 @@ internal class PoissonDistribution : Distribution
         return new RowLoss(Compare(outcome, linearPredictor) - outcome + mean, mean - outcome, mean);
     }
 
-    public override double Saturate(double outcome) =>
+    public override double GetSaturatedLogLikelihood(double outcome) =>
         Compare(outcome, 0) - outcome - SpecialFunctions.GammaLn(outcome + 1);
 
-    public override NullModelTerm ShareNullModel(double outcome, double offset) => new(outcome, Math.Exp(offset));
+    public override NullModelTerm GetNullModelTerm(double outcome, double offset) => new(outcome, Math.Exp(offset));
 
     /// <summary>y log(y / mean).</summary>
     protected static double Compare(double outcome, double linearPredictor) =>

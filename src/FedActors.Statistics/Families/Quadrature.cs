@@ -38,7 +38,7 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
 
     public override Likelihood Stratify() => Plain.Stratify();
 
-    public override int MeasureDiagnostics() => Plain.MeasureDiagnostics();
+    public override int GetDiagnosticsLength() => Plain.GetDiagnosticsLength();
 
     // Pearson's chi-square within hospitals shows overdispersion, which no intercept explains.
     public override double[] SumDiagnostics(PatientTable rows, PatientTable prepared, Fit fit)
@@ -47,7 +47,7 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
         return within.SumDiagnostics(rows, within.Profile(prepared, fit.Search!.Point), fit);
     }
 
-    public override double[] Begin(ColumnMoments moments) => [.. Plain.Begin(moments), InitialDeviation];
+    public override double[] CreateInitialParameters(ColumnMoments moments) => [.. Plain.CreateInitialParameters(moments), InitialDeviation];
 
     public override Derivatives Differentiate(PatientTable rows, double[] point)
     {
@@ -56,7 +56,7 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
         if (rows.Rows == 0)
             return new Derivatives(0, 0, new double[Parameters], hessian);
         double[] linearPredictors =
-            [.. Enumerable.Range(0, rows.Rows).Select(row => rows.Score(row, point.AsSpan(0, Columns)))];
+            [.. Enumerable.Range(0, rows.Rows).Select(row => rows.ComputeLinearPredictor(row, point.AsSpan(0, Columns)))];
         var outcomes = rows.Labels.ToArray();
         for (var k = 0; k < Parameters; k++)
         {
@@ -68,7 +68,7 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
                     value / (j == k ? 2 * Perturbation : 4 * Perturbation);
         }
         var (loss, slopes) = Integrate(Columns, 0);
-        var saturated = outcomes.Sum(Plain.Distribution.Saturate);
+        var saturated = outcomes.Sum(Plain.Distribution.GetSaturatedLogLikelihood);
         return new Derivatives(rows.Rows, loss - saturated, ToParameterGradient(rows, slopes), hessian);
 
         Integral Integrate(int parameter, double change)
@@ -121,8 +121,8 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
 
     /// <summary>The sums of the rows at one intercept.</summary>
     /// <param name="Value">g(u) in the file's head.</param>
-    /// <param name="Bends">The slope of each row's curvature.</param>
-    private sealed record Slice(double Value, double[] Residuals, double[] Curvatures, double[] Bends);
+    /// <param name="CurvatureDerivatives">The slope of each row's curvature.</param>
+    private sealed record Slice(double Value, double[] Residuals, double[] Curvatures, double[] CurvatureDerivatives);
 
     private sealed class HospitalIntegrand(
         Quadrature model, double[] outcomes, double[] linearPredictors, double deviation)
@@ -158,11 +158,11 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
             TensorPrimitives.Divide(slopes, total, slopes);
 
             var byCurvature = (1 / width - byWidth / total) * width * width * width / 2;
-            var totalCurvatureDerivative = deviation * deviation * atMode.Bends.Sum();
+            var totalCurvatureDerivative = deviation * deviation * atMode.CurvatureDerivatives.Sum();
             byMode = byMode / total + byCurvature * deviation * totalCurvatureDerivative;
             for (var row = 0; row < linearPredictors.Length; row++)
                 slopes[row] += deviation
-                    * (byCurvature * deviation * atMode.Bends[row] - byMode * atMode.Curvatures[row] / curvature);
+                    * (byCurvature * deviation * atMode.CurvatureDerivatives[row] - byMode * atMode.Curvatures[row] / curvature);
             slopes[^1] += byCurvature * (2 * deviation * information + mode * totalCurvatureDerivative)
                 - byMode * (atMode.Residuals.Sum() + deviation * mode * information) / curvature;
             return new Integral(atMode.Value - Math.Log(width * total), slopes);
@@ -197,7 +197,7 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
                 value += loss;
                 slice.Residuals[row] = residual;
                 slice.Curvatures[row] = curvature;
-                slice.Bends[row] = curvature * model.VarianceSlope(outcomes[row] + residual);
+                slice.CurvatureDerivatives[row] = curvature * model.VarianceSlope(outcomes[row] + residual);
             }
             return slice with { Value = value };
         }

@@ -29,7 +29,7 @@ internal abstract class RandomIntercept : GlmSpec
     public override ModelOptions Options =>
         ModelOptions.RandomIntercept | ModelOptions.Offsets | ModelOptions.ModelErrors | OwnOptions;
 
-    public override IEnumerable<IAnalysis> ListPartsBefore(FormulaFit main)
+    public override IEnumerable<IAnalysis> ListStagesBeforeFit(FormulaFit main)
     {
         var limits = new AnalysisLimits(MaxRounds: 0)
         {
@@ -69,7 +69,7 @@ internal sealed class LinearMixedSpec(GlmFamily family, Formula formula, bool is
 
     public override Likelihood CreateLikelihood(Design design) => new LeastSquares(design.Columns.Length, Intercept);
 
-    public override IEnumerable<IAnalysis> ListPartsAfter(FormulaFit main) => [new VarianceSearch(main, isRestricted)];
+    public override IEnumerable<IAnalysis> ListStagesAfterFit(FormulaFit main) => [new VarianceSearch(main, isRestricted)];
 
     public override IEnumerable<string> Describe(Design design) =>
     [

@@ -50,7 +50,7 @@ internal interface IProvenWithNoise
 {
     /// <summary>Adds the values and rules of the outcome. No rule may end the job.</summary>
     /// <exception cref="FaultException">FA-1070: the declared range of the outcome does not suit.</exception>
-    void SelectOutcome(FormulaModel model, Selection selection) => selection.Need("formula", model.Outcome);
+    void SelectOutcome(FormulaModel model, Selection selection) => selection.Require("formula", model.Outcome);
 
     /// <inheritdoc cref="SelectOutcome" path="/exception"/>
     INoisyFamily CreateNoisy(FormulaModel model);

@@ -11,13 +11,13 @@ namespace FedActors.Statistics.Families;
 /// the dispersion parameter, and log(theta) is the last parameter.</summary>
 internal sealed class ThetaStep(FitMethod method, Fit fit) : IFitStep
 {
-    public int Length => Measure(method.Columns);
+    public int Length => GetVectorLength(method.Columns);
 
     private int Parameters => method.Columns + 1;
 
     /// <summary>The length of the summed vector: the <see cref="Derivatives"/>, then the sum of the squared per-row
     /// gradients with respect to log(theta).</summary>
-    public static int Measure(int columns) => Derivatives.Measure(columns + 1) + 1;
+    public static int GetVectorLength(int columns) => Derivatives.GetLength(columns + 1) + 1;
 
     public double[] Sum(PatientTable rows)
     {
@@ -37,21 +37,21 @@ internal sealed class ThetaStep(FitMethod method, Fit fit) : IFitStep
             if (weight == 0)
                 continue;
             var outcome = rows.Labels[row];
-            var linearPredictor = rows.Score(row, point.AsSpan(0, method.Columns));
+            var linearPredictor = rows.ComputeLinearPredictor(row, point.AsSpan(0, method.Columns));
             var byPredictor = distribution.Evaluate(outcome, linearPredictor);
             var byTheta = distribution.EvaluateTheta(outcome, linearPredictor);
             var mean = distribution.Predict(linearPredictor);
             var thetaPlusMean = distribution.Theta + mean;
             rows.Row(row).CopyTo(inputs);
-            TensorPrimitives.FusedMultiplyAdd(inputs, weight * byPredictor.Residual, gradient, gradient);
+            TensorPrimitives.FusedMultiplyAdd(inputs, weight * byPredictor.Gradient, gradient, gradient);
             OuterProducts.Add(
                 inputs, weight * byPredictor.Curvature * (distribution.Theta + outcome) / thetaPlusMean, hessian);
             TensorPrimitives.FusedMultiplyAdd(
-                inputs, weight * byPredictor.Residual * mean / thetaPlusMean, thetaColumn, thetaColumn);
+                inputs, weight * byPredictor.Gradient * mean / thetaPlusMean, thetaColumn, thetaColumn);
             loss += weight * byTheta.Loss;
-            gradient[^1] += weight * byTheta.Residual;
+            gradient[^1] += weight * byTheta.Gradient;
             thetaColumn[^1] += weight * byTheta.Curvature;
-            squaredThetaGradients += weight * byTheta.Residual * byTheta.Residual;
+            squaredThetaGradients += weight * byTheta.Gradient * byTheta.Gradient;
         }
         SetThetaColumn(hessian, thetaColumn);
         return [.. new Derivatives(rows.Rows, loss, gradient, hessian).ToNumbers(), squaredThetaGradients];

@@ -54,7 +54,7 @@ internal sealed class TimeIntervals
     public void AddTo(Selection selection)
     {
         if (_outcome.Start is { } start)
-            selection.Keep($"'{start.Name}' is not before the last time", start.Test(entry => entry < Grid.Times[^1]));
+            selection.Keep($"'{start.Name}' is not before the last time", start.ToCondition(entry => entry < Grid.Times[^1]));
         selection.Count(new Grouping(Key, Variable) { Role = GroupRole.Counted });
         selection.Revisions.Add(Revise);
         var events = new Variable(Event with { Name = "(event until the last time)" });
@@ -87,7 +87,7 @@ internal sealed class TimeIntervals
                 [.. episodes.Select(episode => Math.Log(episode.Exposure) + (records.Offsets?[episode.Record] ?? 0))],
         };
 
-        T[]? Repeat<T>(T[]? perRecord) => perRecord is null ? null : [.. episodes.Select(one => perRecord[one.Record])];
+        T[]? Repeat<T>(T[]? perRecord) => perRecord is null ? null : [.. episodes.Select(item => perRecord[item.Record])];
     }
 
     // The coefficient of an interval describes all who reach it. Nobody is left out for the length of her follow-up.
@@ -112,7 +112,7 @@ internal sealed class TimeIntervals
             var last = Math.Min(Grid.Find(exit), Grid.Intervals - 1);
             for (var interval = 0; interval <= last; interval++)
             {
-                var exposure = Grid.MeasureExposure(interval, entry, exit);
+                var exposure = Grid.ComputeExposure(interval, entry, exit);
                 if (exposure > 0 || interval == last)
                     yield return new Episode(
                         record, interval, Math.Max(exposure, MinExposureFraction * Grid.GetWidth(interval)),

@@ -27,7 +27,7 @@ internal sealed class VarianceSearch(FormulaFit main, bool isReml) : IAnalysis
     public AnalysisLimits Limits { get; } = new(Refinements + 1) { Sums = [FitQuestion.Sums] };
 
     public MaxVectorLengths MaxVectorLengths =>
-        MaxVectorLengths.OfReals((long)GridPoints * Profile.Measure(main.Model.WidestMethod.Columns));
+        MaxVectorLengths.OfReals((long)GridPoints * Profile.GetLength(main.Model.WidestMethod.Columns));
 
     /// <summary>Returns the ratio of intercept variance to error variance, and the log-likelihood; null until the
     /// search ends.</summary>
@@ -42,7 +42,7 @@ internal sealed class VarianceSearch(FormulaFit main, bool isReml) : IAnalysis
         var ratios = Array.ConvertAll(ListLogRatios(state), ToRatio);
         var question =
             TableQuestion.AskForReals(
-                ratios.Length * Profile.Measure(input.Method.Columns), async (patients, cancellationToken) =>
+                ratios.Length * Profile.GetLength(input.Method.Columns), async (patients, cancellationToken) =>
         {
             var rows = input.Method.Prepare(await input.Read(patients, cancellationToken), fit, fit.Search.Point);
             return Profile.Sum(rows, fit.Search.Point, ratios);
@@ -53,13 +53,13 @@ internal sealed class VarianceSearch(FormulaFit main, bool isReml) : IAnalysis
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         var fit = main.Fitting.Read(state);
-        var totals = MultiWordEncoding.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large");
+        var totals = MultiWordEncoding.Read(sum.Totals.AsSpan()) ?? throw Minimiser.CreateScaleFault("large");
         var logRatios = ListLogRatios(state);
-        var profiles = totals.Chunk(totals.Length / logRatios.Length).Select(one => new Profile(one, fit, isReml))
+        var profiles = totals.Chunk(totals.Length / logRatios.Length).Select(item => new Profile(item, fit, isReml))
             .ToList();
         if (profiles is not [var last])
             return state.With(NarrowBracket(logRatios, profiles, isLast: state.Sums + 1 >= Refinements));
-        return main.Fitting.Keep(state, last.Replace()).With(new Found(ToRatio(logRatios[0]), -last.Deviance / 2));
+        return main.Fitting.Keep(state, last.ToGlsFit()).With(new Found(ToRatio(logRatios[0]), -last.Deviance / 2));
     }
 
     public JobResult Finish(AnalysisState state, JobResult result) => result;
@@ -145,15 +145,15 @@ internal sealed class VarianceSearch(FormulaFit main, bool isReml) : IAnalysis
 
         /// <summary>The vector length for one ratio: log det V and its derivative, then Z' V⁻¹ Z and its negated
         /// derivative.</summary>
-        public static int Measure(int columns) => 2 + 2 * PackedSymmetricMatrix.Length(columns + 1);
+        public static int GetLength(int columns) => 2 + 2 * PackedSymmetricMatrix.Length(columns + 1);
 
         /// <summary>One hospital's part, ratio after ratio. </summary>
         public static double[] Sum(PatientTable rows, double[] point, double[] ratios)
         {
             if (rows.Rows == 0)
-                return new double[ratios.Length * Measure(point.Length)];
+                return new double[ratios.Length * GetLength(point.Length)];
             var all = Enumerable.Range(0, rows.Rows)
-                .Select(double[] (row) => [.. rows.Row(row), rows.Labels[row] - rows.Score(row, point)]).ToList();
+                .Select(double[] (row) => [.. rows.Row(row), rows.Labels[row] - rows.ComputeLinearPredictor(row, point)]).ToList();
             double[] means = [.. all[0].Select((_, k) => all.Average(row => row[k]))];
             var within =
                 OuterProducts.Sum(all.Select(row => row.Zip(means, (x, mean) => x - mean).ToArray()), means.Length);
@@ -170,7 +170,7 @@ internal sealed class VarianceSearch(FormulaFit main, bool isReml) : IAnalysis
         }
 
         /// <summary>The fit of generalised least squares. Its loss gives the variance of the errors.</summary>
-        public Fit Replace()
+        public Fit ToGlsFit()
         {
             var hessian = Enumerable.Range(0, _columns)
                 .SelectMany(i => Enumerable.Range(i, _columns - i).Select(j => Read(i, j)));

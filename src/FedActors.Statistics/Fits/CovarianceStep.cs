@@ -13,10 +13,10 @@ public sealed record FinalSums(Derivatives Derivatives, double[] ScoreProducts, 
 /// <summary>The last sum of a fit.</summary>
 internal sealed class CovarianceStep(FitMethod method, Fit fit) : IFitStep
 {
-    public int Length => DiagnosticsAt + (IsGiven ? 0 : Likelihood.MeasureDiagnostics());
+    public int Length => DiagnosticsAt + (IsGiven ? 0 : Likelihood.GetDiagnosticsLength());
 
     private Likelihood Likelihood => method.Likelihood;
-    private int ProductsAt => RowCounts.Length + Derivatives.Measure(method.Parameters);
+    private int ProductsAt => RowCounts.Length + Derivatives.GetLength(method.Parameters);
     private int DiagnosticsAt => ProductsAt + (IsRobust ? PackedSymmetricMatrix.Length(method.Parameters) : 0);
     private StandardErrors Errors { get; } = method.ChooseErrors(fit);
     private bool IsRobust => Errors != StandardErrors.Model;
@@ -45,7 +45,7 @@ internal sealed class CovarianceStep(FitMethod method, Fit fit) : IFitStep
 
         // A training keeps its model, even if nothing can be said about it.
         if (totals is null)
-            return IsGiven ? next : throw Minimiser.RefuseScale("large");
+            return IsGiven ? next : throw Minimiser.CreateScaleFault("large");
         next = next with { Counts = RowCounts.Read(totals) };
         if (method.ChooseErrors(next) != Errors)
             return next with { Stage = FitStage.Errors };

@@ -10,7 +10,7 @@ public sealed record Derivatives(double Rows, double Loss, double[] Gradient, do
     public const int MaxForHessian = 500;
 
     /// <summary>The length of <see cref="ToNumbers"/>.</summary>
-    public static int Measure(int parameters) => 2 + parameters + MeasureHessian(parameters);
+    public static int GetLength(int parameters) => 2 + parameters + GetHessianLength(parameters);
 
     /// <summary>The same with a loss that is this many times as large.</summary>
     internal Derivatives Multiply(double factor) => new(Rows, factor * Loss,
@@ -18,7 +18,7 @@ public sealed record Derivatives(double Rows, double Loss, double[] Gradient, do
 
     /// <summary>Reads <see cref="ToNumbers"/>, or a sum of such numbers.</summary>
     public static Derivatives Read(ReadOnlySpan<double> numbers, int parameters) => new(
-        numbers[0], numbers[1], [.. numbers.Slice(2, parameters)], [.. numbers[(2 + parameters)..Measure(parameters)]]);
+        numbers[0], numbers[1], [.. numbers.Slice(2, parameters)], [.. numbers[(2 + parameters)..GetLength(parameters)]]);
 
     public double[] ToNumbers() => [Rows, Loss, .. Gradient, .. Hessian];
 
@@ -27,6 +27,6 @@ public sealed record Derivatives(double Rows, double Loss, double[] Gradient, do
         Hessian[Gradient.Length > MaxForHessian ? row : PackedSymmetricMatrix.Locate(Gradient.Length, row, column)];
 
     /// <summary>The length of <see cref="Hessian"/>.</summary>
-    public static int MeasureHessian(int parameters) =>
+    public static int GetHessianLength(int parameters) =>
         parameters > MaxForHessian ? parameters : PackedSymmetricMatrix.Length(parameters);
 }

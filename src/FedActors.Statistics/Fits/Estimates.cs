@@ -55,7 +55,7 @@ public sealed class Estimates
     public double Distance { get; }
 
     /// <summary>Whether the coefficients have standard errors.</summary>
-    public bool HasErrors
+    public bool HasStandardErrors
     {
         get
         {
@@ -84,7 +84,7 @@ public sealed class Estimates
     public double Dispersion => Method.Likelihood.EstimateDispersion(Fit.Final!, ResidualDf);
 
     /// <summary>The maximised log-likelihood.</summary>
-    public double LogLikelihood => Method.Likelihood.ComputeMaximum(Fit.Final!, Observations);
+    public double LogLikelihood => Method.Likelihood.ComputeMaxLogLikelihood(Fit.Final!, Observations);
 
     /// <summary>The degrees of freedom of Student's t; null for the normal distribution.</summary>
     public double? DegreesOfFreedom
@@ -100,13 +100,13 @@ public sealed class Estimates
     }
 
     /// <summary>The hospitals, less the coefficients that only differences between hospitals can estimate.</summary>
-    public int HospitalDf => Fit.Moments!.Hospitals - EstimatedOfHospitals.Count() - Intercepts;
+    public int HospitalDf => Fit.Moments!.Hospitals - HospitalLevelColumns.Count() - Intercepts;
 
-    private IEnumerable<int> EstimatedOfHospitals => Fit.Moments!.OfHospitals.Except(Search.Aliased);
+    private IEnumerable<int> HospitalLevelColumns => Fit.Moments!.OfHospitals.Except(Search.Aliased);
 
     // Without an intercept, the levels of the first term take its place.
     private int Intercepts =>
-        Method.Likelihood.Intercept == InterceptKind.None && EstimatedOfHospitals.Contains(0) ? 0 : 1;
+        Method.Likelihood.Intercept == InterceptKind.None && HospitalLevelColumns.Contains(0) ? 0 : 1;
 
     /// <summary>The <see cref="DegreesOfFreedom"/> of a sum or a test of these coefficients. A mixed model counts
     /// hospitals for a column that varies within none, as R's nlme does.</summary>
@@ -114,11 +114,11 @@ public sealed class Estimates
     {
         if (!Method.IsMixed || DegreesOfFreedom is null)
             return DegreesOfFreedom;
-        return columns.Intersect(EstimatedOfHospitals).Any() ? HospitalDf : ResidualDf - HospitalDf;
+        return columns.Intersect(HospitalLevelColumns).Any() ? HospitalDf : ResidualDf - HospitalDf;
     }
 
     /// <summary>The coefficient as a sum of parameters.</summary>
-    public Contrast Relate(int column) => _terms[column];
+    public Contrast GetContrast(int column) => _terms[column];
 
     /// <summary>Whether the coefficient diverges because of separation.</summary>
     public bool IsInfinite(int column)
@@ -135,14 +135,14 @@ public sealed class Estimates
     public bool IsAliased(int column) => Search.Aliased.Contains(_terms[column].Parameter);
 
     /// <summary>Whether the coefficient has an estimate.</summary>
-    public bool Exists(int column)
+    public bool HasEstimate(int column)
     {
         var isLeftOut = IsAliased(column) && Search.Point[_terms[column].Parameter] == 0;
         return Search.Status != FitStatus.Unfinished && !isLeftOut && !IsInfinite(column);
     }
 
     /// <summary>The coefficients that would move far, if there were no penalty and the fit went on.</summary>
-    public int[] ListRestrained()
+    public int[] ListBoundedOnlyByPenalty()
     {
         if (_covariance is null || _objective.IsQuadratic)
             return [];
@@ -155,7 +155,7 @@ public sealed class Estimates
 
     /// <summary>Whether the coefficient is estimable, so that aliasing does not change its meaning. If the reference
     /// level of a category is absent, for example, the other levels are compared with the last level instead.</summary>
-    public bool KeepsItsMeaning(int column) => IsEstimable(Coefficients.Pick(column, _terms.Length));
+    public bool IsCoefficientEstimable(int column) => IsEstimable(Coefficients.Pick(column, _terms.Length));
 
     /// <summary>Whether a sum of the parameters is the same, whichever of the aliased columns the fit leaves out.
     /// </summary>
@@ -171,7 +171,7 @@ public sealed class Estimates
     public double[] SolveInformation(double[] vector) => _covariance!.Hessian.Solve(vector);
 
     /// <summary>The variance of a sum of the parameters.</summary>
-    public double ReadVariance(double[] contrast)
+    public double GetVariance(double[] contrast)
     {
         var sum = new Contrast([.. contrast.Select((factor, k) => new Contrast.Part(k, factor))]);
         return sum.Apply(_covariance!.Relate(sum));
@@ -179,36 +179,36 @@ public sealed class Estimates
 
     /// <summary>The coefficients with their covariance.</summary>
     public Coefficients ToCoefficients() => new(
-        [.. _terms.Select((_, k) => Exists(k) ? Read(k) : double.NaN)],
-        (i, j) => HasError(i) && HasError(j) ? ReadCovariance(i, j) : double.NaN,
+        [.. _terms.Select((_, k) => HasEstimate(k) ? GetCoefficient(k) : double.NaN)],
+        (i, j) => HasStandardError(i) && HasStandardError(j) ? GetCovariance(i, j) : double.NaN,
         contrast => CountDegreesOfFreedom(Enumerable.Range(0, contrast.Length).Where(k => contrast[k] != 0)));
 
     /// <summary>The value; 0 for an aliased column.</summary>
-    public double Read(int column) => _terms[column].Apply(Search.Point);
+    public double GetCoefficient(int column) => _terms[column].Apply(Search.Point);
 
-    public double ReadCovariance(int first, int second) =>
+    public double GetCovariance(int first, int second) =>
         _terms[first].Apply(_covarianceColumns[second] ??= _covariance!.Relate(_terms[second]));
 
-    public JobResult.Term Publish(int column, string name)
+    public JobResult.Term ToResultTerm(int column, string name)
     {
-        if (!Exists(column))
+        if (!HasEstimate(column))
             return JobResult.Term.Hide(name);
-        var error = HasError(column) ? Math.Sqrt(ReadCovariance(column, column)) : double.NaN;
+        var error = HasStandardError(column) ? Math.Sqrt(GetCovariance(column, column)) : double.NaN;
         if (error is not (> 0 and < double.PositiveInfinity))
-            return new JobResult.Term(name, Read(column), null, null, null, null);
-        var term = Significance.Describe(name, Read(column), error, CountDegreesOfFreedom([column]));
+            return new JobResult.Term(name, GetCoefficient(column), null, null, null, null);
+        var term = Significance.Describe(name, GetCoefficient(column), error, CountDegreesOfFreedom([column]));
         var isBiased = IsPenalised || (Search.Status == FitStatus.Given && !IsConverged);
         return isBiased ? term with { P = null } : term;
     }
 
     /// <summary>Wald's test that all these coefficients are 0. With a dispersion, it is an F test.</summary>
-    public ResultTest Test(string name, IEnumerable<int> columns)
+    public ResultTest ComputeWaldTest(string name, IEnumerable<int> columns)
     {
         int[] testedColumns = [.. columns.Except(Search.Aliased)];
-        if (!HasErrors || !Array.TrueForAll(testedColumns, HasError))
+        if (!HasStandardErrors || !Array.TrueForAll(testedColumns, HasStandardError))
             return new ResultTest(name, double.NaN, testedColumns.Length, double.NaN);
         var test = Significance.TestAllZero(
-            name, Array.ConvertAll(testedColumns, Read), (i, j) => ReadCovariance(testedColumns[i], testedColumns[j]));
+            name, Array.ConvertAll(testedColumns, GetCoefficient), (i, j) => GetCovariance(testedColumns[i], testedColumns[j]));
         // With few clusters, a robust covariance can be singular.
         if (test.Df < testedColumns.Length)
             return new ResultTest(name, double.NaN, testedColumns.Length, double.NaN);
@@ -217,7 +217,7 @@ public sealed class Estimates
             : test;
     }
 
-    private bool HasError(int column) => HasErrors && Exists(column) && CountDegreesOfFreedom([column]) is not < 1;
+    private bool HasStandardError(int column) => HasStandardErrors && HasEstimate(column) && CountDegreesOfFreedom([column]) is not < 1;
 
     private bool? CheckConvergence()
     {
@@ -225,7 +225,7 @@ public sealed class Estimates
             return Search.Status == FitStatus.Converged;
         if (Fit.Final is null)
             return null;
-        if (Distance > ConvergedDistance || (!IsPenalised && ListRestrained().Length > 0))
+        if (Distance > ConvergedDistance || (!IsPenalised && ListBoundedOnlyByPenalty().Length > 0))
             return false;
         // The diagonal of the Hessian can show that a fit is unfinished, but not that it is finished.
         return _objective.IsWide ? null : true;
@@ -239,14 +239,14 @@ public sealed class Estimates
         {
             var dispersion = Dispersion;
             var distances = _objective.ListFree(Search.Aliased).Select(i =>
-                CountErrors(gradient[i], dispersion * (sums.ReadCurvature(i, i) + _objective.ReadPenalty(i))));
+                ToStandardErrorUnits(gradient[i], dispersion * (sums.ReadCurvature(i, i) + _objective.ReadPenalty(i))));
             return distances.Append(0).Max();
         }
         var step = _covariance.Hessian.Solve(gradient);
-        return _terms.Max(term => CountErrors(term.Apply(step), term.Apply(_covariance.RelateByModel(term))));
+        return _terms.Max(term => ToStandardErrorUnits(term.Apply(step), term.Apply(_covariance.RelateByModel(term))));
     }
 
-    private static double CountErrors(double change, double variance) =>
+    private static double ToStandardErrorUnits(double change, double variance) =>
         variance > 0 ? Math.Abs(change) / Math.Sqrt(variance) : 0;
 
     private static Contrast[] ListTerms(FitMethod method, ColumnMoments moments)

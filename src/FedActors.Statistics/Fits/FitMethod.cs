@@ -38,14 +38,14 @@ public enum WeightKind
 public sealed record ColumnScales(double[] Centres, double[] Scales)
 {
     /// <summary>Leaves the columns as they are.</summary>
-    public static ColumnScales Keep(int columns) => new(new double[columns], [.. Enumerable.Repeat(1.0, columns)]);
+    public static ColumnScales Identity(int columns) => new(new double[columns], [.. Enumerable.Repeat(1.0, columns)]);
 }
 
 /// <summary>What is fitted, and how. A fit is a short series of <see cref="IFitStep"/>s. See Regression.md.</summary>
 public sealed record FitMethod(Likelihood Likelihood)
 {
     /// <summary>The maximum number of iterations of the minimiser. Each takes one secure sum.</summary>
-    public int MaxInSearch { get; init; } = 60;
+    public int MaxIterations { get; init; } = 60;
 
     /// <summary>The strength of the ridge penalty on each scaled column but the intercept.</summary>
     public double L2 { get; init; }
@@ -61,7 +61,7 @@ public sealed record FitMethod(Likelihood Likelihood)
 
     /// <summary>Whether the <see cref="Tripwire"/> checks each parameter vector for manipulation. A purely local fit
     /// needs no check.</summary>
-    public bool IsJudged { get; init; } = true;
+    public bool ChecksForManipulation { get; init; } = true;
 
     public int Columns => Likelihood.Columns;
     public int Parameters => Likelihood.Parameters;
@@ -69,7 +69,7 @@ public sealed record FitMethod(Likelihood Likelihood)
     /// <summary>Whether the first column is the intercept.</summary>
     public bool HasIntercept => Likelihood.Intercept == InterceptKind.FirstColumn;
 
-    public int MaxSums => 1 + Likelihood.CountMaxSums(MaxInSearch);
+    public int MaxSums => 1 + Likelihood.CountMaxSums(MaxIterations);
     public Objective Objective => new(Parameters, Likelihood.Shape, CreatePenalty());
 
     /// <summary>The kind of errors for the rows that the fit has counted. Never automatic.</summary>
@@ -81,11 +81,11 @@ public sealed record FitMethod(Likelihood Likelihood)
     }
 
     /// <summary>The largest <see cref="IFitStep.Length"/> of a fit, whatever its sums are.</summary>
-    public int MeasureMaxLengths()
+    public int GetMaxVectorLength()
     {
         var clustered = new Fit(FitStage.Errors) { Counts = new RowCounts(Patients: 1, Overlapping: 1, Recurring: 0) };
         var errors = new CovarianceStep(this, clustered);
-        return Math.Max(errors.Length, Math.Max(Likelihood.MeasureSearch(), new MomentsStep(this).Length));
+        return Math.Max(errors.Length, Math.Max(Likelihood.GetSearchVectorLength(), new MomentsStep(this).Length));
     }
 
     /// <summary>The next sum of a fit; null if it is finished.</summary>
@@ -99,9 +99,9 @@ public sealed record FitMethod(Likelihood Likelihood)
 
     /// <summary>Fits rows that are all available locally, without secure sums.</summary>
     /// <exception cref="FaultException">The rows cannot be fitted.</exception>
-    public Fit Run(PatientTable rows)
+    public Fit FitLocally(PatientTable rows)
     {
-        var localMethod = this with { IsJudged = false };
+        var localMethod = this with { ChecksForManipulation = false };
         var fit = new Fit(FitStage.Moments);
         while (localMethod.PlanStep(fit) is { } step)
         {
@@ -117,8 +117,8 @@ public sealed record FitMethod(Likelihood Likelihood)
     public PatientTable Prepare(PatientTable rows, Fit fit, double[] point)
     {
         var scaled = Scaled is null ? rows.Standardise(fit.Moments!.Centres, fit.Moments.Scales) : rows;
-        if (IsJudged)
-            Likelihood.Judge(scaled, point);
+        if (ChecksForManipulation)
+            Likelihood.CheckForManipulation(scaled, point);
         return Likelihood.Profile(scaled, point);
     }
 
@@ -131,7 +131,7 @@ public sealed record FitMethod(Likelihood Likelihood)
     /// <param name="sums">Null if a number was too large.</param>
     public Fit Advance(Fit fit, Derivatives? sums)
     {
-        var minimiser = new Minimiser(Objective with { Parameters = fit.Search!.Point.Length }, MaxInSearch);
+        var minimiser = new Minimiser(Objective with { Parameters = fit.Search!.Point.Length }, MaxIterations);
 
         // The search measures its steps in standard errors. Those must not depend on the unit of the weights.
         var minimiserState = minimiser.Advance(fit.Search, sums?.Multiply(1 / fit.Moments!.MeanWeight));

@@ -11,7 +11,7 @@ namespace FedActors.Statistics.Fits;
 public sealed record FitRemedies(string Separation, string Unfinished, string EntryTimes, string PenaltyKey)
 {
     /// <summary>Gives a sentence for a term that varies within no hospital.</summary>
-    public Func<string> CountHospitals { get; init; } =
+    public Func<string> AdviseOnHospitalLevelTerm { get; init; } =
         () => "To publish its effect, fit analysis = regression with (1 | hospital).";
 }
 
@@ -37,7 +37,7 @@ internal sealed class FitReport(Estimates estimates, string[] names, FitRemedies
     public JobResult AddTo(JobResult result)
     {
         foreach (var (column, name) in names.Index())
-            result = result.AddTerm(estimates.Publish(column, name));
+            result = result.AddTerm(estimates.ToResultTerm(column, name));
         result = result with
         {
             Converged = OnlyHospitalsSeparate ? true : estimates.Converged,
@@ -60,7 +60,7 @@ internal sealed class FitReport(Estimates estimates, string[] names, FitRemedies
             yield return "Nothing has shown that the model is the best fit, so the coefficients have no intervals.";
         else if (Method.Objective.IsWide)
             yield return $"A model with more than {Derivatives.MaxForHessian} parameters has no standard errors.";
-        if (!estimates.HasErrors)
+        if (!estimates.HasStandardErrors)
             yield break;
         yield return Method.ChooseErrors(estimates.Fit) switch
         {
@@ -110,7 +110,7 @@ internal sealed class FitReport(Estimates estimates, string[] names, FitRemedies
     {
         if (estimates.Search.Aliased.Length > 0)
             result = result.Warn(RegressionFaults.Aliased, ExplainAliased(), ListTerms(estimates.IsAliased));
-        if (estimates is { IsPenalised: true, IsConverged: true } && estimates.ListRestrained() is [_, ..] penaltyBound)
+        if (estimates is { IsPenalised: true, IsConverged: true } && estimates.ListBoundedOnlyByPenalty() is [_, ..] penaltyBound)
             result = result.Warn(RegressionFaults.PenaltyDecides,
                 $"The penalty decides the size of {QuoteTerms(penaltyBound.Contains)}. "
                 + "Possible causes are separation, few "

@@ -40,7 +40,7 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
     public override Derivatives Differentiate(PatientTable rows, double[] point)
     {
         var gradient = new double[Parameters];
-        var hessian = new double[Derivatives.MeasureHessian(Parameters)];
+        var hessian = new double[Derivatives.GetHessianLength(Parameters)];
         var loss = 0.0;
         Span<double> buffer = stackalloc double[RowsAtOnce];
         for (var first = 0; first < rows.Rows; first += RowsAtOnce)
@@ -53,10 +53,10 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
         return new Derivatives(rows.Rows, loss, gradient, hessian);
     }
 
-    public override void Judge(PatientTable rows, double[] point)
+    public override void CheckForManipulation(PatientTable rows, double[] point)
     {
         // With an inverse link, a larger linear predictor means a smaller outcome.
-        var direction = Math.Sign(Distribution.Slope(linearPredictor: 1));
+        var direction = Math.Sign(Distribution.GetMeanDerivative(linearPredictor: 1));
         Tripwire.Check(rows, Array.ConvertAll(point[..Columns], parameter => direction * parameter));
     }
 
@@ -69,12 +69,12 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
         Intercept == InterceptKind.EachHospital ? GlmTotals.Read(final).Hospitals : 0;
 
     public override NullModelTerm ShareNullModel(double outcome, double offset) =>
-        Distribution.ShareNullModel(outcome, offset);
+        Distribution.GetNullModelTerm(outcome, offset);
 
     public override bool CanFit(double outcomeMean) => double.IsFinite(Distribution.Link(outcomeMean));
 
     // The intercept of a model without terms.
-    public override double[] Begin(ColumnMoments moments)
+    public override double[] CreateInitialParameters(ColumnMoments moments)
     {
         var point = new double[Columns];
         var linearPredictor = Distribution.Link(moments.NullMean);
@@ -84,7 +84,7 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
         return point;
     }
 
-    public override int MeasureDiagnostics() => GlmTotals.Length;
+    public override int GetDiagnosticsLength() => GlmTotals.Length;
 
     public override double[] SumDiagnostics(PatientTable rows, PatientTable prepared, Fit fit)
     {
@@ -98,7 +98,7 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
             var outcome = rows.Labels[row];
             var offset = rows.Offsets?[row] ?? 0;
             nullLoss += rows.GetWeight(row) * distribution.Evaluate(outcome, nullPredictor + offset).Loss;
-            saturated += rows.GetWeight(row) * distribution.Saturate(outcome);
+            saturated += rows.GetWeight(row) * distribution.GetSaturatedLogLikelihood(outcome);
         }
         var pearson = distribution.NeedsPearson ? SumPearson(prepared, point) : 0;
         return new GlmTotals(Hospitals: 1, nullLoss, saturated, pearson).ToNumbers();
@@ -107,7 +107,7 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
     public override double EstimateDispersion(FinalSums final, double residualDf) =>
         HasDispersion ? GlmTotals.Read(final).Pearson / Math.Max(1, residualDf) : 1;
 
-    public override double ComputeMaximum(FinalSums final, double observations) =>
+    public override double ComputeMaxLogLikelihood(FinalSums final, double observations) =>
         GlmTotals.Read(final).Saturated - final.Derivatives.Loss;
 
     protected override double AddRow(PatientTable rows, int row, double[] point, double[] gradient, double[] hessian)
@@ -125,7 +125,7 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
         for (var i = 0; i < curvatures.Length; i++)
         {
             var rowLoss = Evaluate(rows, first + i, point);
-            TensorPrimitives.FusedMultiplyAdd(rows.Row(first + i), rowLoss.Residual, gradient, gradient);
+            TensorPrimitives.FusedMultiplyAdd(rows.Row(first + i), rowLoss.Gradient, gradient, gradient);
             curvatures[i] = rowLoss.Curvature;
             loss += rowLoss.Loss;
         }
@@ -138,7 +138,7 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
         var weight = rows.GetWeight(row);
         if (weight == 0)
             return default;
-        var linearPredictor = rows.Score(row, point.AsSpan(0, Columns));
+        var linearPredictor = rows.ComputeLinearPredictor(row, point.AsSpan(0, Columns));
         var (loss, residual, curvature) = FindDistribution(point).Evaluate(rows.Labels[row], linearPredictor);
         return new RowLoss(weight * loss, weight * residual, weight * curvature);
     }

@@ -23,7 +23,7 @@ internal static class HospitalIntercept
         if (Find(likelihood, rows, point) is { } own)
             return own.Apply(rows);
         // These rows say nothing about the slopes.
-        var kept = ColumnScales.Keep(rows.Features);
+        var kept = ColumnScales.Identity(rows.Features);
         return rows.Rescale(kept.Centres, kept.Scales, weights: new double[rows.Rows], rows.Offsets);
     }
 
@@ -35,7 +35,7 @@ internal static class HospitalIntercept
         var outcomes = rows.Labels.ToArray();
         if (rows.Rows == 0 || !double.IsFinite(distribution.Link(outcomes.Average())))
             return null;
-        double[] linearPredictors = [.. outcomes.Select((_, row) => rows.Score(row, slopes))];
+        double[] linearPredictors = [.. outcomes.Select((_, row) => rows.ComputeLinearPredictor(row, slopes))];
         var start = distribution.Link(outcomes.Average()) - linearPredictors.Average();
         var intercept = Solve(distribution, likelihood.Shape, rows, linearPredictors, start);
         double[] curvatures = [.. linearPredictors.Select((linearPredictor, row) =>
@@ -58,7 +58,7 @@ internal static class HospitalIntercept
             for (var row = 0; row < linearPredictors.Length; row++)
             {
                 var loss = distribution.Evaluate(rows.Labels[row], linearPredictors[row] + intercept);
-                slope += rows.GetWeight(row) * loss.Residual;
+                slope += rows.GetWeight(row) * loss.Gradient;
                 curvature += rows.GetWeight(row) * loss.Curvature;
             }
             var step = -slope / curvature;
@@ -99,7 +99,7 @@ internal static class HospitalIntercept
         public PatientTable Apply(PatientTable rows)
         {
             double[] offsets = [.. Enumerable.Range(0, rows.Rows).Select(row => (rows.Offsets?[row] ?? 0) + Intercept)];
-            return rows.Rescale(Centres, ColumnScales.Keep(rows.Features).Scales, rows.Weights, offsets);
+            return rows.Rescale(Centres, ColumnScales.Identity(rows.Features).Scales, rows.Weights, offsets);
         }
     }
 }

@@ -54,10 +54,10 @@ public abstract record Likelihood(int Columns, InterceptKind Intercept)
 
     /// <summary>Gives the linear predictors of a point to the <see cref="Tripwire"/>.</summary>
     /// <param name="rows">With scaled columns.</param>
-    public virtual void Judge(PatientTable rows, double[] point) => Tripwire.Check(rows, point[..Columns]);
+    public virtual void CheckForManipulation(PatientTable rows, double[] point) => Tripwire.Check(rows, point[..Columns]);
 
     /// <summary>The rows after their hospital has fitted the parameters that it keeps to itself.</summary>
-    /// <inheritdoc cref="Judge" path="/param"/>
+    /// <inheritdoc cref="CheckForManipulation" path="/param"/>
     public virtual PatientTable Profile(PatientTable rows, double[] point) => rows;
 
     /// <summary>The same model with own intercepts for the hospitals, for a check at this model's estimates. It has
@@ -65,7 +65,7 @@ public abstract record Likelihood(int Columns, InterceptKind Intercept)
     public virtual Likelihood? Stratify() => null;
 
     /// <summary>The further parameters in the Hessian that a hospital computes for itself.</summary>
-    public virtual int CountOwnParameters() => 0;
+    public virtual int CountExtraParameters() => 0;
 
     /// <summary>How many parameters <see cref="Profile"/> has fitted at all hospitals together.</summary>
     public virtual double CountProfiled(FinalSums final) => 0;
@@ -77,7 +77,7 @@ public abstract record Likelihood(int Columns, InterceptKind Intercept)
     public virtual bool CanFit(double outcomeMean) => outcomeMean != 0;
 
     /// <summary>Where the search begins.</summary>
-    public virtual double[] Begin(ColumnMoments moments) => new double[Parameters];
+    public virtual double[] CreateInitialParameters(ColumnMoments moments) => new double[Parameters];
 
     /// <summary>The next sum of the search.</summary>
     public virtual IFitStep PlanSearch(FitMethod method, Fit fit) => new NewtonStep(method, fit);
@@ -92,10 +92,10 @@ public abstract record Likelihood(int Columns, InterceptKind Intercept)
     public virtual int CountMaxSums(int maxInSearch) => maxInSearch + 1;
 
     /// <summary>The most numbers in a sum of <see cref="PlanSearch"/>.</summary>
-    public virtual int MeasureSearch() => RowCounts.Length + Derivatives.Measure(Parameters);
+    public virtual int GetSearchVectorLength() => RowCounts.Length + Derivatives.GetLength(Parameters);
 
     /// <summary>The length of <see cref="SumDiagnostics"/>.</summary>
-    public virtual int MeasureDiagnostics() => 0;
+    public virtual int GetDiagnosticsLength() => 0;
 
     /// <summary>What a hospital adds to the sum at the estimates, for the model's own statistics and checks.</summary>
     /// <param name="rows">As the hospital has them.</param>
@@ -114,7 +114,7 @@ public abstract record Likelihood(int Columns, InterceptKind Intercept)
     public virtual double EstimateDispersion(FinalSums final, double residualDf) => 1;
 
     /// <summary>The maximum of the log-likelihood. Only a job's end may call this.</summary>
-    public virtual double ComputeMaximum(FinalSums final, double observations) => -final.Derivatives.Loss;
+    public virtual double ComputeMaxLogLikelihood(FinalSums final, double observations) => -final.Derivatives.Loss;
 
     /// <summary>Sentences for the methods, after the one that names the standard errors.</summary>
     public virtual IEnumerable<string> QualifyErrors(double[] point) => [];

@@ -63,13 +63,13 @@ public sealed class Minimiser(Objective objective, int maxSums)
     private MinimiserState Initialize(MinimiserState state, Derivatives? sums)
     {
         if (sums is null)
-            throw RefuseScale("large");
+            throw CreateScaleFault("large");
         if (sums.Rows == 0)
             throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "No patient is left to train on.",
                 "job.target", "Check the job's filter, and that the target has values."));
         double[] curvatures = [.. state.Point.Select((_, i) => sums.ReadCurvature(i, i))];
         if (curvatures.Append(sums.Loss).Any(number => number > 0 && number < MultiWordEncoding.MinExact))
-            throw RefuseScale("small");
+            throw CreateScaleFault("small");
         return state with
         {
             FirstCurvatures = curvatures,
@@ -148,8 +148,8 @@ public sealed class Minimiser(Objective objective, int maxSums)
     }
 
     // The dot product in the scale of the first Hessian's diagonal.
-    private static double ScaledDot(MinimiserState state, double[] one, double[] other) =>
-        state.FirstCurvatures.Select((curvature, i) => Math.Abs(curvature) * one[i] * other[i]).Sum();
+    private static double ScaledDot(MinimiserState state, double[] item, double[] other) =>
+        state.FirstCurvatures.Select((curvature, i) => Math.Abs(curvature) * item[i] * other[i]).Sum();
 
     private MinimiserState? PlanNewtonStep(MinimiserState state, Derivatives sums)
     {
@@ -210,7 +210,7 @@ public sealed class Minimiser(Objective objective, int maxSums)
         state with { Point = state.Propose(), Status = FitStatus.Converged };
 
     /// <summary>FA-4063.</summary>
-    public static FaultException RefuseScale(string size) => new(new Fault(AnalysisFaults.ScaleUnusable,
+    public static FaultException CreateScaleFault(string size) => new(new Fault(AnalysisFaults.ScaleUnusable,
         $"After scaling, an input or the target is too {size} for an exact sum.", "job.inputs",
         "Use other units, as in I(count / 1e9). Check the offset, and any centre and scale of the target."));
 }

@@ -28,7 +28,7 @@ public sealed class ModelFitStage(JobContext job, string name, int maxSums, Func
     /// </summary>
     public FitMethod? Widest { get; init; }
 
-    public MaxVectorLengths MaxVectorLengths => MaxVectorLengths.OfReals(Widest?.MeasureMaxLengths() ?? 0);
+    public MaxVectorLengths MaxVectorLengths => MaxVectorLengths.OfReals(Widest?.GetMaxVectorLength() ?? 0);
 
     public Fit Read(AnalysisState state) =>
         state.Find<Fits>()?.ByName.GetValueOrDefault(name) ?? new Fit(FitStage.Moments);

@@ -81,9 +81,9 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
     public Fit Update(double[]? totals)
     {
         if (totals is null)
-            throw Minimiser.RefuseScale("large");
+            throw Minimiser.CreateScaleFault("large");
         if (!(totals[ExposureAt] > MultiWordEncoding.MinExact))
-            throw Minimiser.RefuseScale("small");
+            throw Minimiser.CreateScaleFault("small");
         var rows = totals[RowsAt];
         var means = new double[method.Columns + 1];
         var meanSquares = new double[means.Length];
@@ -107,7 +107,7 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
             OfHospitals = [.. Enumerable.Range(0, method.Columns).Where(k =>
                 totals[VaryingAt + k] == 0 && meanSquares[k] - means[k] * means[k] > MinDifference * meanSquares[k])],
         };
-        var start = MinimiserState.Begin(method.Likelihood.Begin(moments));
+        var start = MinimiserState.Begin(method.Likelihood.CreateInitialParameters(moments));
         return new Fit(FitStage.Search) { Moments = moments, Search = start };
     }
 

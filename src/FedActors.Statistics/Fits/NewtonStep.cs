@@ -5,7 +5,7 @@ namespace FedActors.Statistics.Fits;
 /// <summary>One step of Newton's method: the loss, the gradient and the Hessian at the proposed point.</summary>
 internal sealed class NewtonStep(FitMethod method, Fit fit) : IFitStep
 {
-    public int Length => RowCounts.Length + Derivatives.Measure(method.Parameters);
+    public int Length => RowCounts.Length + Derivatives.GetLength(method.Parameters);
 
     private bool IsFirst => fit.Search!.Sums == 0;
 

@@ -26,13 +26,13 @@ internal sealed class ParallelFitStage(
 
     // Each fit has its own flags.
     public MaxVectorLengths MaxVectorLengths =>
-        new(Widest.Sum(method => MultiWordEncoding.MeasureMany(method.MeasureMaxLengths())));
+        new(Widest.Sum(method => MultiWordEncoding.MeasureMany(method.GetMaxVectorLength())));
 
     /// <param name="key">The key of the job that asks for the fits.</param>
     /// <exception cref="FaultException">FA-4100: the sums would be too large.</exception>
     public static void CheckSize(int fits, int parameters, string key)
     {
-        if (parameters >= Derivatives.MaxForHessian || (long)fits * Derivatives.Measure(parameters) > MaxNumbers)
+        if (parameters >= Derivatives.MaxForHessian || (long)fits * Derivatives.GetLength(parameters) > MaxNumbers)
             throw SettingFault.Refuse(AnalysisFaults.TableTooLarge, key,
                 $"The job needs {fits} fits of {parameters} coefficients at once.", "Use fewer terms, or fewer fits.");
     }
@@ -51,11 +51,11 @@ internal sealed class ParallelFitStage(
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         Fit[] fits = [.. Read(state)];
-        var at = 0;
-        foreach (var (k, question) in Ask(state).Index().Where(one => one.Item is not null))
+        var index = 0;
+        foreach (var (k, question) in Ask(state).Index().Where(item => item.Item is not null))
         {
-            fits[k] = question!.Step.Update(MultiWordEncoding.Read(sum.Totals.AsSpan(at, question.Length)));
-            at += question.Length;
+            fits[k] = question!.Step.Update(MultiWordEncoding.Read(sum.Totals.AsSpan(index, question.Length)));
+            index += question.Length;
         }
         var others = state.Find<SeveralFits>()?.ByName ?? ImmutableSortedDictionary<string, Fit[]>.Empty;
         return state.With(new SeveralFits(others.WithComparers(StringComparer.Ordinal).SetItem(name, fits)));

@@ -53,10 +53,10 @@ internal sealed class PartialLikelihood(PatientTable patients, int[] rows, bool 
             for (var k = 0; k < Features; k++)
             {
                 var means = stratum.AverageRiskSets(k);
-                var observed = sets.AverageOwnTie(means);
+                var observed = sets.AverageWithinTies(means);
                 var expected = sets.SumEventsAtRisk([.. means.Zip(stratum.Hazards, (mean, hazard) => mean * hazard)]);
                 foreach (var (i, row) in sets.Rows.Index())
-                    scores[patients.UnitOf(row)][k] += stratum.ComputeResidual(i) * patients.Row(row)[k]
+                    scores[patients.GetUnit(row)][k] += stratum.ComputeResidual(i) * patients.Row(row)[k]
                         - risks[i] * expected[i] + stratum.RowWeights[i] * observed[i];
             }
         }
@@ -89,9 +89,9 @@ internal sealed class PartialLikelihood(PatientTable patients, int[] rows, bool 
         // An input that varies within no risk set must have a variance of exactly 0, so that a fit can name it.
         for (var k = 0; k < Features; k++)
         {
-            var at = length == Features ? k : PackedSymmetricMatrix.RowStart(Features, k);
-            if (Math.Abs(sum[at]) < Rounding * squares[at])
-                sum[at] = 0;
+            var index = length == Features ? k : PackedSymmetricMatrix.RowStart(Features, k);
+            if (Math.Abs(sum[index]) < Rounding * squares[index])
+                sum[index] = 0;
         }
         return sum;
     }
@@ -106,8 +106,8 @@ internal sealed class PartialLikelihood(PatientTable patients, int[] rows, bool 
             Patients = patients;
             Sets = sets;
             RowWeights = Array.ConvertAll(sets.Rows, patients.GetWeight);
-            var linearPredictors = Array.ConvertAll(sets.Rows, row => patients.Score(row, parameters));
-            Likelihood = sets.Weigh(linearPredictors, patients.Weights is null ? null : RowWeights);
+            var linearPredictors = Array.ConvertAll(sets.Rows, row => patients.ComputeLinearPredictor(row, parameters));
+            Likelihood = sets.ComputePartialLikelihood(linearPredictors, patients.Weights is null ? null : RowWeights);
             for (var i = 0; byTime is not null && i < RowWeights.Length; i++)
                 RowWeights[i] *= byTime(patients.Outcomes.Times[sets.Rows[i]]);
             EventWeights = sets.AverageTiedRows(RowWeights);

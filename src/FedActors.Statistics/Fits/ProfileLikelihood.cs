@@ -23,16 +23,16 @@ internal abstract record ProfileLikelihood(int Columns) : Likelihood(Columns, In
 
     private const double RoundingError = 1e-12;
 
-    public sealed override int Parameters => Shared.Length;
+    public sealed override int Parameters => SharedParameters.Length;
 
     /// <summary>The model of one hospital. Its first column is 1, and the other ones follow.</summary>
-    protected abstract RowLikelihood Whole { get; }
+    protected abstract RowLikelihood FullLikelihood { get; }
 
-    /// <summary>The places of this model's parameters among those of <see cref="Whole"/>.</summary>
-    protected abstract int[] Shared { get; }
+    /// <summary>The places of this model's parameters among those of <see cref="FullLikelihood"/>.</summary>
+    protected abstract int[] SharedParameters { get; }
 
     /// <summary>The places of the hospital's own parameters. Any further parameter stays 0.</summary>
-    protected abstract int[] Own { get; }
+    protected abstract int[] LocalParameters { get; }
 
     // With centred columns, one that does not vary here becomes exactly 0.
     public sealed override PatientTable Profile(PatientTable rows, double[] point)
@@ -59,7 +59,7 @@ internal abstract record ProfileLikelihood(int Columns) : Likelihood(Columns, In
         var (_, sums) = FitOwn(rows, point);
         var shares = ListShares(sums);
         var hessian = new List<double>();
-        foreach (var (k, first) in Shared.Index())
+        foreach (var (k, first) in SharedParameters.Index())
         {
             var row = Reduce([.. sums.Gradient.Select((_, second) => sums.ReadCurvature(first, second))], shares);
             hessian.AddRange(row[k..]);
@@ -71,14 +71,14 @@ internal abstract record ProfileLikelihood(int Columns) : Likelihood(Columns, In
     {
         var (whole, sums) = FitOwn(rows, point);
         var shares = ListShares(sums);
-        return Whole.ListScores(rows, whole).Select(score => Reduce(score, shares));
+        return FullLikelihood.ListScores(rows, whole).Select(score => Reduce(score, shares));
     }
 
-    public sealed override int CountOwnParameters() => Whole.Parameters - Parameters;
+    public sealed override int CountExtraParameters() => FullLikelihood.Parameters - Parameters;
 
-    public sealed override int MeasureDiagnostics() => 1;
+    public sealed override int GetDiagnosticsLength() => 1;
 
-    public sealed override double[] SumDiagnostics(PatientTable rows, PatientTable prepared, Fit fit) => [Own.Length];
+    public sealed override double[] SumDiagnostics(PatientTable rows, PatientTable prepared, Fit fit) => [LocalParameters.Length];
 
     public sealed override double CountProfiled(FinalSums final) => final.Diagnostics[0];
 
@@ -87,21 +87,21 @@ internal abstract record ProfileLikelihood(int Columns) : Likelihood(Columns, In
     {
         var own = Factorise(sums);
         return Array.ConvertAll(
-            Shared, shared => own.Solve([.. sums.Gradient.Select((_, k) => sums.ReadCurvature(k, shared))]));
+            SharedParameters, shared => own.Solve([.. sums.Gradient.Select((_, k) => sums.ReadCurvature(k, shared))]));
     }
 
     private double[] Reduce(double[] derivatives, double[][] shares) =>
-        [.. Shared.Zip(shares, (index, share) => derivatives[index] - DeterministicSum.Dot(share, derivatives))];
+        [.. SharedParameters.Zip(shares, (index, share) => derivatives[index] - DeterministicSum.Dot(share, derivatives))];
 
-    private Cholesky Factorise(Derivatives sums) => new(sums.ReadCurvature, Own, RoundingError);
+    private Cholesky Factorise(Derivatives sums) => new(sums.ReadCurvature, LocalParameters, RoundingError);
 
     // Newton's method. A step that raises the loss is halved.
     private Fitted FitOwn(PatientTable rows, double[] point)
     {
-        var start = new double[Whole.Parameters];
-        foreach (var (k, index) in Shared.Index())
+        var start = new double[FullLikelihood.Parameters];
+        foreach (var (k, index) in SharedParameters.Index())
             start[index] = point[k];
-        var best = new Fitted(start, Whole.Differentiate(rows, start));
+        var best = new Fitted(start, FullLikelihood.Differentiate(rows, start));
         var share = 1.0;
         for (var k = 0; k < MaxSteps && double.IsFinite(best.Sums.Loss); k++)
         {
@@ -110,7 +110,7 @@ internal abstract record ProfileLikelihood(int Columns) : Likelihood(Columns, In
                 break;
             var factor = share * Math.Min(1, MaxStep / step.Max(Math.Abs));
             double[] moved = [.. best.Point.Zip(step, (value, change) => value - factor * change)];
-            var next = new Fitted(moved, Whole.Differentiate(rows, moved));
+            var next = new Fitted(moved, FullLikelihood.Differentiate(rows, moved));
             var isBetter = next.Sums.Loss <= best.Sums.Loss * (1 + RoundingError);
             best = isBetter ? next : best;
             share = isBetter ? 1 : share / 2;

@@ -63,7 +63,7 @@ internal sealed class RiskSets
     /// <summary>Computes the partial likelihood.</summary>
     /// <param name="linearPredictors">For each row: the log of its relative hazard.</param>
     /// <param name="weights">For each row: how often it counts; null for once.</param>
-    public CoxLoss Weigh(double[] linearPredictors, double[]? weights = null)
+    public CoxLoss ComputePartialLikelihood(double[] linearPredictors, double[]? weights = null)
     {
         var largest = TensorPrimitives.Max<double>(linearPredictors);
         var risks = Array.ConvertAll(linearPredictors, linearPredictor => Math.Exp(linearPredictor - largest));
@@ -137,7 +137,7 @@ internal sealed class RiskSets
     }
 
     /// <summary>For each row with an event: the mean over the events at its time. 0 for a censored row.</summary>
-    public double[] AverageOwnTie(double[] eventValues)
+    public double[] AverageWithinTies(double[] eventValues)
     {
         var means = new double[Rows.Length];
         foreach (var (first, end) in _ties)
@@ -152,7 +152,7 @@ internal sealed class RiskSets
     /// <summary>For each event: the mean over the rows that have an event at its time.</summary>
     public double[] AverageTiedRows(double[] rowValues)
     {
-        var means = AverageOwnTie([.. _events.Select(index => rowValues[index])]);
+        var means = AverageWithinTies([.. _events.Select(index => rowValues[index])]);
         return [.. _events.Select(position => means[position])];
     }
 

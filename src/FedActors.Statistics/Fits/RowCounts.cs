@@ -21,7 +21,7 @@ public sealed record RowCounts(double Patients, double Overlapping, double Recur
         var recurring = 0;
         for (var unit = 0; unit < patients.Units; unit++)
         {
-            var (first, count) = patients.RowsOf(unit);
+            var (first, count) = patients.GetRowRange(unit);
             if (count == 1)
                 continue;
             if (outcomes.Kind == OutcomeKind.Survival && outcomes.Labels.Slice(first, count).Count(1.0) > 1)

@@ -9,7 +9,7 @@ public abstract record RowLikelihood(int Columns, InterceptKind Intercept) : Lik
     public override Derivatives Differentiate(PatientTable rows, double[] point)
     {
         var gradient = new double[Parameters];
-        var hessian = new double[Derivatives.MeasureHessian(Parameters)];
+        var hessian = new double[Derivatives.GetHessianLength(Parameters)];
         var loss = 0.0;
         for (var row = 0; row < rows.Rows; row++)
             loss += AddRow(rows, row, point, gradient, hessian);
@@ -22,7 +22,7 @@ public abstract record RowLikelihood(int Columns, InterceptKind Intercept) : Lik
         for (var unit = 0; unit < rows.Units; unit++)
         {
             var score = new double[Parameters];
-            var (first, count) = rows.RowsOf(unit);
+            var (first, count) = rows.GetRowRange(unit);
             for (var row = first; row < first + count; row++)
                 AddRow(rows, row, point, score, unusedDiagonal);
             yield return score;

@@ -26,14 +26,14 @@ internal static class Tripwire
 
     /// <summary>For a model with one linear predictor, in which a larger one means a larger outcome or an earlier
     /// event.</summary>
-    /// <param name="parameters">As <see cref="PatientTable.Score"/> takes them.</param>
+    /// <param name="parameters">As <see cref="PatientTable.ComputeLinearPredictor"/> takes them.</param>
     /// <exception cref="ManipulatedFitException">The patients contradict the parameters.</exception>
     public static void Check(PatientTable rows, double[] parameters)
     {
         // The rows of the pairs lie all over the matrix. Reading all rows in their order is faster.
         var linearPredictors = new double[rows.Rows];
         for (var row = 0; row < linearPredictors.Length; row++)
-            linearPredictors[row] = rows.Score(row, parameters);
+            linearPredictors[row] = rows.ComputeLinearPredictor(row, parameters);
         Check(rows, pair =>
         {
             var gap = linearPredictors[pair.Lower] - linearPredictors[pair.Higher];

@@ -64,7 +64,7 @@ public sealed class FormulaModel
     public List<Coefficient> ListCoefficients(Design design)
     {
         var columns =
-            design.Columns.Select(one => new Coefficient(one.Name, Labels.Name(one, design), one.Term)).ToList();
+            design.Columns.Select(column => new Coefficient(column.Name, Labels.Name(column, design), column.Term)).ToList();
         var coefficients = new List<Coefficient>();
         foreach (var coefficient in Spec.ListCoefficients(design, columns, Labels))
         {
@@ -75,18 +75,18 @@ public sealed class FormulaModel
     }
 
     /// <summary>The result with the formula, and with the labels of its outcome, terms and coefficients.</summary>
-    public JobResult AddNames(JobResult result, Design design)
+    public JobResult WithLabels(JobResult result, Design design)
     {
         var coefficients = ListCoefficients(design);
         result = result with { Formula = Formula.Text, Ratio = Spec.Ratio };
-        result = result.AddLabel(ResultRoles.Outcome, Spec.NameOutcome(design, Labels))
+        result = result.AddLabel(ResultRoles.Outcome, Spec.GetOutcomeLabel(design, Labels))
             .AddLabel(ResultRoles.Family, Spec.PredictsRisks ? ResultRoles.Risk : "");
-        result = AddLead(result, coefficients);
+        result = WithLeadCoefficient(result, coefficients);
         foreach (var coefficient in coefficients)
             result = result.AddLabel(coefficient.Name, coefficient.Label);
         foreach (var term in Formula.Terms)
             result = result.AddLabel(term.Name, Labels.Name(term));
-        string[] baselines = [.. coefficients.Where(one => !Formula.Terms.Contains(one.Term!)).Select(one => one.Name)];
+        string[] baselines = [.. coefficients.Where(item => !Formula.Terms.Contains(item.Term!)).Select(item => item.Name)];
         return baselines is [] or [DesignColumn.Intercept] ? result : result.With(ResultRoles.Baselines, baselines);
     }
 
@@ -96,8 +96,8 @@ public sealed class FormulaModel
     {
         foreach (var sentence in Spec.DescribeOutcome())
             yield return sentence;
-        var references = Formula.Variables.Where(one => one.Value.Kind == ValueKind.Category)
-            .Select(one => $"{Labels.Name(one.Value)} = {Labels.NameLevel(one.Value, getLevels(one)[0])}").ToList();
+        var references = Formula.Variables.Where(item => item.Value.Kind == ValueKind.Category)
+            .Select(item => $"{Labels.GetLabel(item.Value)} = {Labels.GetLevelLabel(item.Value, getLevels(item)[0])}").ToList();
         if (references.Count > 0)
             yield return $"The reference categories are {string.Join(", ", references)}.";
         if (Formula.Variables.Any(variable => variable.Spline is not null))
@@ -140,14 +140,14 @@ public sealed class FormulaModel
             && cached.Weights.AsSpan().SequenceEqual(weights);
         if (isCached)
             return cached!.Table;
-        var table = TabulateOnce(design, records, weights);
+        var table = TabulateUncached(design, records, weights);
         _tableCache.AddOrUpdate(records, new Tabulated(table, weights));
         return table;
     }
 
     /// <summary>As <see cref="Tabulate"/>, but without caching.</summary>
     /// <remarks>Any <paramref name="labels"/> take the place of the records' own outcomes.</remarks>
-    public PatientTable TabulateOnce(
+    public PatientTable TabulateUncached(
         Design design, PatientRecords records, double[]? weights, double[]? labels = null) =>
         Spec.Expand(Evaluate(design, records, weights, assigned: null, labels), records, design, Errors);
 
@@ -175,11 +175,11 @@ public sealed class FormulaModel
 
     // Marks the first coefficient that can be interpreted alone: a main effect that is no spline, and whose columns no
     // other variable reads.
-    private JobResult AddLead(JobResult result, List<Coefficient> coefficients)
+    private JobResult WithLeadCoefficient(JobResult result, List<Coefficient> coefficients)
     {
         var columns = Formula.Variables.SelectMany(variable => variable.Value.Columns).ToList();
         var lead = coefficients.Find(
-            one => Formula.Terms.Contains(one.Term!) && one.Term!.Variables is [{ Spline: null } only]
+            coefficient => Formula.Terms.Contains(coefficient.Term!) && coefficient.Term!.Variables is [{ Spline: null } only]
             && only.Value.Columns.All(name => columns.Count(other => other == name) == 1));
         if (lead is null)
             return result;

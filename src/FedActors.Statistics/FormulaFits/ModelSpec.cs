@@ -81,7 +81,7 @@ public abstract class ModelSpec(Formula formula)
     public virtual Expression? Event => Survival?.Event ?? (Outcome.IsYesOrNo ? Outcome : null);
 
     /// <summary>The event of a survival model, and the outcome of any other.</summary>
-    public Variable EventOrOutcome => field ??= new Variable(NameEvent() ?? Outcome);
+    public Variable EventOrOutcome => field ??= new Variable(CreateEventIndicator() ?? Outcome);
 
     protected Formula Formula => formula;
 
@@ -101,7 +101,7 @@ public abstract class ModelSpec(Formula formula)
             selection.Need(key, Survival);
             return;
         }
-        selection.Need(key, Outcome);
+        selection.Require(key, Outcome);
         selection.Count(new Grouping(key, new Variable(Outcome))
         {
             Role = IsMain ? GroupRole.Outcome : GroupRole.Term,
@@ -130,10 +130,10 @@ public abstract class ModelSpec(Formula formula)
         rows;
 
     /// <summary>The parts of the job that follow the count of the patients.</summary>
-    public virtual IEnumerable<IAnalysis> ListPartsBefore(FormulaFit main) => [];
+    public virtual IEnumerable<IAnalysis> ListStagesBeforeFit(FormulaFit main) => [];
 
     /// <summary>The parts of the job that follow the fit.</summary>
-    public virtual IEnumerable<IAnalysis> ListPartsAfter(FormulaFit main) => [];
+    public virtual IEnumerable<IAnalysis> ListStagesAfterFit(FormulaFit main) => [];
 
     /// <summary>In the order of the result.</summary>
     /// <param name="columns">One for each column of the design.</param>
@@ -141,10 +141,10 @@ public abstract class ModelSpec(Formula formula)
         columns;
 
     /// <summary>The label of the outcome, which tells the reader what a ratio above 1 means.</summary>
-    public virtual string NameOutcome(Design design, Labels labels) => labels.NameEvent(Outcome);
+    public virtual string GetOutcomeLabel(Design design, Labels labels) => labels.GetEventLabel(Outcome);
 
     /// <summary>The <see cref="Title"/>, if the fit has not ended with a simpler model.</summary>
-    public virtual string NameFitted(FinishedFit finished) => Title;
+    public virtual string GetFittedModelTitle(FinishedFit finished) => Title;
 
     /// <summary>Sentences about the model, for the methods of an exact fit.</summary>
     public virtual IEnumerable<string> Describe(Design design)
@@ -185,6 +185,6 @@ public abstract class ModelSpec(Formula formula)
         yield return new StatisticRow("aic", 2 * (estimates.Rank + furtherParameters - estimates.LogLikelihood));
     }
 
-    private Expression? NameEvent() =>
-        Event is null ? null : Event.Test(value => value == 1) with { Name = $"(event in {Outcome.Name})" };
+    private Expression? CreateEventIndicator() =>
+        Event is null ? null : Event.ToCondition(value => value == 1) with { Name = $"(event in {Outcome.Name})" };
 }

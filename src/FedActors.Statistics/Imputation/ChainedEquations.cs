@@ -36,7 +36,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
 
     public AnalysisLimits Limits { get; } =
         new(1 + plan.Settings.Maxit * plan.ListPredictors(FormulaModel.ListAllLevels)
-        .Take(plan.Targets.Length).Sum(one => one.Classes.IsEmpty ? 1 : MaxCategoricalIterations))
+        .Take(plan.Targets.Length).Sum(predictor => predictor.Classes.IsEmpty ? 1 : MaxCategoricalIterations))
     {
         Sums = [FitQuestion.Sums],
         Work = [$"imputes missing values {plan.Settings.M} times, and these values stay at the hospital"],
@@ -56,12 +56,12 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
     private int Imputations => plan.Settings.M;
 
     /// <summary>The patients who lack each of the plan's targets.</summary>
-    public double[] CountMissing(AnalysisState state) => main.Cohort.Read(state).Further;
+    public double[] CountMissing(AnalysisState state) => main.Cohort.Read(state).AdditionalCounts;
 
     /// <summary>The column of each draw, in order.</summary>
-    public int[] Schedule(AnalysisState state)
+    public int[] GetDrawSchedule(AnalysisState state)
     {
-        int[] cycle = [.. CountMissing(state).Index().Where(one => one.Item > 0).Select(one => one.Index)];
+        int[] cycle = [.. CountMissing(state).Index().Where(item => item.Item > 0).Select(item => item.Index)];
         return [.. Enumerable.Repeat(cycle, cycle.Length > 1 ? plan.Settings.Maxit : 1).SelectMany(columns => columns)];
     }
 
@@ -78,12 +78,12 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
     {
         var counts = main.Cohort.Read(before);
         var predictors = plan.ListPredictors(counts.ListLevels);
-        foreach (var (column, missing) in CountMissing(before).Index().Where(one => one.Item > 0))
+        foreach (var (column, missing) in CountMissing(before).Index().Where(item => item.Item > 0))
         {
             var observedPatients = counts.Used - missing;
             if (observedPatients == 0 || predictors[column].Width == 0)
                 throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "mice",
-                    $"'{plan.Name(column)}' has at most one value, so nothing can predict its missing values.",
+                    $"'{plan.GetTargetName(column)}' has at most one value, so nothing can predict its missing values.",
                     "Leave it out of the job.");
             EventsPerVariableRule.Check(
                 ImputationModels.CountParameters(predictors, column), observedPatients, patientsPerCoefficient,
@@ -96,7 +96,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
     {
         if (state.Find<Chains>() is not { } chains)
             return CreateMomentsStep(state);
-        if (Schedule(state).Skip(chains.Draws.Length).ToList() is not [var column, ..])
+        if (GetDrawSchedule(state).Skip(chains.Draws.Length).ToList() is not [var column, ..])
             return null;
         var question =
             TableQuestion.AskForReals(Imputations * Measure(ReadModels(state), column), (patients, cancellationToken) =>
@@ -110,7 +110,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
         var totals = MultiWordEncoding.Read(sum.Totals.AsSpan());
         if (state.Find<Chains>() is not { } chains)
             return state.With(new Chains(RequireFinite(totals), Draws: [], Searches: [], Aliased: []));
-        var column = Schedule(state)[chains.Draws.Length];
+        var column = GetDrawSchedule(state)[chains.Draws.Length];
         var models = ReadModels(state);
         var parts = totals?.Chunk(Measure(models, column)).ToArray();
         var observedPatients = main.Cohort.Read(state).Used - CountMissing(state)[column];
@@ -124,10 +124,10 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
 
     public JobResult Finish(AnalysisState state, JobResult result) => result;
 
-    private static T RequireFinite<T>(T? totals) where T : class => totals ?? throw Minimiser.RefuseScale("large");
+    private static T RequireFinite<T>(T? totals) where T : class => totals ?? throw Minimiser.CreateScaleFault("large");
 
     private static int Measure(ImputationModels models, int column) => models.FindLikelihood(column) is { } likelihood
-        ? Derivatives.Measure(likelihood.Parameters)
+        ? Derivatives.GetLength(likelihood.Parameters)
         : PackedSymmetricMatrix.Length(models.CountInputs(column) + 1);
 
     // Each cycle begins where the last one has ended.
@@ -177,12 +177,12 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
                     .Scatter(random.DrawNormals(size));
                 return [.. search.Propose().Zip(errors, (estimate, error) => estimate + error)];
             });
-            return chains.Add(new Draw(column, [.. parameters]), Array.Exists(searches, one => one.Aliased.Length > 0));
+            return chains.Add(new Draw(column, [.. parameters]), Array.Exists(searches, state => state.Aliased.Length > 0));
         }
         if (searches[0].Sums < MaxCategoricalIterations)
             return chains with { Searches = searches };
         throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "mice",
-            $"The model that imputes '{plan.Name(column)}' has not converged.",
+            $"The model that imputes '{plan.GetTargetName(column)}' has not converged.",
             "Look for extreme values in the other columns. Or add this column to the list mice.complete.");
     }
 
@@ -207,20 +207,20 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
         cancellationToken.ThrowIfCancellationRequested();
         var chains = state.Find<Chains>()!;
         var models = ReadModels(state);
-        var observedRows = GetCompletedRecords(state, patients).ListKnown(chains.Draws, imputation, column);
+        var observedRows = GetCompletedRecords(state, patients).TabulateObserved(chains.Draws, imputation, column);
         if (models.FindLikelihood(column) is not { } likelihood)
         {
             var rows = Enumerable.Range(0, observedRows.Rows)
                 .Select(
                     double[] (row) => [.. observedRows.Row(row), models.Standardise(column, observedRows.Labels[row])]);
             var products = OuterProducts.Sum(rows, observedRows.Features + 1);
-            if (plan.HasOwnIntercepts)
+            if (plan.HasHospitalIntercepts)
                 HospitalIntercepts.Profile(products, observedRows.Features + 1);
             return products;
         }
         var point = FindSearch(chains, column, imputation, likelihood.Parameters).Propose();
-        likelihood.Judge(observedRows, point);
-        if (plan.HasOwnIntercepts)
+        likelihood.CheckForManipulation(observedRows, point);
+        if (plan.HasHospitalIntercepts)
             return HospitalIntercepts.Profile(likelihood, observedRows, point).ToNumbers();
         return likelihood.Differentiate(observedRows, point).ToNumbers();
     }

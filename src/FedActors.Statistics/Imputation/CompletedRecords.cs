@@ -51,7 +51,7 @@ internal sealed class CompletedRecords
         var requiredColumns = plan.ListColumns(
             [.. plan.Model.Formula.Inputs, .. plan.Model.Survival?.Values ?? [plan.Model.Outcome]]);
         _completeColumns = [.. requiredColumns.Except(plan.Imputed)
-            .Select(column => (column, Expression.Read(column).Evaluate(records)))];
+            .Select(column => (column, Expression.FromColumn(column).Evaluate(records)))];
     }
 
     private IEnumerable<int> RecordIndices => Enumerable.Range(0, _observed[0].Length);
@@ -59,11 +59,11 @@ internal sealed class CompletedRecords
     /// <summary>The patients who have a column, as rows of that column's model.</summary>
     /// <param name="draws">All so far, in order.</param>
     /// <exception cref="ManipulatedFitException">The patients contradict a draw.</exception>
-    public PatientTable ListKnown(ImmutableArray<Draw> draws, int imputation, int column) =>
+    public PatientTable TabulateObserved(ImmutableArray<Draw> draws, int imputation, int column) =>
         ListKnown(Read(draws, imputation), column);
 
     /// <summary>All patients, with the values of one imputation.</summary>
-    /// <inheritdoc cref="ListKnown(ImmutableArray{Draw}, int, int)" path="/param|/exception"/>
+    /// <inheritdoc cref="TabulateObserved(ImmutableArray{Draw}, int, int)" path="/param|/exception"/>
     public Completed Complete(ImmutableArray<Draw> draws, int imputation)
     {
         var values = Read(draws, imputation);
@@ -143,9 +143,9 @@ internal sealed class CompletedRecords
         int column, PatientTable observedRows, double[] parameters, SplitMix64 random)
     {
         _models.Judge(column, observedRows, parameters);
-        if (_plan.HasOwnIntercepts)
+        if (_plan.HasHospitalIntercepts)
             parameters = HospitalIntercepts.DrawShift(_models, column, observedRows, parameters, random);
-        if (!_plan.IsMatched(column))
+        if (!_plan.UsesPredictiveMeanMatching(column))
             return inputs => _models.Impute(column, inputs, parameters, random);
         if (observedRows.Rows >= MatchingDonors.Min)
             return new MatchingDonors(observedRows, parameters, random).Match;
@@ -199,12 +199,12 @@ internal sealed class CompletedRecords
         {
             var declared = plan.Imputed[column];
             var formula = plan.Model.Formula;
-            Readers = [.. formula.Variables.Where(one => one.Value.Columns.Contains(declared.Name))];
+            Readers = [.. formula.Variables.Where(variable => variable.Value.Columns.Contains(declared.Name))];
             _observed = plan.Targets[column].Evaluate(records);
             _scale = plan.FindScale(column);
             // A term that compares or cuts a number gets a value that the column can have. Like R's mice, we cut no
             // value at the column's range, because that would add a bias.
-            if (!Readers.TrueForAll(one => InvertibleTransform.IsSmooth(one.Value, formula.Binder)))
+            if (!Readers.TrueForAll(variable => InvertibleTransform.IsSmooth(variable.Value, formula.Binder)))
                 _step = declared.Step;
         }
 

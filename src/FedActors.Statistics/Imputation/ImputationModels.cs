@@ -52,7 +52,7 @@ internal sealed class ImputationModels(List<Predictor> predictors, double[] mome
     {
         var inputs = new double[CountInputs(column)];
         inputs[0] = 1;
-        var at = 1;
+        var position = 1;
         for (var k = 0; k < predictors.Count; k++)
         {
             if (k == column)
@@ -60,10 +60,10 @@ internal sealed class ImputationModels(List<Predictor> predictors, double[] mome
             var value = values[k][record];
             var classes = predictors[k].Classes;
             if (classes.IsEmpty && !double.IsNaN(value))
-                inputs[at] = Standardise(k, value);
+                inputs[position] = Standardise(k, value);
             else if (!double.IsNaN(value) && classes.IndexOf((int)value) is > 0 and var index)
-                inputs[at + index - 1] = 1;
-            at += predictors[k].Width;
+                inputs[position + index - 1] = 1;
+            position += predictors[k].Width;
         }
         return inputs;
     }
@@ -84,7 +84,7 @@ internal sealed class ImputationModels(List<Predictor> predictors, double[] mome
     {
         if (FindLikelihood(column) is { } likelihood)
         {
-            likelihood.Judge(known, parameters);
+            likelihood.CheckForManipulation(known, parameters);
             return;
         }
         // A draw with small errors is steep: a cut of the imputed number would divide the patients sharply.

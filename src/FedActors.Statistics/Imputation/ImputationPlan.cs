@@ -35,15 +35,15 @@ internal sealed class ImputationPlan
         Model = model;
         Settings = settings;
         var formula = model.Formula;
-        List<Expression> terms = [.. formula.Variables.Select(one => one.Value)];
+        List<Expression> terms = [.. formula.Variables.Select(variable => variable.Value)];
         List<Expression> auxiliary = [.. Bind(settings.Auxiliary, "auxiliary")];
-        List<Expression> fixedValues = [.. formula.Offsets, .. formula.Strata.Select(one => one.Value)];
+        List<Expression> fixedValues = [.. formula.Offsets, .. formula.Strata.Select(variable => variable.Value)];
         var outcomeColumns = ListColumns(model.Survival?.Values ?? [model.Outcome]);
         var inputColumns = ListColumns(terms.Concat(auxiliary));
         var complete = ListColumns(Bind(settings.Complete, "complete"));
         if (IsOriginalJob && complete.Except(inputColumns).Except(outcomeColumns).FirstOrDefault() is { } unused)
             throw SettingFault.Forbid($"{Key}.complete", $"neither the formula nor auxiliary reads '{unused.Name}'");
-        inputColumns.RemoveAll(column => Changes.LeavesOut(Key, Expression.Read(column).Name));
+        inputColumns.RemoveAll(column => Changes.LeavesOut(Key, Expression.FromColumn(column).Name));
         // A column of the outcome would only repeat it. The exception is a change score, whose baseline is a predictor.
         if (model.Survival is not null || outcomeColumns.Count == 1)
             inputColumns.RemoveAll(outcomeColumns.Contains);
@@ -54,9 +54,9 @@ internal sealed class ImputationPlan
         ImputesOutcome = auxiliary.Count > 0 && optional.Count > 0 && model.Survival is null
             && !Changes.LeavesOut(Key, model.Outcome.Name);
         Imputed = [.. inputColumns.Except(required).Except(ImputesOutcome ? [] : outcomeColumns)];
-        Targets = [.. Imputed.Select(Expression.Read), .. ImputesOutcome ? [model.Outcome] : (Expression[])[]];
+        Targets = [.. Imputed.Select(Expression.FromColumn), .. ImputesOutcome ? [model.Outcome] : (Expression[])[]];
         Optional = ImputesOutcome ? [.. Imputed.Union(optional)] : Imputed;
-        var fixedPredictors = fixedValues.Concat(inputColumns.Except(Imputed).Select(Expression.Read))
+        var fixedPredictors = fixedValues.Concat(inputColumns.Except(Imputed).Select(Expression.FromColumn))
             .Prepend(model.Outcome);
         _fixedPredictors = [.. fixedPredictors.DistinctBy(value => value.Name).Skip(ImputesOutcome ? 1 : 0)];
         _fixedPredictors.RemoveAll(value => Changes.LeavesOut(Key, value.Name));
@@ -82,7 +82,7 @@ internal sealed class ImputationPlan
 
     /// <summary>Whether the imputation models have <see cref="HospitalIntercepts"/>, because the analysis compares
     /// patients only within their hospital. The term <c>hospital</c> is a predictor like any other.</summary>
-    public bool HasOwnIntercepts =>
+    public bool HasHospitalIntercepts =>
         Model.Formula.HasHospitalStrata || Model.Spec.Intercept == InterceptKind.EachHospital;
 
     private IEnumerable<Expression> Values => Targets.Concat(_fixedPredictors);
@@ -103,7 +103,7 @@ internal sealed class ImputationPlan
         var plan = new ImputationPlan(model, settings);
         if (plan.Targets.IsEmpty && plan.IsOriginalJob && settings.Complete.IsEmpty)
             throw SettingFault.Forbid(Key, "the formula has no column to impute");
-        if (model.Formula.Variables.FirstOrDefault(variable => plan.FillsMissing(variable.Value)) is { } filling)
+        if (model.Formula.Variables.FirstOrDefault(variable => plan.ReplacesMissingValues(variable.Value)) is { } filling)
             throw SettingFault.Forbid(
                 Key, $"'{filling.Name}' gives missing values a value of its own, as is.na() does");
         return plan;
@@ -114,11 +114,11 @@ internal sealed class ImputationPlan
 
     /// <summary>Whether <see cref="MatchingDonors"/> give the values of a target. An outcome such as a count must be a
     /// value that its family allows.</summary>
-    public bool IsMatched(int target) =>
+    public bool UsesPredictiveMeanMatching(int target) =>
         IsOutcome(target) && !HasOutcomeClasses && Model.WidestMethod.Likelihood is not LeastSquares;
 
     /// <summary>The name of a target in a result.</summary>
-    public string Name(int target) => Targets[target].Column?.Name ?? Targets[target].Name;
+    public string GetTargetName(int target) => Targets[target].Column?.Name ?? Targets[target].Name;
 
     /// <summary>The scale on which a target is drawn; null if it is drawn as it is.</summary>
     public InvertibleTransform? FindScale(int target) => _scales.GetValueOrDefault(Targets[target].Name);
@@ -131,7 +131,7 @@ internal sealed class ImputationPlan
     /// <summary>The sums of the imputation models tell the values of each predictor apart.</summary>
     public void AddTo(Selection selection)
     {
-        selection.Need(Key, Values.Concat(Values.Select(Rescale)));
+        selection.Require(Key, Values.Concat(Values.Select(Rescale)));
         selection.Partial.AddRange(Targets);
         foreach (var value in Values)
         {
@@ -140,7 +140,7 @@ internal sealed class ImputationPlan
                 Consequence = $"So job.{Key} neither imputes '{value.Name}', nor predicts from it.",
             };
             // Only a level of the model itself loses its patients: no stratum, auxiliary column or joined level.
-            if (Model.Formula.Terms.SelectMany(term => term.Variables).Any(one => one.Name == value.Name))
+            if (Model.Formula.Terms.SelectMany(term => term.Variables).Any(variable => variable.Name == value.Name))
                 selection.CountPredictor(grouping, Changes);
             else
                 selection.Count(grouping);
@@ -155,7 +155,7 @@ internal sealed class ImputationPlan
         var predictors = Values.Select(Describe).ToList();
         if (Model.Survival is { } outcome)
             predictors.Add(new Predictor(
-                records => EstimateHazards(outcome.Time.Evaluate(records), outcome.Event.Evaluate(records)), []));
+                records => EstimateCumulativeHazards(outcome.Time.Evaluate(records), outcome.Event.Evaluate(records)), []));
         return predictors;
 
         Predictor Describe(Expression value) => value switch
@@ -169,12 +169,12 @@ internal sealed class ImputationPlan
 
     /// <summary>The Nelson-Aalen estimate at each patient's time. With the event, it stands for the outcome of a Cox
     /// model (White, Royston, Stat. Med. 2009;28:1982).</summary>
-    public static double[] EstimateHazards(double[] times, double[] events)
+    public static double[] EstimateCumulativeHazards(double[] times, double[] events)
     {
         var hazards = new Dictionary<double, double>();
         var sum = 0.0;
         var atRisk = times.Length;
-        foreach (var tie in times.Zip(events).GroupBy(one => one.First, one => one.Second).OrderBy(tie => tie.Key))
+        foreach (var tie in times.Zip(events).GroupBy(item => item.First, item => item.Second).OrderBy(tie => tie.Key))
         {
             sum += tie.Sum() / atRisk;
             hazards[tie.Key] = sum;
@@ -192,13 +192,13 @@ internal sealed class ImputationPlan
         List<DeclaredColumn> columns, List<Expression> terms, List<Expression> auxiliary)
     {
         var scales = new Dictionary<string, InvertibleTransform>();
-        foreach (var column in columns.Select(Expression.Read).Where(one => !IsYesOrNo(one)))
+        foreach (var column in columns.Select(Expression.FromColumn).Where(expression => !IsYesOrNo(expression)))
         {
             var name = column.Columns[0];
             var readers = terms.FindAll(term => term.Columns.Contains(name));
             if (readers.Count == 0)
                 readers = auxiliary.FindAll(value => value.Columns.Contains(name));
-            var curves = readers.SelectMany(reader => InvertibleTransform.ListCurves(reader, Model.Formula.Binder));
+            var curves = readers.SelectMany(reader => InvertibleTransform.ListNonlinearTransforms(reader, Model.Formula.Binder));
             if (curves.FirstOrDefault(curve => curve.Value.Columns.Contains(name)) is { } scale)
                 scales[column.Name] = scale;
         }
@@ -208,7 +208,7 @@ internal sealed class ImputationPlan
     private Expression Rescale(Expression value) => _scales.GetValueOrDefault(value.Name)?.Value ?? value;
 
     // Whether an expression has a value although its imputed column is missing, as is.na() does.
-    private bool FillsMissing(Expression value)
+    private bool ReplacesMissingValues(Expression value)
     {
         var missing = new Table([.. value.Columns.Select(name => new Column(name, [double.NaN]))], Rows: 1);
         return Imputed.Any(column => value.Columns.Contains(column.Name)) && !double.IsNaN(value.Bind(missing)(0));

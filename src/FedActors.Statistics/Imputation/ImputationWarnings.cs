@@ -20,7 +20,7 @@ internal sealed class ImputationWarnings(
     // Bulmer ("Principles of Statistics", 1979) calls a distribution beyond this highly skewed.
     private const double MaxSkewness = 1;
 
-    private readonly double[] _missing = counts.Further;
+    private readonly double[] _missing = counts.AdditionalCounts;
 
     private List<int> Incomplete => [.. Enumerable.Range(0, _missing.Length).Where(k => _missing[k] > 0)];
 
@@ -31,7 +31,7 @@ internal sealed class ImputationWarnings(
         foreach (var text in DescribeLosses())
             result = result.Warn(ImputationFaults.NotImputed, text, missing.Distinct());
         foreach (var text in DescribeCurves().Concat(DescribeSkewness()).Concat(DescribeChains(largestShare)))
-            result = result.Warn(AnalysisFaults.AssumptionDoubtful, text, Incomplete.Select(plan.Name));
+            result = result.Warn(AnalysisFaults.AssumptionDoubtful, text, Incomplete.Select(plan.GetTargetName));
         return result;
     }
 
@@ -63,9 +63,9 @@ internal sealed class ImputationWarnings(
     {
         var formula = plan.Model.Formula;
         var incomplete = Incomplete.Where(k => !plan.IsOutcome(k)).Select(k => plan.Imputed[k].Name).ToList();
-        var columns = formula.Variables.SelectMany(one => one.Value.Columns).ToList();
+        var columns = formula.Variables.SelectMany(item => item.Value.Columns).ToList();
         var curved = formula.Terms
-            .Where(term => term.Variables.SelectMany(one => one.Value.Columns).Intersect(incomplete).Any())
+            .Where(term => term.Variables.SelectMany(item => item.Value.Columns).Intersect(incomplete).Any())
             .Where(term => term.Variables.Length > 1 || IsCurved(term.Variables[0]));
         if (curved.Select(term => term.Name).ToArray() is [_, ..] terms)
             yield return $"The imputation knows no interactions and no curves. So it weakens those of "
@@ -83,7 +83,7 @@ internal sealed class ImputationWarnings(
 
     private IEnumerable<string> DescribeSkewness()
     {
-        foreach (var target in Incomplete.Where(k => models.Predictors[k].Classes.IsEmpty && !plan.IsMatched(k)))
+        foreach (var target in Incomplete.Where(k => models.Predictors[k].Classes.IsEmpty && !plan.UsesPredictiveMeanMatching(k)))
         {
             var skewness = models.MeasureSkewness(target);
             if (Math.Abs(skewness) <= MaxSkewness)
@@ -100,10 +100,10 @@ internal sealed class ImputationWarnings(
     private IEnumerable<string> DescribeChains(double largestShare)
     {
         if (aliased.Length > 0)
-            yield return $"Among the patients who have {TruncatedList.Quote([.. aliased.Select(plan.Name)])}, a predictor "
+            yield return $"Among the patients who have {TruncatedList.Quote([.. aliased.Select(plan.GetTargetName)])}, a predictor "
                 + "never varies or repeats others. If that is not so for those with a missing value, nothing in the "
                 + "data says what it is.";
-        var donors = Incomplete.Where(plan.IsMatched).Select(k => counts.Used - _missing[k]);
+        var donors = Incomplete.Where(plan.UsesPredictiveMeanMatching).Select(k => counts.Used - _missing[k]);
         if (donors.Any(patients => patients < EnoughDonors * counts.HospitalsWithPatients))
             yield return $"The hospitals have fewer than {EnoughDonors} patients with an outcome on average. A missing "
                 + "count is that of a similar patient at the same hospital, so the imputation can weaken the effects.";

@@ -63,7 +63,7 @@ internal sealed class MultipleImputation
         var missing = _chains.CountMissing(state);
         var incomplete = Enumerable.Range(0, missing.Length).Where(target => missing[target] > 0).ToList();
         var small = result.SmallCounts;
-        var imputed = incomplete.Select(target => new ImputedRow(_plan.Name(target), small.Round(missing[target])));
+        var imputed = incomplete.Select(target => new ImputedRow(_plan.GetTargetName(target), small.Round(missing[target])));
         result = result.Add(ImputedRow.Table.Write(imputed))
             .Add(ImputationRow.Table.Write(
                 design.Columns.Zip(shares, (column, share) => new ImputationRow(column.Name, share))));
@@ -92,9 +92,9 @@ internal sealed class MultipleImputation
     // A missing value that no draw could fill makes the sum unusable, so the job ends.
     private PatientTable Tabulate(Design design, Completed completed)
     {
-        var rows = _plan.Model.TabulateOnce(design, completed.Records, weights: null, completed.Outcomes);
+        var rows = _plan.Model.TabulateUncached(design, completed.Records, weights: null, completed.Outcomes);
         var hasMissing = _plan.Model.Formula.Variables
-            .Any(one => Array.Exists(one.Value.Evaluate(completed.Records), double.IsNaN));
+            .Any(variable => Array.Exists(variable.Value.Evaluate(completed.Records), double.IsNaN));
         return hasMissing ? throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
             "The imputation found no value that the formula can use.", "job.mice",
             "Guard the term, as in log(pmax(a - b, 0.1)), or add its columns to the list mice.complete.")) : rows;
@@ -107,21 +107,21 @@ internal sealed class MultipleImputation
             yield return "No analysed patient had a missing value, so nothing was imputed.";
             yield break;
         }
-        var cycles = _chains.Schedule(state).Length / incomplete.Count;
+        var cycles = _chains.GetDrawSchedule(state).Length / incomplete.Count;
         var outcome = _plan.Model.Survival is null ? "the outcome" : "the event, each hospital's Nelson-Aalen estimate";
         var auxiliary = _plan.Settings.Auxiliary.IsEmpty ? "" : $", with {string.Join(", ", _plan.Settings.Auxiliary)}";
         yield return $"Missing values were imputed {Imputations} times by chained equations, in {cycles} "
             + $"{(cycles == 1 ? "cycle" : "cycles")}, assuming that they are missing at random. Any number had a "
             + $"Bayesian linear model, and any category a logistic one. The predictors were {outcome} and all columns "
             + $"of the formula{auxiliary}. Imputed values stayed at their hospital.";
-        if (_plan.HasOwnIntercepts)
+        if (_plan.HasHospitalIntercepts)
             yield return "In these models, each hospital had an intercept of its own, with a weak normal prior.";
         if (incomplete.Select(_plan.FindScale).OfType<InvertibleTransform>().ToList() is [_, ..] scales)
-            yield return $"We imputed on these scales: {string.Join(", ", scales.Select(one => one.Value.Name))}.";
+            yield return $"We imputed on these scales: {string.Join(", ", scales.Select(transform => transform.Value.Name))}.";
         yield return incomplete.Exists(_plan.IsOutcome)
             ? "We imputed the outcome too. Any count of events includes only observed ones."
             : "We imputed no outcome.";
-        if (incomplete.Exists(_plan.IsMatched))
+        if (incomplete.Exists(_plan.UsesPredictiveMeanMatching))
             yield return "The outcome was imputed by predictive mean matching, with donors from the same hospital. A "
                 + $"hospital with fewer than {MatchingDonors.Min} donors rounded the draws of the linear model.";
         yield return "Rubin's rules pooled the estimates. The 95 % intervals and two-sided p-values use Student's t, "

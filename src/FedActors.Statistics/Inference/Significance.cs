@@ -18,7 +18,7 @@ internal static class Significance
     public static JobResult.Term Describe(string name, double estimate, double error, double? degreesOfFreedom = null)
     {
         var z = Math.Abs(estimate / error);
-        var reach = degreesOfFreedom is null ? Interval.Reach : FindStudentsReach(degreesOfFreedom.Value);
+        var reach = degreesOfFreedom is null ? Interval.Z975 : FindStudentsReach(degreesOfFreedom.Value);
         var p = degreesOfFreedom is null
             ? 2 * StandardNormal.UpperTail(z)
             : TestF(name, z * z, 1, degreesOfFreedom.Value).P;
@@ -57,7 +57,7 @@ internal static class Significance
 
     private static double FindStudentsReach(double degreesOfFreedom)
     {
-        const double Z = Interval.Reach;
+        const double Z = Interval.Z975;
         return degreesOfFreedom > ManyDegrees
             ? Z + (Z * Z * Z + Z) / (4 * degreesOfFreedom)
             : StudentT.InvCDF(0, 1, degreesOfFreedom, 0.975);

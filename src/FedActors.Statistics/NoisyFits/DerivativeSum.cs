@@ -69,7 +69,7 @@ internal sealed class DerivativeSum(int size, RowClipNorms limits, SumShares sha
 
     /// <summary>Whether the score gets the weight of the information. That moves the target, but a step of Newton's
     /// method then does not overshoot because the information was cut.</summary>
-    public bool HasOneWeight { get; init; }
+    public bool UsesCommonClipFactor { get; init; }
 
     public int Length => _size + TriangleLength + (HasMeat ? TriangleLength : 0);
 
@@ -97,13 +97,13 @@ internal sealed class DerivativeSum(int size, RowClipNorms limits, SumShares sha
 
     private static void AddOuterProduct(ReadOnlySpan<double> direction, double factor, Span<double> triangle)
     {
-        var at = 0;
+        var index = 0;
         for (var i = 0; i < direction.Length; i++)
         {
             var scaled = factor * direction[i];
             for (var j = 0; j < i; j++)
-                triangle[at++] += OffDiagonal * scaled * direction[j];
-            triangle[at++] += scaled * direction[i];
+                triangle[index++] += OffDiagonal * scaled * direction[j];
+            triangle[index++] += scaled * direction[i];
         }
     }
 
@@ -123,7 +123,7 @@ internal sealed class DerivativeSum(int size, RowClipNorms limits, SumShares sha
         var meatLength = _meatScale * meatWeight * square;
         var remainingNorm = Math.Sqrt(1 - scoreLength * scoreLength - meatLength * meatLength);
         var informationWeight = Math.Min(scoreWeight, GetClipFactor(_informationScale * row.Trace, remainingNorm));
-        if (HasOneWeight)
+        if (UsesCommonClipFactor)
             scoreWeight = informationWeight;
 
         TensorPrimitives.MultiplyAdd(row.Score, weight * _scoreScale * scoreWeight, vector[.._size], vector[.._size]);

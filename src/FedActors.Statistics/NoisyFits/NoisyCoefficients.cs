@@ -49,7 +49,7 @@ internal sealed class NoisyCoefficients
         _values = Array.ConvertAll(contrasts, contrast => DeterministicSum.Dot(contrast, whitening.Point));
         _influences = Array.ConvertAll(contrasts, contrast => inverse.Multiply(axes.Multiply(contrast)));
         var edge = found.Information.Edge;
-        _concerns = Array.ConvertAll(_influences, one => edge * Measure(inverse.Multiply(one)) / Measure(one));
+        _concerns = Array.ConvertAll(_influences, item => edge * ComputeNorm(inverse.Multiply(item)) / ComputeNorm(item));
 
         var weighted = _ofSampling.AddToDiagonal(_ofNoise).Apply(value => 1 / value).Multiply(found.Score);
         var drift = DeterministicSum.Dot(found.Score, weighted) / model.Size;
@@ -89,7 +89,7 @@ internal sealed class NoisyCoefficients
         return ofModel.Add(excess.Apply(value => Math.Max(0, value - ExcessByChance * found.Meat.Edge)));
     }
 
-    private static double Measure(double[] vector) => Math.Sqrt(DeterministicSum.Dot(vector, vector));
+    private static double ComputeNorm(double[] vector) => Math.Sqrt(DeterministicSum.Dot(vector, vector));
 
     // The weights with which the parameters give a coefficient.
     private static double[] Unscale(NoisyModel model, ColumnScale[] scales, int coefficient)

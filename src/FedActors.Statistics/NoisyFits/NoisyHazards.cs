@@ -48,7 +48,7 @@ internal sealed class NoisyHazards(TimeGrid grid) : INoisyFamily
     public RowPart Evaluate(PatientRow row, int intercept, double predictor)
     {
         var ofInterval = Math.Exp(Math.Min(MaxLog, predictor + _logWidths[intercept]));
-        var exposure = _grid.MeasureExposure(intercept, entry: 0, row.Time) / _grid.GetWidth(intercept);
+        var exposure = _grid.ComputeExposure(intercept, entry: 0, row.Time) / _grid.GetWidth(intercept);
         var expected = Subnormals.Flush(ofInterval * exposure);
         var events = intercept == FindCell(row) ? 1 : 0;
         return new RowPart(events - expected, expected);

@@ -53,5 +53,5 @@ internal sealed record NoisyModel(NoisyCohort Cohort, INoisyFamily Family, Value
 
     /// <summary>A sum over the rows of the model.</summary>
     public SumStep Ask(string name, int length, int parts, Func<IPatientQuery> query) =>
-        Cohort.Ask(name, parts, Cohort.CreateQuestion(length, query));
+        Cohort.CreateSumStep(name, parts, Cohort.CreateQuestion(length, query));
 }

@@ -41,7 +41,7 @@ internal sealed class WarmUpNewtonSteps(NoisyModel model) : IAnalysis
         var located = before.Find<ColumnLocationScales>()!;
         var counts = located.Census;
         var offset = model.Offset is null ? 0 : located.Scales[model.Columns.Length].Centre;
-        double[] point = [.. counts.Intercepts.Select(one => one - offset), .. new double[model.Columns.Length]];
+        double[] point = [.. counts.Intercepts.Select(intercept => intercept - offset), .. new double[model.Columns.Length]];
         var shape = SymmetricMatrix.FromDiagonal([.. counts.Variances, .. model.Columns.Select(_ => counts.Variance)]);
         return before.With(new Whitening(point, shape));
     }
@@ -92,7 +92,7 @@ internal sealed class WarmUpNewtonSteps(NoisyModel model) : IAnalysis
         var limits = new RowClipNorms(RowClipNorms.Widen(needed, cheap), ChooseHeadroom(located), Meat: 0);
         return new DerivativeSum(model.Size, limits, Shares)
         {
-            HasOneWeight = state.Sums < StepsWithOneWeight,
+            UsesCommonClipFactor = state.Sums < StepsWithOneWeight,
         };
     }
 

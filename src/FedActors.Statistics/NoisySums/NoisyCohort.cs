@@ -18,7 +18,7 @@ namespace FedActors.Statistics.NoisySums;
 public delegate RequiredSampleSize SampleSizeRule(double noise);
 
 /// <summary>The first stage of every analysis with differential privacy, instead of <see cref="CohortCountStage"/>. It
-/// requests no sum, and no row can make the job fail. <see cref="Ask"/> creates all later sums. See
+/// requests no sum, and no row can make the job fail. <see cref="CreateSumStep"/> creates all later sums. See
 /// NoisySums.md.</summary>
 public sealed class NoisyCohort : IAnalysis
 {
@@ -81,22 +81,22 @@ public sealed class NoisyCohort : IAnalysis
     public PrivateQuestion CreateQuestion(int length, Func<IPatientQuery> query) => new(Columns, length, query);
 
     /// <summary>A sum in which each patient's vector is clipped to the length 1.</summary>
-    public SumStep Ask(string name, int parts, PrivateQuestion question) =>
+    public SumStep CreateSumStep(string name, int parts, PrivateQuestion question) =>
         new(name, Job, question, StepNoise.ForSum(Job, _budget, question.Length, parts));
 
     public IEnumerable<Fault> FindFaults(int hospitals) => Columns.FindFaults();
 
     /// <summary>A noisy count for readers; NaN unless it stands out from its noise.</summary>
-    public double Show(double count, double noise) =>
+    public double RoundOrSuppress(double count, double noise) =>
         count >= Math.Max(Job.MinimumCount, MinSignalToNoise * noise) ? Math.Round(count) : double.NaN;
 
     /// <summary>The result with its noisy numbers of patients.</summary>
     /// <param name="events">Null unless the outcome is an event.</param>
     public JobResult AddPatients(JobResult result, double used, double? events, double noise)
     {
-        PublishedCount? publishedEvents = events is { } count ? PublishedCount.Unrounded(Show(count, noise)) : null;
+        PublishedCount? publishedEvents = events is { } count ? PublishedCount.Unrounded(RoundOrSuppress(count, noise)) : null;
         var patients = new PatientCounts(
-            Total: PublishedCount.Hidden, Show(used, noise), HeldOut: PublishedCount.Unrounded(0), publishedEvents, []);
+            Total: PublishedCount.Hidden, RoundOrSuppress(used, noise), HeldOut: PublishedCount.Unrounded(0), publishedEvents, []);
         return result with { Patients = patients with { Noise = Math.Ceiling(noise) } };
     }
 

@@ -5,22 +5,22 @@ using FedActors.Tables.Formulas;
 namespace FedActors.Statistics.NoisySums;
 
 /// <summary>An estimate from noisy sums, with the two parts of its variance.</summary>
-/// <param name="OfSampling">The variance that it would have without noise.</param>
-internal readonly record struct NoisyEstimate(double Value, double OfSampling, double OfNoise)
+/// <param name="SamplingVariance">The variance that it would have without noise.</param>
+internal readonly record struct NoisyEstimate(double Value, double SamplingVariance, double NoiseVariance)
 {
-    public double Variance => OfSampling + OfNoise;
+    public double Variance => SamplingVariance + NoiseVariance;
 
     public double Error => Math.Sqrt(Variance);
 
-    public Interval Interval => Interval.Around(Value, Error);
+    public Interval Interval => Interval.Wald(Value, Error);
 
     /// <summary>The share of the interval's width that the noise has added, from 0 to 1.</summary>
-    public double NoiseShare => 1 - Math.Sqrt(OfSampling / Variance);
+    public double NoiseShare => 1 - Math.Sqrt(SamplingVariance / Variance);
 
     /// <summary>The share of one cell among several noisy counts, by the delta method. Their sum must be clearly above
     /// its noise.</summary>
     /// <param name="noise">The standard deviation of each count.</param>
-    internal static NoisyEstimate MeasureShare(IReadOnlyList<double> counts, int cell, double noise)
+    internal static NoisyEstimate EstimateProportion(IReadOnlyList<double> counts, int cell, double noise)
     {
         var total = counts.Sum();
         var share = counts[cell] / total;
@@ -32,17 +32,17 @@ internal readonly record struct NoisyEstimate(double Value, double OfSampling, d
     /// <summary>Adds a row for each estimate to <see cref="NoiseRow.Table"/>.</summary>
     internal static JobResult AddShares(JobResult result, IEnumerable<NamedEstimate> estimates)
     {
-        var rows = estimates.Select(one => new NoiseRow(one.Name, one.Estimate.Error, one.Estimate.NoiseShare))
+        var rows = estimates.Select(estimate => new NoiseRow(estimate.Name, estimate.Estimate.Error, estimate.Estimate.NoiseShare))
             .ToList();
         return rows.Count == 0 ? result : result.Add(NoiseRow.Table.Write(rows));
     }
 
     /// <summary>The value and its interval inside a range. The value moves first, so the interval never shrinks to a
     /// point.</summary>
-    internal (double Value, double Low, double High) Limit(ValueRange range)
+    internal (double Value, double Low, double High) ClampInterval(ValueRange range)
     {
         var value = Math.Clamp(Value, range.Low, range.High);
-        var (low, high) = Interval.Around(value, Error);
+        var (low, high) = Interval.Wald(value, Error);
         return (value, Math.Max(low, range.Low), Math.Min(high, range.High));
     }
 

@@ -31,7 +31,7 @@ public sealed class RepeatedSum(Func<AnalysisLimits> limits, Func<AnalysisState,
     public RepeatedSum(NoisyCohort cohort, string name, string phrase, Func<AnalysisState, PrivateQuestion?> plan)
         : this(
         () => new(Repeats) { Sums = [$"{phrase}, with noise"], Noise = [cohort.PlanNoise(PartsOfRepeat, Repeats)] },
-        state => plan(state) is { } question ? cohort.Ask(name, PartsOfRepeat, question) : null)
+        state => plan(state) is { } question ? cohort.CreateSumStep(name, PartsOfRepeat, question) : null)
     {
     }
 

@@ -30,7 +30,7 @@ public sealed class BaselineHazardStage(
         Sums = ["the sum of the hospitals' baseline hazards at the job's times"],
     };
 
-    public MaxVectorLengths MaxVectorLengths => MaxVectorLengths.OfReals(BaselineSums.Measure(times.Length));
+    public MaxVectorLengths MaxVectorLengths => MaxVectorLengths.OfReals(BaselineSums.GetLength(times.Length));
 
     /// <summary>After this part. Null if the model predicts no risk.</summary>
     public BaselineHazard? Read(AnalysisState state) =>
@@ -42,7 +42,7 @@ public sealed class BaselineHazardStage(
             return null;
         var isBreslow = fit.Input.Method.Likelihood is CoxLikelihood { IsBreslow: true };
         var question =
-            TableQuestion.AskForReals(BaselineSums.Measure(times.Length), async (patients, cancellationToken) =>
+            TableQuestion.AskForReals(BaselineSums.GetLength(times.Length), async (patients, cancellationToken) =>
         {
             var (rows, scores) = await fit.ScoreAsync(patients, cancellationToken);
             return BaselineSums.Compute(rows, scores, times, isBreslow).ToNumbers();

@@ -23,7 +23,7 @@ namespace FedActors.Statistics.Regression;
 public sealed record BaselineSums(double Fitted, double[] Patients, double[] Weights, double[] Increases)
 {
     /// <summary>The length of <see cref="ToNumbers"/>.</summary>
-    public static int Measure(int times) => 1 + 3 * times;
+    public static int GetLength(int times) => 1 + 3 * times;
 
     /// <summary>Reads a sum of <see cref="ToNumbers"/>.</summary>
     public static BaselineSums Read(double[] numbers)
@@ -38,13 +38,13 @@ public sealed record BaselineSums(double Fitted, double[] Patients, double[] Wei
     /// <param name="isBreslow">Whether tied times follow Breslow's method instead of Efron's.</param>
     public static BaselineSums Compute(PatientTable rows, double[] scores, ImmutableArray<double> times, bool isBreslow)
     {
-        var sums = Read(new double[Measure(times.Length)]) with { Fitted = rows.Units };
+        var sums = Read(new double[GetLength(times.Length)]) with { Fitted = rows.Units };
         var outcomes = rows.Outcomes;
         if (RiskSets.Split(outcomes, outcomes.RiskOrder.ToArray(), isBreslow).SingleOrDefault() is not { } sets)
             return sums;
 
         var totals = sets.SumRowsAtRisk([.. sets.Rows.Select(row => rows.GetWeight(row) * Math.Exp(scores[row]))]);
-        var weight = Enumerable.Range(0, rows.Units).Sum(patient => rows.GetWeight(rows.RowsOf(patient).First));
+        var weight = Enumerable.Range(0, rows.Units).Sum(patient => rows.GetWeight(rows.GetRowRange(patient).First));
         var followUp = outcomes.Times[sets.Rows[^1]];
         var firstEntry = sets.Rows.Min(row => Concordance.GetEntry(outcomes, row));
         foreach (var k in Enumerable.Range(0, times.Count(time => time <= followUp)))

@@ -53,7 +53,7 @@ internal sealed class HospitalBalance(double[] totals)
         "At the others, all patients are in one arm, so the propensity weights are 0.");
 
     /// <summary>The hospital's row in the table of balance. It has no means.</summary>
-    public BalanceRow Publish() =>
+    public BalanceRow ToBalanceRow() =>
         BalanceRow.Hide("hospital") with { SmdBefore = ComputeSmd(UnweightedAt), SmdAfter = ComputeSmd(WeightedAt) };
 
     /// <param name="maxBalancedSmd">The largest standardised difference that needs no warning.</param>

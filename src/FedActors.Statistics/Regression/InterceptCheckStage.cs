@@ -41,7 +41,7 @@ public sealed class InterceptCheckStage(JobContext job, Func<AnalysisState, Chec
             return null;
         var point = fit.Search!.Point;
         var question =
-            TableQuestion.AskForReals(Derivatives.Measure(method.Parameters), async (patients, cancellationToken) =>
+            TableQuestion.AskForReals(Derivatives.GetLength(method.Parameters), async (patients, cancellationToken) =>
             method.Differentiate(await input.Read(patients, cancellationToken), fit, point).ToNumbers());
         return new SumStep("intercepts", job, question) { IsAboutFit = true };
     }
@@ -75,7 +75,7 @@ public sealed class InterceptCheckStage(JobContext job, Func<AnalysisState, Chec
     {
         if (!CanBeConfounded(method) || method.Likelihood.Stratify() is not { } within)
             return null;
-        var isWide = method.Parameters + within.CountOwnParameters() > Derivatives.MaxForHessian;
+        var isWide = method.Parameters + within.CountExtraParameters() > Derivatives.MaxForHessian;
         return isWide ? null : method with { Likelihood = within };
     }
 
@@ -97,10 +97,10 @@ public sealed class InterceptCheckStage(JobContext job, Func<AnalysisState, Chec
         double[] change = [.. step.Zip(pooledStep, (own, shared) => own - shared)];
         foreach (var (index, coefficient) in coefficients.Index())
         {
-            var term = estimates.Relate(index);
-            if (coefficient.Term is not null && estimates.Exists(index) && hessian.Kept.Contains(term.Parameter))
+            var term = estimates.GetContrast(index);
+            if (coefficient.Term is not null && estimates.HasEstimate(index) && hessian.Kept.Contains(term.Parameter))
                 yield return (
-                    coefficient.Name, Math.Abs(term.Apply(change)) / Math.Sqrt(estimates.ReadCovariance(index, index)));
+                    coefficient.Name, Math.Abs(term.Apply(change)) / Math.Sqrt(estimates.GetCovariance(index, index)));
         }
     }
 

@@ -40,7 +40,7 @@ internal sealed class LeaveOneHospitalOut(RegressionJob regression)
 
     private string? FindObstacle(AnalysisState state, EvaluationSums? sums)
     {
-        if (regression.Main.Fitting.Read(state).Search!.Status != FitStatus.Converged)
+        if (regression.MainFit.Fitting.Read(state).Search!.Status != FitStatus.Converged)
             return "It has no finite fit.";
         return PredictionEvaluationStage.DescribeFailures(sums?.Failures,
             "Only such a hospital has the patients for one of the terms. Join rare values, or leave the term out.");
@@ -48,8 +48,8 @@ internal sealed class LeaveOneHospitalOut(RegressionJob regression)
 
     private EvaluatedModel CreateModel(AnalysisState state)
     {
-        var fit = regression.Main.Fitting.Read(state);
-        var input = regression.Main.CreateInput(state);
+        var fit = regression.MainFit.Fitting.Read(state);
+        var input = regression.MainFit.CreateInput(state);
         var kind = IsLinear ? OutcomeKind.Real : OutcomeKind.Binary;
         var goal = new EvaluationGoal(new TargetPlan { Kind = kind })
         {
@@ -66,7 +66,7 @@ internal sealed class LeaveOneHospitalOut(RegressionJob regression)
         rows = method.Prepare(rows, fit, fit.Search!.Point);
         if (LeaveOut(method, fit, rows) is not { } without)
             return null;
-        var scores = Enumerable.Range(0, rows.Rows).Select(row => rows.Score(row, without));
+        var scores = Enumerable.Range(0, rows.Rows).Select(row => rows.ComputeLinearPredictor(row, without));
         var truth = IsLinear ? rows.Outcomes : Outcomes.Binary([.. rows.Labels]);
         var distribution = ((GlmLikelihood)method.Likelihood).Distribution;
         return new Predictions(scores.Select(distribution.Predict).ToArray(), truth) { Patients = rows.UnitOfRow };

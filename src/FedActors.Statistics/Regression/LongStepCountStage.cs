@@ -27,8 +27,8 @@ internal sealed class LongStepCountStage(RegressionJob regression) : IAnalysis
     {
         if (state.Sums > 0 || state.Find<EvaluationSums>() is not { Failures: 0 })
             return null;
-        var fit = regression.Main.Fitting.Read(state);
-        var input = regression.Main.CreateInput(state);
+        var fit = regression.MainFit.Fitting.Read(state);
+        var input = regression.MainFit.CreateInput(state);
         var question = TableQuestion.AskForReals(
             2, async (patients, cancellationToken) =>
                 Count(input.Method, fit, await input.Read(patients, cancellationToken)));
@@ -54,7 +54,7 @@ internal sealed class LongStepCountStage(RegressionJob regression) : IAnalysis
         var with = fit.Search!.Point;
         rows = method.Prepare(rows, fit, with);
         var without = LeaveOneHospitalOut.LeaveOut(method, fit, rows)!;
-        var steps = Enumerable.Range(0, rows.Rows).Select(row => rows.Score(row, without) - rows.Score(row, with));
+        var steps = Enumerable.Range(0, rows.Rows).Select(row => rows.ComputeLinearPredictor(row, without) - rows.ComputeLinearPredictor(row, with));
         return [steps.Count(step => Math.Abs(step) > LongStep), rows.Rows];
     }
 

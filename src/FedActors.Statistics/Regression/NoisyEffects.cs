@@ -55,7 +55,7 @@ internal sealed class NoisyEffects
 
     private int Arms => _arm.Levels.Length;
 
-    public AnalysisSequence Compose()
+    public AnalysisSequence CreateAnalysis()
     {
         var cells = _cohort.CreateQuestion(2 * Arms, () => new CellsQuery());
         var counts = new RepeatedSum(_cohort, "count", "counts of patients by arm and outcome", _ => cells)
@@ -67,9 +67,9 @@ internal sealed class NoisyEffects
 
     /// <summary>The logarithm of a ratio of two independent risks, with Fieller's interval. A missing end is 0 or
     /// infinite on the scale of the ratio.</summary>
-    public static JobResult.Term Divide(string name, NoisyEstimate risk, NoisyEstimate reference)
+    public static JobResult.Term ComputeLogRiskRatio(string name, NoisyEstimate risk, NoisyEstimate reference)
     {
-        const double ZSquared = Interval.Reach * Interval.Reach;
+        const double ZSquared = Interval.Z975 * Interval.Z975;
         var numerator = Math.Max(0, risk.Value);
         var denominator = Math.Max(0, reference.Value);
         var numeratorTerm = numerator * numerator - ZSquared * risk.Variance;
@@ -87,12 +87,12 @@ internal sealed class NoisyEffects
         return new JobResult.Term(name, Math.Log(numerator / denominator), error, low, high, p);
     }
 
-    private static NoisyEstimate Subtract(NoisyEstimate one, NoisyEstimate other) =>
-        new(one.Value - other.Value, one.OfSampling + other.OfSampling, one.OfNoise + other.OfNoise);
+    private static NoisyEstimate Subtract(NoisyEstimate estimate, NoisyEstimate other) =>
+        new(estimate.Value - other.Value, estimate.SamplingVariance + other.SamplingVariance, estimate.NoiseVariance + other.NoiseVariance);
 
     private static JobResult.Term PublishRisk(NamedEstimate risk)
     {
-        var (value, low, high) = risk.Estimate.Limit(ValueRange.YesOrNo);
+        var (value, low, high) = risk.Estimate.ClampInterval(ValueRange.YesOrNo);
         return new JobResult.Term(risk.Name, value, risk.Estimate.Error, low, high, null);
     }
 
@@ -115,7 +115,7 @@ internal sealed class NoisyEffects
         var (totals, noise) = RepeatedSum.Read(state)!;
         var arms = totals.Chunk(2).ToArray();
         result = _cohort.AddPatients(result, totals.Sum(), arms.Sum(arm => arm[1]), noise * Math.Sqrt(totals.Length));
-        result = Treatment.AddNames(Model.AddNames(result, Model.WidestDesign), _arm, Model.Labels);
+        result = Treatment.AddNames(Model.WithLabels(result, Model.WidestDesign), _arm, Model.Labels);
         result = result.Explain($"We compared the risk of {Model.Outcome.Name} between the values of {_arm.Name}, from "
             + "noisy counts. Differences and odds ratios have 95 % Wald intervals, and risk ratios have Fieller's "
             + "intervals. All intervals and two-sided p-values include the noise.");
@@ -123,7 +123,7 @@ internal sealed class NoisyEffects
 
         var minPatients = Math.Max(result.MinimumCount, PatientsPerNoise * noise);
         var risks = Array.ConvertAll(
-            arms, arm => arm.Sum() < minPatients ? null : (NoisyEstimate?)NoisyEstimate.MeasureShare(arm, 1, noise));
+            arms, arm => arm.Sum() < minPatients ? null : (NoisyEstimate?)NoisyEstimate.EstimateProportion(arm, 1, noise));
         result = AddOddsRatios(AddEffects(result, risks), arms, noise);
         foreach (var level in _arm.Levels.Where((_, arm) => risks[arm] is null))
             result = result.Warn(NoiseFaults.HiddenByNoise, $"The noise hides the risk of {_arm.Name} = {level}, which "
@@ -141,9 +141,9 @@ internal sealed class NoisyEffects
         foreach (var (level, risk) in _arm.Levels.Zip(risks).Skip(1))
         {
             var isShown = risk is not null && risks[0] is not null;
-            Add($"difference:{level}", isShown ? Subtract(risk!.Value, risks[0]!.Value) : null, one => one.Publish());
+            Add($"difference:{level}", isShown ? Subtract(risk!.Value, risks[0]!.Value) : null, namedEstimate => namedEstimate.Publish());
             var name = $"logRatio:{level}";
-            effects.Add(isShown ? Divide(name, risk!.Value, risks[0]!.Value) : JobResult.Term.Hide(name));
+            effects.Add(isShown ? ComputeLogRiskRatio(name, risk!.Value, risks[0]!.Value) : JobResult.Term.Hide(name));
             if (isShown && effects[^1] is { Low: null } or { High: null })
                 result = result.Warn(NoiseFaults.HiddenByNoise, $"The interval of the risk ratio of {_arm.Name} = "
                     + $"{level} lacks an end, because the noise could explain all events of an arm. Report the "

@@ -57,7 +57,7 @@ internal sealed class NoisyRegression
         };
         _noisy = new NoisyModel(cohort, likelihood, [.. _slopes.Columns.Select(FindRange)])
         {
-            Offset = Formula.Offsets.IsEmpty ? null : AddRanges(Formula.Offsets),
+            Offset = Formula.Offsets.IsEmpty ? null : SumRanges(Formula.Offsets),
         };
     }
 
@@ -74,13 +74,13 @@ internal sealed class NoisyRegression
         var plan = new RegressionPlan(settings, family, job.Columns, ModelChanges.None);
         RequireProvenTerms(plan.Model);
         if (settings.Effects is { } treatment)
-            return new NoisyEffects(plan, proven, treatment, job).Compose();
+            return new NoisyEffects(plan, proven, treatment, job).CreateAnalysis();
         var regression = new NoisyRegression(plan, proven, job);
-        var names = plan.Model.ListCoefficients(regression._design).ConvertAll(one => one.Name);
+        var names = plan.Model.ListCoefficients(regression._design).ConvertAll(coefficient => coefficient.Name);
         var contrasts = new Contrasts(settings.Contrasts, names);
         var limits = plan.DescribeLimits(names.Count * names.Count + contrasts.Limits.MaxCells);
         var publication = new PublicationStage(
-            limits, (state, result) => regression.AddSums(state, regression.Publish(state, result), contrasts));
+            limits, (state, result) => regression.AddCovariancesAndContrasts(state, regression.Publish(state, result), contrasts));
         return new AnalysisSequence(regression._noisy.Cohort, regression._noisy.ListSums(), publication);
     }
 
@@ -137,7 +137,7 @@ internal sealed class NoisyRegression
             throw NoiseFaults.RefuseUnproven(Key, "entry times", "Write Surv(days, died).");
     }
 
-    private static ValueRange AddRanges(IEnumerable<Expression> values) => values
+    private static ValueRange SumRanges(IEnumerable<Expression> values) => values
         .Select(value => NoisyCohort.RequireRange(value, Key))
         .Aggregate((sum, next) => new ValueRange(sum.Low + next.Low, sum.High + next.High));
 
@@ -183,27 +183,27 @@ internal sealed class NoisyRegression
         var estimates = _design.Columns.Select((column, k) => new NamedEstimate(column.Name, coefficients.Read(k)))
             .ToList();
         var hiddenEstimates = estimates.Where((_, k) => !coefficients.IsShown(k)).ToList();
-        result = Model.AddNames(result, _design) with
+        result = Model.WithLabels(result, _design) with
         {
             Converged = coefficients.Refusal is null ? true : null,
             Terms = [.. estimates.Select(
-                one => hiddenEstimates.Contains(one) ? JobResult.Term.Hide(one.Name) : one.Publish())],
+                estimate => hiddenEstimates.Contains(estimate) ? JobResult.Term.Hide(estimate.Name) : estimate.Publish())],
             Methods = [.. result.Methods, .. DescribeMethod()],
         };
         result = NoisyEstimate.AddShares(result, estimates.Except(hiddenEstimates));
         foreach (var term in Formula.Terms)
-            result = Test(term, coefficients) is { } test ? result.Add(test) : result;
+            result = ComputeWaldTest(term, coefficients) is { } test ? result.Add(test) : result;
         result = new LongTails(Model, _slopes, _noisy.Family).Warn(state, result);
         if (hiddenEstimates.Count > 0)
             return result.Warn(
                 NoiseFaults.HiddenByNoise, ExplainHidden(coefficients, hiddenEstimates),
-                hiddenEstimates.Select(one => one.Name));
-        var values = estimates.ConvertAll(one => (double?)one.Estimate.Value);
+                hiddenEstimates.Select(estimate => estimate.Name));
+        var values = estimates.ConvertAll(estimate => (double?)estimate.Estimate.Value);
         return ScoreText.AddTo(result, Model, _design, values, ListLevels, _noisy.Cohort.Job);
     }
 
     // Adds covariances and contrasts. They are post-processing of the private sums, and cost no privacy budget.
-    private JobResult AddSums(AnalysisState state, JobResult result, Contrasts contrasts)
+    private JobResult AddCovariancesAndContrasts(AnalysisState state, JobResult result, Contrasts contrasts)
     {
         var noisy = new NoisyCoefficients(_noisy, state);
         var coefficients = new Coefficients(
@@ -214,7 +214,7 @@ internal sealed class NoisyRegression
     }
 
     // The Wald test that all of a term's coefficients are zero; null if any of them is suppressed.
-    private ResultTest? Test(FormulaTerm term, NoisyCoefficients coefficients)
+    private ResultTest? ComputeWaldTest(FormulaTerm term, NoisyCoefficients coefficients)
     {
         int[] columns = [.. Enumerable.Range(0, _design.Columns.Length).Where(k => _design.Columns[k].Term == term)];
         if (columns.Length == 0 || !Array.TrueForAll(columns, coefficients.IsShown))
@@ -243,7 +243,7 @@ internal sealed class NoisyRegression
             return $"The noise hides all coefficients, because the fit could not adjust for "
                 + $"{TruncatedList.Quote(numbers)}. Such a number fills only a small part of its range, or resembles "
                 + $"another term. Declare a narrower range, or cap it with pmin() and pmax(). {More}";
-        return $"The noise hides {TruncatedList.Quote([.. hiddenEstimates.Select(one => one.Name)])}. "
+        return $"The noise hides {TruncatedList.Quote([.. hiddenEstimates.Select(estimate => estimate.Name)])}. "
             + $"Such a term is rare, has few events, or resembles another term. Join or remove rare values. {More}";
     }
 

@@ -54,8 +54,8 @@ internal static class OptionRules
     /// <exception cref="FaultException">FA-1008: a key does not suit the model, or another key.</exception>
     public static void Check(RegressionSettings job, FormulaModel model)
     {
-        var requested = Array.FindAll(Options, option => option.IsAsked(job));
-        if (Array.Find(requested, option => !model.Spec.Allows(option.Needs)) is { } unsupported)
+        var requested = Array.FindAll(Options, option => option.IsRequested(job));
+        if (Array.Find(requested, option => !model.Spec.Allows(option.RequiredOption)) is { } unsupported)
             throw SettingFault.Forbid(
                 unsupported.Key, unsupported.Reason ?? $"it does not work with {DescribeModel(job, model)}");
         if (job.Mice is not null)
@@ -92,5 +92,5 @@ internal static class OptionRules
 
     /// <param name="Reason">Null if it is enough to name the model.</param>
     private sealed record Option(
-        string Key, ModelOptions Needs, Func<RegressionSettings, bool> IsAsked, string? Reason = null);
+        string Key, ModelOptions RequiredOption, Func<RegressionSettings, bool> IsRequested, string? Reason = null);
 }

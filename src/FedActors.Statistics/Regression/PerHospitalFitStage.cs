@@ -52,7 +52,7 @@ internal sealed class PerHospitalFitStage(FormulaFit main, int patientsPerCoeffi
     {
         if (state.Find<HospitalEstimates>() is not { } stored)
             return state.With(new HospitalEstimates([.. ListOmitted(state, sum.Totals).Distinct()], Numbers: []));
-        var numbers = MultiWordEncoding.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large");
+        var numbers = MultiWordEncoding.Read(sum.Totals.AsSpan()) ?? throw Minimiser.CreateScaleFault("large");
         return state.With(stored with { Numbers = numbers });
     }
 
@@ -71,7 +71,7 @@ internal sealed class PerHospitalFitStage(FormulaFit main, int patientsPerCoeffi
                 continue;
             var estimates = hospitalFits.ConvertAll(hospitalFit => hospitalFit.Read(k));
             var meta = new RandomEffects([.. estimates.Where(local => local.Exists)]);
-            hospitalRows.AddRange(estimates.Select(local => meta.Describe(coefficient.Name, local)));
+            hospitalRows.AddRange(estimates.Select(local => meta.CreateHospitalRow(coefficient.Name, local)));
             pooledRows.Add(meta.Summarise(coefficient.Name));
         }
         if (!omitted.IsEmpty)
@@ -108,8 +108,8 @@ internal sealed class PerHospitalFitStage(FormulaFit main, int patientsPerCoeffi
         var numbers = new double[2 * estimates.Method.Columns];
         for (var k = estimates.Method.HasIntercept ? 1 : 0; k < estimates.Method.Columns; k++)
         {
-            if (estimates.Publish(k, "") is not { Estimate: { } value, StandardError: > 0 and { } error }
-                || !estimates.KeepsItsMeaning(k))
+            if (estimates.ToResultTerm(k, "") is not { Estimate: { } value, StandardError: > 0 and { } error }
+                || !estimates.IsCoefficientEstimable(k))
                 continue;
             numbers[2 * k] = value;
             numbers[2 * k + 1] = error;
@@ -142,11 +142,11 @@ internal sealed class PerHospitalFitStage(FormulaFit main, int patientsPerCoeffi
 
     private IEnumerable<string> ListOmitted(AnalysisState state, ImmutableArray<double> totals)
     {
-        var at = 0;
+        var index = 0;
         foreach (var column in main.CreateDesign(state).Columns)
         {
-            var groups = totals.Slice(at, CountGroups(column));
-            at += groups.Length;
+            var groups = totals.Slice(index, CountGroups(column));
+            index += groups.Length;
             if (groups.Any(SmallCountRule.IsSmall))
                 yield return column.Term!.Name;
         }
@@ -177,7 +177,7 @@ internal sealed class PerHospitalFitStage(FormulaFit main, int patientsPerCoeffi
         var rows = main.Model.Tabulate(design, records, main.Weigh(state, records));
         try
         {
-            var numbers = ListNumbers(new Estimates(method, method.Run(rows)));
+            var numbers = ListNumbers(new Estimates(method, method.FitLocally(rows)));
             ClearWithheld(state, numbers, column => CountLocalGroups(column, patients).Any(SmallCountRule.IsSmall));
             return numbers;
         }

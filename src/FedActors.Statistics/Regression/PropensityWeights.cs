@@ -75,7 +75,7 @@ internal sealed class PropensityWeights : IAnalysis
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
-        var totals = MultiWordEncoding.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large");
+        var totals = MultiWordEncoding.Read(sum.Totals.AsSpan()) ?? throw Minimiser.CreateScaleFault("large");
         state = state.With(new BalanceTotals(totals));
         return new HospitalBalance(totals[..HospitalBalance.Length]).FindRemaining()?.AddTo(state, _job) ?? state;
     }
@@ -96,7 +96,7 @@ internal sealed class PropensityWeights : IAnalysis
             var hasEqualWeights = Math.Abs(arm.EffectiveSize - arm.Rows) < 1e-6;
             return new ArmSizeRow(name, count, hasEqualWeights ? count : arm.EffectiveSize);
         });
-        result = result.Add(BalanceRow.Table.Write([.. rows, hospitals.Publish()]))
+        result = result.Add(BalanceRow.Table.Write([.. rows, hospitals.ToBalanceRow()]))
             .Add(ArmSizeRow.Table.Write(sizes))
             .Explain($"Propensity scores came from the logistic regression {_model.Formula.Text}. Rows were weighted "
                 + $"for {DescribeEstimand()}, without trimming. The standard errors treat the weights as known. A "
@@ -129,8 +129,8 @@ internal sealed class PropensityWeights : IAnalysis
         var isCertain = _model.Formula.HasHospitalStrata && HospitalBalance.HasOneArm(rows);
         for (var row = 0; row < weights.Length; row++)
         {
-            var propensity = isCertain ? rows.Labels[row] : Logistic.Predict(rows.Score(row, point));
-            var complement = isCertain ? 1 - propensity : Logistic.Predict(-rows.Score(row, point));
+            var propensity = isCertain ? rows.Labels[row] : Logistic.Predict(rows.ComputeLinearPredictor(row, point));
+            var complement = isCertain ? 1 - propensity : Logistic.Predict(-rows.ComputeLinearPredictor(row, point));
             var tilting = _estimand switch
             {
                 Estimand.Ate => 1,
@@ -143,7 +143,7 @@ internal sealed class PropensityWeights : IAnalysis
     }
 
     private static int GetBalanceVectorLength(Design design) =>
-        HospitalBalance.Length + 2 * ArmSums.Measure(design.Columns.Length);
+        HospitalBalance.Length + 2 * ArmSums.GetLength(design.Columns.Length);
 
     private Design CreateDesign(AnalysisState state) => _model.CreateDesign(_cohort.Read(state));
 
@@ -193,11 +193,11 @@ internal sealed class PropensityWeights : IAnalysis
 
         /// <summary>The length of the sums for this many columns, which is also the offset of the next
         /// column.</summary>
-        public static int Measure(int columns) => Width * (1 + columns);
+        public static int GetLength(int columns) => Width * (1 + columns);
 
         public static double[] Sum(PatientTable rows, int arm)
         {
-            var sums = new double[Measure(rows.Features)];
+            var sums = new double[GetLength(rows.Features)];
             foreach (var row in Enumerable.Range(0, rows.Rows).Where(row => rows.Labels[row] == arm))
             {
                 var weight = rows.GetWeight(row);
@@ -207,19 +207,19 @@ internal sealed class PropensityWeights : IAnalysis
                 for (var k = 0; k < rows.Features; k++)
                 {
                     var value = rows.Row(row)[k];
-                    sums[Measure(k)] += value;
-                    sums[Measure(k) + SquaresAt] += value * value;
-                    sums[Measure(k) + WeightedAt] += weight * value;
+                    sums[GetLength(k)] += value;
+                    sums[GetLength(k) + SquaresAt] += value * value;
+                    sums[GetLength(k) + WeightedAt] += weight * value;
                 }
             }
             return sums;
         }
 
-        public double Mean(int column) => numbers[Measure(column)] / Rows;
+        public double Mean(int column) => numbers[GetLength(column)] / Rows;
 
         public double Variance(int column) =>
-            (numbers[Measure(column) + SquaresAt] - numbers[Measure(column)] * Mean(column)) / (Rows - 1);
+            (numbers[GetLength(column) + SquaresAt] - numbers[GetLength(column)] * Mean(column)) / (Rows - 1);
 
-        public double WeightedMean(int column) => numbers[Measure(column) + WeightedAt] / numbers[WeightsAt];
+        public double WeightedMean(int column) => numbers[GetLength(column) + WeightedAt] / numbers[WeightsAt];
     }
 }

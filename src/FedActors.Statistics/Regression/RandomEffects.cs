@@ -27,10 +27,10 @@ internal sealed class RandomEffects
     public RandomEffects(HospitalEstimate[] estimates)
     {
         _estimates = estimates;
-        var weights = Array.ConvertAll(estimates, one => 1 / (one.Error * one.Error));
+        var weights = Array.ConvertAll(estimates, estimate => 1 / (estimate.Error * estimate.Error));
         var totalWeight = weights.Sum();
-        var mean = estimates.Zip(weights, (one, weight) => weight * one.Value).Sum() / totalWeight;
-        _cochranQ = estimates.Zip(weights, (one, weight) => weight * (one.Value - mean) * (one.Value - mean)).Sum();
+        var mean = estimates.Zip(weights, (estimate, weight) => weight * estimate.Value).Sum() / totalWeight;
+        _cochranQ = estimates.Zip(weights, (estimate, weight) => weight * (estimate.Value - mean) * (estimate.Value - mean)).Sum();
         var scalingFactor = totalWeight - weights.Sum(weight => weight * weight) / totalWeight;
         _tau2 = estimates.Length < 2 ? double.NaN : Math.Max(0, (_cochranQ - DegreesOfFreedom) / scalingFactor);
     }
@@ -39,12 +39,12 @@ internal sealed class RandomEffects
 
     /// <summary>Creates a hospital's row, with its relative weight. The numbers are NaN if it has no
     /// estimate.</summary>
-    public HospitalEstimateRow Describe(string term, HospitalEstimate estimate)
+    public HospitalEstimateRow CreateHospitalRow(string term, HospitalEstimate estimate)
     {
         if (!estimate.Exists)
             return new HospitalEstimateRow(
                 term, estimate.Hospital, Estimate: NaN, StandardError: NaN, Low: NaN, High: NaN, Weight: NaN);
-        var (low, high) = Interval.Around(estimate.Value, estimate.Error);
+        var (low, high) = Interval.Wald(estimate.Value, estimate.Error);
         var weight = GetWeight(estimate) / _estimates.Sum(GetWeight);
         return new HospitalEstimateRow(term, estimate.Hospital, estimate.Value, estimate.Error, low, high, weight);
     }
@@ -57,7 +57,7 @@ internal sealed class RandomEffects
                 name, Estimate: NaN, StandardError: NaN, Low: NaN, High: NaN, P: NaN,
                 Tau2: NaN, I2Percent: NaN, Q: NaN, POfQ: NaN, Hospitals: _estimates.Length);
         var totalWeight = _estimates.Sum(GetWeight);
-        var mean = _estimates.Sum(one => GetWeight(one) * one.Value) / totalWeight;
+        var mean = _estimates.Sum(estimate => GetWeight(estimate) * estimate.Value) / totalWeight;
         var pooled = Significance.Describe("", mean, 1 / Math.Sqrt(totalWeight));
         var iSquaredPercent = _cochranQ > DegreesOfFreedom ? 100 * (_cochranQ - DegreesOfFreedom) / _cochranQ : 0;
         var heterogeneityTest = Significance.TestChiSquare("", _cochranQ, DegreesOfFreedom);
@@ -66,5 +66,5 @@ internal sealed class RandomEffects
             _tau2, iSquaredPercent, _cochranQ, heterogeneityTest.P, _estimates.Length);
     }
 
-    private double GetWeight(HospitalEstimate one) => 1 / (one.Error * one.Error + _tau2);
+    private double GetWeight(HospitalEstimate estimate) => 1 / (estimate.Error * estimate.Error + _tau2);
 }

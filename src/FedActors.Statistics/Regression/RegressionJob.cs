@@ -58,10 +58,10 @@ internal sealed class RegressionJob
         Cohort = new CohortCountStage(job, Selection) { Check = CheckCounts, ImputesValues = imputation is not null };
         if (Plan.Propensity is { } treatment)
             _propensity = new PropensityWeights(job, treatment, settings.Propensity!.Estimand, Selection, Cohort);
-        Main = new FormulaFit(job, Plan.Model, Cohort,
+        MainFit = new FormulaFit(job, Plan.Model, Cohort,
             (state, records) => _propensity?.Compute(state, records) ?? Plan.Weights?.Evaluate(records));
         if (imputation is not null)
-            Imputation = new MultipleImputation(imputation, Main, settings.PatientsPerCoefficient);
+            Imputation = new MultipleImputation(imputation, MainFit, settings.PatientsPerCoefficient);
         if (IsPrognostic && !settings.Times.IsEmpty)
         {
             BaselineHazard.CheckTimes(settings.Times, Plan.Model.Survival!.Time, job.Columns);
@@ -79,7 +79,7 @@ internal sealed class RegressionJob
 
     public CohortCountStage Cohort { get; }
 
-    public FormulaFit Main { get; }
+    public FormulaFit MainFit { get; }
 
     /// <summary>Null if the job uses complete cases.</summary>
     public MultipleImputation? Imputation { get; }
@@ -106,15 +106,15 @@ internal sealed class RegressionJob
     private bool IsPrognostic => Plan.Model.Spec.Allows(ModelOptions.Prognosis);
 
     private bool HasLostTreatment => _original?._treatment is { } original
-        && !Plan.Model.Formula.Variables.Any(one => one.Name == original.Variable.Name && !Plan.IsConstant(one));
+        && !Plan.Model.Formula.Variables.Any(variable => variable.Name == original.Variable.Name && !Plan.IsConstant(variable));
 
     private bool HasLostAllTerms => _original is not null && !Plan.HasCoefficients;
 
     /// <summary>The same job without its small groups.</summary>
-    public RegressionJob Change(ModelChanges changes) =>
+    public RegressionJob WithChanges(ModelChanges changes) =>
         changes.Recounts == 0 ? this : new RegressionJob(Settings, _family, Job, changes, this);
 
-    public CountedJob Compose()
+    public CountedJob CreateAnalysis()
     {
         var limits =
             Plan.DescribeLimits(
@@ -135,26 +135,26 @@ internal sealed class RegressionJob
 
     /// <summary>The published coefficients, after all fits.</summary>
     public Coefficients ReadCoefficients(AnalysisState state) =>
-        Imputation?.Pool(state) ?? Main.Estimate(state).ToCoefficients();
+        Imputation?.Pool(state) ?? MainFit.Estimate(state).ToCoefficients();
 
     private static bool IsTooWide(FormulaModel model)
     {
         var likelihood = model.WidestMethod.Likelihood;
-        return likelihood.Parameters + likelihood.CountOwnParameters() >= Derivatives.MaxForHessian;
+        return likelihood.Parameters + likelihood.CountExtraParameters() >= Derivatives.MaxForHessian;
     }
 
     private IEnumerable<IAnalysis> ListFits()
     {
         var spec = Plan.Model.Spec;
         IEnumerable<IAnalysis> weighting = _propensity is null ? [] : [_propensity.Fitting, _propensity];
-        var fits = Imputation?.ListParts() ?? [Main.Fitting];
+        var fits = Imputation?.ListParts() ?? [MainFit.Fitting];
         return
         [
-            .. spec.ListPartsBefore(Main),
+            .. spec.ListStagesBeforeFit(MainFit),
             new DataCheckStage(Job, Cohort),
             .. weighting,
             .. fits,
-            .. spec.ListPartsAfter(Main),
+            .. spec.ListStagesAfterFit(MainFit),
         ];
     }
 
@@ -162,13 +162,13 @@ internal sealed class RegressionJob
     {
         var testsLikelihood = Settings.Test == TestMethod.Lrt;
         if (testsLikelihood)
-            yield return new AnalysisSequence(new LikelihoodRatios(Main).ListParts());
+            yield return new AnalysisSequence(new LikelihoodRatios(MainFit).ListParts());
         if (_treatment is not null && Plan.Model.Spec.Allows(ModelOptions.Means))
-            yield return new MarginalEffects(Main, _treatment, HasWeights);
+            yield return new MarginalEffects(MainFit, _treatment, HasWeights);
         if (HasLostTreatment)
             yield return new PublicationStage(new AnalysisLimits(0), WarnOfLostTreatment);
         if (_subgroups is not null)
-            yield return new AnalysisSequence(_subgroups.ListParts(Main, testsLikelihood));
+            yield return new AnalysisSequence(_subgroups.ListParts(MainFit, testsLikelihood));
     }
 
     private IEnumerable<IAnalysis> ListPrognosis()
@@ -187,10 +187,10 @@ internal sealed class RegressionJob
     {
         yield return new InterceptCheckStage(Job, ReadFit, Advice.CompareWithinHospitals)
         {
-            MaxVectorLengths = Main.Fitting.MaxVectorLengths,
+            MaxVectorLengths = MainFit.Fitting.MaxVectorLengths,
         };
         if (Settings.ByHospital)
-            yield return new PerHospitalFitStage(Main, Settings.PatientsPerCoefficient);
+            yield return new PerHospitalFitStage(MainFit, Settings.PatientsPerCoefficient);
         if (Settings.LeaveOneHospitalOut)
             yield return new AnalysisSequence(new LeaveOneHospitalOut(this).ListParts());
     }
@@ -199,8 +199,8 @@ internal sealed class RegressionJob
     // confounding.
     private CheckedFit ReadFit(AnalysisState state)
     {
-        var coefficients = Plan.Model.ListCoefficients(Main.CreateDesign(state));
-        var (input, fit) = Imputation?.ReadFirst(state) ?? (Main.CreateInput(state), Main.Fitting.Read(state));
+        var coefficients = Plan.Model.ListCoefficients(MainFit.CreateDesign(state));
+        var (input, fit) = Imputation?.ReadFirst(state) ?? (MainFit.CreateInput(state), MainFit.Fitting.Read(state));
         return new CheckedFit(input, fit, coefficients);
     }
 
@@ -219,7 +219,7 @@ internal sealed class RegressionJob
     private void ValidateAlternative(RegressionSettings alternative)
     {
         var family = alternative.Family == Settings.Family ? _family : FamilyCatalog.BuiltIn.Find(alternative.Family);
-        _ = new RegressionJob(alternative, family, Job).Compose();
+        _ = new RegressionJob(alternative, family, Job).CreateAnalysis();
     }
 
     private JobResult WarnOfEmptyModel(JobResult result) => (result with { Formula = Plan.Model.Formula.Text })
@@ -246,12 +246,12 @@ internal sealed class RegressionJob
 
     private void RequireWeights(Expression weights)
     {
-        Selection.Need("weights", weights);
-        Selection.Keep($"the weight '{weights.Name}' is 0", weights.Test(weight => weight != 0));
-        Selection.Refuse(weights.Test(weight => weight < 0), "weights", $"The weight '{weights.Name}' is below 0 for "
+        Selection.Require("weights", weights);
+        Selection.Keep($"the weight '{weights.Name}' is 0", weights.ToCondition(weight => weight != 0));
+        Selection.AddValueRule(weights.ToCondition(weight => weight < 0), "weights", $"The weight '{weights.Name}' is below 0 for "
             + "some patients.", "Correct the weights, or leave these patients out with job.where.");
         if (Plan.Model.Weights == WeightKind.Frequency)
-            Selection.Refuse(weights.Test(weight => !double.IsInteger(weight)), "weights-are",
+            Selection.AddValueRule(weights.ToCondition(weight => !double.IsInteger(weight)), "weights-are",
                 $"The weight '{weights.Name}' is not a whole number for some patients, so it is no frequency.",
                 "Write weights-are = sampling or precision.");
     }

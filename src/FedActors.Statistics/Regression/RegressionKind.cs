@@ -73,6 +73,6 @@ public sealed class RegressionKind : AnalysisKind<RegressionSettings>
         if (job.HasNoise)
             return NoisyRegression.Create(settings, family, job);
         var asked = new RegressionJob(settings, family, job);
-        return new SmallGroupReplanning(changes => asked.Change(changes).Compose());
+        return new SmallGroupReplanning(changes => asked.WithChanges(changes).CreateAnalysis());
     }
 }

@@ -78,7 +78,7 @@ internal sealed class RegressionPlan
     {
         var model = new FormulaModel(formula.RequireFixed(), new BinomialFamily().Bind(formula, new FamilyKeys()));
         var hasLostTerms =
-            model.WidestDesign.Columns.IsEmpty && formula.Changes.LeftOut.Any(one => one.Key == formula.Key);
+            model.WidestDesign.Columns.IsEmpty && formula.Changes.LeftOut.Any(term => term.Key == formula.Key);
         return hasLostTerms || formula.Changes.LeavesOut(formula.Key, model.Outcome.Name) ? null : model;
     }
 

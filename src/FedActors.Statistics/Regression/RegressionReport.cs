@@ -13,7 +13,7 @@ namespace FedActors.Statistics.Regression;
 /// </summary>
 internal sealed class RegressionReport(RegressionJob job, AnalysisState state)
 {
-    private readonly Design _design = job.Main.CreateDesign(state);
+    private readonly Design _design = job.MainFit.CreateDesign(state);
     private readonly CohortCounts _counts = job.Cohort.Read(state);
 
     private FormulaModel Model => job.Plan.Model;
@@ -21,7 +21,7 @@ internal sealed class RegressionReport(RegressionJob job, AnalysisState state)
 
     public JobResult AddTo(JobResult result)
     {
-        var fit = job.Imputation?.ChooseFit(state) ?? job.Main.Fitting.Read(state);
+        var fit = job.Imputation?.ChooseFit(state) ?? job.MainFit.Fitting.Read(state);
         var estimates = new Estimates(Model.CreateMethod(_design), fit);
         var finished = new FinishedFit(_design, estimates, state, job.HasWeights)
         {
@@ -33,7 +33,7 @@ internal sealed class RegressionReport(RegressionJob job, AnalysisState state)
             HasSeveralRows = _counts.HasSeveralRows,
             RareGroup = _counts.ListSmallGroups(SmallCounts.EnoughForRobustErrors).FirstOrDefault().Grouping?.Name,
         };
-        result = Model.AddNames(result, _design) with { Methods = [.. result.Methods, .. DescribeModel(finished)] };
+        result = Model.WithLabels(result, _design) with { Methods = [.. result.Methods, .. DescribeModel(finished)] };
         result = report.AddTerms(result);
         if (fit.Final is null)
             return result;
@@ -64,7 +64,7 @@ internal sealed class RegressionReport(RegressionJob job, AnalysisState state)
     private IEnumerable<string> DescribeModel(FinishedFit finished)
     {
         var spec = Model.Spec;
-        yield return $"We fitted {spec.NameFitted(finished)}, {Model.Formula.Text}, by {spec.Criterion}."
+        yield return $"We fitted {spec.GetFittedModelTitle(finished)}, {Model.Formula.Text}, by {spec.Criterion}."
             + (IsPooled ? "" : " The same model gives the same estimates on the pooled rows.");
         foreach (var sentence in spec.Describe(_design).Concat(Model.DescribeTerms(_counts.ListLevels)))
             yield return sentence;
@@ -82,7 +82,7 @@ internal sealed class RegressionReport(RegressionJob job, AnalysisState state)
             EntryTimes: "If the rows are periods of one follow-up, write Surv(start, stop, event).",
             PenaltyKey: "l2")
         {
-            CountHospitals = job.Advice.CountHospitals,
+            AdviseOnHospitalLevelTerm = job.Advice.CountHospitals,
         };
     }
 }

@@ -29,7 +29,7 @@ internal static class ScoreText
 
         var known = model.Formula.Variables
             .Where(variable => CanHaveUnknownLevel(variable, levelsOf))
-            .Select(variable => Design.WriteMembership(variable, levelsOf(variable))).ToList();
+            .Select(variable => Design.FormatMembershipCondition(variable, levelsOf(variable))).ToList();
         var sums = values.Chunk(design.Columns.Length).Select(block => WriteSum(model, design, block)).ToList();
         var prediction = model.Spec switch
         {
@@ -38,7 +38,7 @@ internal static class ScoreText
             _ => Restrict($"{inverse}({sums[0]})"),
         };
         var read = (model.Survival?.Values ?? [model.Outcome]).Concat(model.Formula.Inputs);
-        var score = Score.Declare($"{model.Formula.Response}", prediction, read.SelectMany(one => one.Columns), job);
+        var score = Score.Declare($"{model.Formula.Response}", prediction, read.SelectMany(expression => expression.Columns), job);
         return result.WithScore(
             score with { Classes = model.Spec is CategoricalSpec ? NameClasses(model, design) : null });
 
@@ -53,7 +53,7 @@ internal static class ScoreText
     private static string WriteSum(FormulaModel model, Design design, double?[] values)
     {
         var summands = design.Columns.Zip(values).Where(column => column.Second is not null)
-            .Select(one => one.First.Factors.Select(factor => factor.Code).Prepend(NumberText.Of(one.Second!.Value)))
+            .Select(item => item.First.Factors.Select(factor => factor.Code).Prepend(NumberText.Of(item.Second!.Value)))
             .Select(factors => string.Join(" * ", factors))
             .Concat(model.Formula.Offsets.Select(offset => $"({offset.Name})"));
         return string.Join(" + ", summands.DefaultIfEmpty("0"));

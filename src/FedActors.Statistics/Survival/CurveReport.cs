@@ -38,7 +38,7 @@ internal sealed class CurveReport
         _times = survival.Grid?.Times ?? ChooseTimes();
     }
 
-    private int Minimum => _survival.Job.MinimumCount;
+    private int MinimumCount => _survival.Job.MinimumCount;
 
     /// <summary>What the curves and their medians publish.</summary>
     public static AnalysisLimits DescribeLimits(SurvivalJob survival)
@@ -53,7 +53,7 @@ internal sealed class CurveReport
 
     public JobResult AddTo(JobResult result)
     {
-        var maxDrawn = ChooseMaxDrawn();
+        var maxDrawn = ChooseMaxPlottedPoints();
         foreach (var cause in ListCauses())
         {
             foreach (var curve in _curves)
@@ -77,7 +77,7 @@ internal sealed class CurveReport
         return _groups.SelectMany(group => group.Steps).Select(step => step.Cause).Except([0]).Order();
     }
 
-    private string Name(Curve curve) => _survival.NameGroup(curve.Group);
+    private string GetGroupName(Curve curve) => _survival.GetGroupName(curve.Group);
 
     // Uses the observed times if there are few, and each has at least the minimum count. Otherwise uses an evenly
     // spaced grid of round times.
@@ -89,13 +89,13 @@ internal sealed class CurveReport
         var max = Math.Max(MinPoints, perGroup / (_survival.Causes * SurvivalPoint.Cells));
         var steps = _groups.SelectMany(group => group.Steps).ToList();
         var distinctTimes = steps.Select(step => step.Time).Distinct().ToList();
-        if (Minimum > 1)
+        if (MinimumCount > 1)
             max = Math.Min(max, MaxRoundedPoints);
-        if (distinctTimes.Count <= max && steps.TrueForAll(step => step.Patients >= Minimum))
+        if (distinctTimes.Count <= max && steps.TrueForAll(step => step.Patients >= MinimumCount))
             return [.. distinctTimes.Order()];
 
-        var last = _curves.Max(curve => curve.Steps.FindReach(Minimum));
-        var distance = ListRoundDistances().First(one => last / one < max);
+        var last = _curves.Max(curve => curve.Steps.FindReach(MinimumCount));
+        var distance = ListRoundDistances().First(number => last / number < max);
         var roundTimes = Enumerable.Range(1, (int)(last / distance))
             .Select(k => SurvivalOutcome.KeepTenDigits(k * distance));
         return [.. roundTimes.Where(time => time < last), last];
@@ -112,29 +112,29 @@ internal sealed class CurveReport
     }
 
     // The most points of one drawn curve. If all together have too many, only the longest curves lose some.
-    private int ChooseMaxDrawn()
+    private int ChooseMaxPlottedPoints()
     {
         const int Shared = SharedCells / DrawnPoint.Cells;
-        var lengths = ListCauses().SelectMany(cause => _curves.Select(curve => ListDrawn(curve, cause).Count)).ToList();
+        var lengths = ListCauses().SelectMany(cause => _curves.Select(curve => ListPlottedTimes(curve, cause).Count)).ToList();
         return Enumerable.Range(1, Shared)
             .LastOrDefault(max => lengths.Sum(length => Math.Min(length, max)) <= Shared, 1);
     }
 
-    private List<double> ListDrawn(Curve curve, int cause) =>
-        [.. curve.Steps.ListEventTimes(cause, Minimum).TakeWhile(time => time <= _times[^1])];
+    private List<double> ListPlottedTimes(Curve curve, int cause) =>
+        [.. curve.Steps.ListEventTimes(cause, MinimumCount).TakeWhile(time => time <= _times[^1])];
 
-    private List<double> ListShown(Curve curve) =>
+    private List<double> ListPrintedTimes(Curve curve) =>
         [.. _times.Select(SurvivalOutcome.KeepTenDigits).TakeWhile(time => time <= curve.Steps.End)];
 
     private JobResult AddCurve(JobResult result, Curve curve, int cause, int maxDrawn)
     {
         var isSurvival = _survival.Causes == 1;
-        var name = isSurvival ? Name(curve) : $"{Name(curve)}; {_survival.NameCause(cause)}";
+        var name = isSurvival ? GetGroupName(curve) : $"{GetGroupName(curve)}; {_survival.GetCauseName(cause)}";
         var values = (isSurvival ? curve.Table.TraceSurvival() : curve.Table.TraceIncidence(cause)).ToList();
         var smallCounts = result.SmallCounts;
         var points = new List<SurvivalPoint>();
         var atRisk = smallCounts.Round(curve.Steps.Patients);
-        foreach (var (k, time) in ListShown(curve).Index())
+        foreach (var (k, time) in ListPrintedTimes(curve).Index())
         {
             var value = Find(time);
             var (low, high) = value.Bound();
@@ -144,7 +144,7 @@ internal sealed class CurveReport
             atRisk = remaining;
         }
 
-        var times = ListDrawn(curve, cause);
+        var times = ListPlottedTimes(curve, cause);
         var stride = (times.Count + maxDrawn - 1) / maxDrawn;
         var drawn = times.Where((_, k) => (k + 1) % stride == 0).Select(Find)
             .Select(value => new DrawnPoint(value.Time, value.Share, value.Bound().Low, value.Bound().High));
@@ -159,7 +159,7 @@ internal sealed class CurveReport
     {
         var values = _curves.Find(curve => curve.Group == group)?.Table.TraceSurvival().ToList() ?? [];
         return new MedianRow(
-            _survival.NameGroup(group),
+            _survival.GetGroupName(group),
             LifeTable.FindMedian(values, value => value.Share),
             LifeTable.FindMedian(values, value => value.Bound().Low),
             LifeTable.FindMedian(values, value => value.Bound().High));
@@ -169,20 +169,20 @@ internal sealed class CurveReport
     // empty.
     private JobResult WarnOfEarlyEnd(JobResult result, Curve curve)
     {
-        var shown = ListShown(curve).Count;
+        var shown = ListPrintedTimes(curve).Count;
         if (shown == _times.Length || (_survival.Grid is null && shown > 0))
             return result;
-        return result.Warn(AnalysisFaults.EstimateMissing, $"The curve of {Name(curve)} has no point from time "
+        return result.Warn(AnalysisFaults.EstimateMissing, $"The curve of {GetGroupName(curve)} has no point from time "
             + $"{NumberText.Of(_times[shown])} on. None of its patients was observed for so long.",
             _survival.ListTerms());
     }
 
     private JobResult WarnOfSmallGroups(JobResult result, List<int> nonEmptyGroups)
     {
-        var names = nonEmptyGroups.Where(group => _groups[group].Steps.IsEmpty).Select(_survival.NameGroup).ToList();
+        var names = nonEmptyGroups.Where(group => _groups[group].Steps.IsEmpty).Select(_survival.GetGroupName).ToList();
         if (names.Count == 0)
             return result;
-        return result.Warn(AnalysisFaults.EstimateMissing, $"A group of fewer than {Minimum} patients has no curve and "
+        return result.Warn(AnalysisFaults.EstimateMissing, $"A group of fewer than {MinimumCount} patients has no curve and "
             + $"no median: {TruncatedList.Quote(names)}. The log-rank test includes its patients. "
             + SmallCounts.Remedies,
             _survival.ListTerms());

@@ -14,7 +14,7 @@ internal readonly record struct CurveValue(double Time, double Share, double Err
     /// <summary>The 95 % interval on the logarithmic scale, as R's survfit gives it.</summary>
     public Interval Bound()
     {
-        var factor = Math.Exp(Interval.Reach * Error / Share);
+        var factor = Math.Exp(Interval.Z975 * Error / Share);
         return new Interval(Share / factor, Math.Min(1, Share * factor));
     }
 }

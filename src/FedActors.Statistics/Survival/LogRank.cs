@@ -43,7 +43,7 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
             var totals = state.Find<LogRankTotals>()!.Numbers[((cause - 1) * CauseLength)..];
             var observed = totals[..Groups];
             var expected = totals[Groups..(2 * Groups)];
-            var name = survival.Causes > 1 ? $"log-rank: {survival.NameCause(cause)}" : "log-rank";
+            var name = survival.Causes > 1 ? $"log-rank: {survival.GetCauseName(cause)}" : "log-rank";
             var test = Significance.TestAllZero(name, [.. observed.Zip(expected, (o, e) => o - e)],
                 (i, j) => totals[2 * Groups + PackedSymmetricMatrix.Locate(Groups, i, j)]);
             result = result.Add(test);
@@ -51,7 +51,7 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
                 result = result.Warn(AnalysisFaults.EstimateMissing, $"The test '{name}' does not compare all groups. "
                     + "It compares patients within a hospital or stratum, and some groups never meet there.");
             rows.AddRange(groups.Select(group => new LogRankRow(
-                survival.NameGroup(group), survival.NameCause(cause), small.Round(patients[group]),
+                survival.GetGroupName(group), survival.GetCauseName(cause), small.Round(patients[group]),
                 small.Round(observed[group]), PublishExpected(group))));
 
             // A group that meets no other expects exactly its own events. That is a count, and no estimate.
@@ -62,7 +62,7 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
                 return small.Screen(expected[group], patients[group]);
             }
         }
-        var strata = string.Join(" and ", survival.Formula.Strata.Select(one => one.Name).Prepend("hospital"));
+        var strata = string.Join(" and ", survival.Formula.Strata.Select(variable => variable.Name).Prepend("hospital"));
         result = result.Add(LogRankRow.Table.Write(rows))
             .Explain($"Groups were compared by the log-rank test, stratified by {strata}. It uses the exact times, "
                 + "and the whole follow-up.");

@@ -76,17 +76,17 @@ internal sealed class NoisyCurves
         // The derivative of log survival with respect to each cell.
         var logGradient = new double[cells.Length];
         var survival = 1.0;
-        for (var at = 0; at + 2 < cells.Length; at += 2)
+        for (var index = 0; index + 2 < cells.Length; index += 2)
         {
-            var laterCells = cells[(at + 2)..];
-            var atRisk = cells[at..].Sum();
-            var surviving = atRisk - cells[at + 1];
+            var laterCells = cells[(index + 2)..];
+            var atRisk = cells[index..].Sum();
+            var surviving = atRisk - cells[index + 1];
             var minObserved = Math.Max(minimum, MinSignalToNoise * noise * Math.Sqrt(laterCells.Length));
             if (Math.Min(laterCells.Sum(), Math.Min(atRisk, surviving)) < minObserved)
                 yield break;
             survival *= surviving / atRisk;
-            for (var cell = at; cell < cells.Length; cell++)
-                logGradient[cell] += (cell == at + 1 ? 0 : 1 / surviving) - 1 / atRisk;
+            for (var cell = index; cell < cells.Length; cell++)
+                logGradient[cell] += (cell == index + 1 ? 0 : 1 / surviving) - 1 / atRisk;
             var squaredGradient = Array.ConvertAll(logGradient, slope => survival * survival * slope * slope);
             var samplingVariance = squaredGradient.Zip(cells, (square, count) => square * Math.Max(0, count)).Sum();
             yield return new NoisyEstimate(survival, samplingVariance, squaredGradient.Sum() * noise * noise);
@@ -120,7 +120,7 @@ internal sealed class NoisyCurves
         var bias = 0.0;
         foreach (var (group, cells) in groups.Index())
         {
-            var name = _survival.NameGroup(group);
+            var name = _survival.GetGroupName(group);
             var curve = Estimate(cells, noise, result.MinimumCount).ToList();
             estimates.AddRange(curve.Select((point, k) => new NamedEstimate($"{name}, time {FormatTime(k)}", point)));
             var points = CreatePoints(cells, curve);
@@ -146,8 +146,8 @@ internal sealed class NoisyCurves
     private static double BoundDiscretisationBias(double[] cells, List<NoisyEstimate> curve)
     {
         var lowest = 1.0;
-        for (var at = 0; at < 2 * curve.Count; at += 2)
-            lowest *= 1 - cells[at + 1] / Math.Max(1, cells[(at + 1)..].Sum());
+        for (var index = 0; index < 2 * curve.Count; index += 2)
+            lowest *= 1 - cells[index + 1] / Math.Max(1, cells[(index + 1)..].Sum());
         return curve.Count == 0 ? 0 : curve[^1].Value - lowest;
     }
 
@@ -173,7 +173,7 @@ internal sealed class NoisyCurves
         var points = curve.Select((point, k) =>
         {
             var smooth = point with { Value = MakeMonotone(curve, k) };
-            var (value, low, high) = smooth.Limit(ValueRange.YesOrNo);
+            var (value, low, high) = smooth.ClampInterval(ValueRange.YesOrNo);
             var atRisk = PublishedCount.Unrounded(Math.Round(cells[(2 * k)..].Sum()));
             var remaining = PublishedCount.Unrounded(Math.Round(cells[(2 * k + 2)..].Sum()));
             return new SurvivalPoint(_grid.Times[k], value, point.Error, low, high, atRisk, remaining, atRisk);

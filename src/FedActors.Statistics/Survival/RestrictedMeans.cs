@@ -28,28 +28,28 @@ internal sealed class RestrictedMeans(SurvivalJob survival, double end)
             [.. areas.Select(area => area.Value)], (i, j) => i == j ? areas[i].Variance : 0, _ => null);
         foreach (var group in groups)
         {
-            var mean = means.Publish(group, $"mean:{survival.NameLevels(group)}") with { P = null };
+            var mean = means.Publish(group, $"mean:{survival.GetLevelNames(group)}") with { P = null };
             result = result.AddEffect(mean);
         }
         foreach (var group in groups.Skip(1))
         {
             var factors = Coefficients.Pick(group, all.Count);
             factors[groups[0]] = -1;
-            result = result.AddEffect(means.Publish(factors, $"difference:{survival.NameLevels(group)}"));
+            result = result.AddEffect(means.Publish(factors, $"difference:{survival.GetLevelNames(group)}"));
         }
         result = result.AddLabel(ResultRoles.Horizon, NumberText.Of(end))
             .Explain($"The restricted mean is the area under the Kaplan-Meier curve up to {NumberText.Of(end)}.");
 
         if (groups is [var first, _, ..] && all[..first].Exists(steps => steps.Patients > 0))
             result = result.Warn(AnalysisFaults.InputsChanged,
-                $"The first group is small. So the restricted means are compared with {survival.NameGroup(first)}.",
+                $"The first group is small. So the restricted means are compared with {survival.GetGroupName(first)}.",
                 survival.ListTerms());
         // A curve that has reached 0 needs no further follow-up.
         var early = groups.FindAll(group => all[group].End < end && tables[group].TraceSurvival().Last().Share > 0);
         if (early.Count == 0)
             return result;
         return result.Warn(AnalysisFaults.AssumptionDoubtful, "No patient was observed until "
-            + $"{NumberText.Of(end)} in {TruncatedList.Quote([.. early.Select(survival.NameGroup)])}. Such a curve keeps "
+            + $"{NumberText.Of(end)} in {TruncatedList.Quote([.. early.Select(survival.GetGroupName)])}. Such a curve keeps "
             + "its last value, so its restricted mean can be too high. Lower rmean.", survival.ListTerms());
     }
 }

@@ -76,7 +76,7 @@ internal sealed class SurvivalJob
     private Variable Status => new(Outcome.Event);
 
     /// <summary>The job without differential privacy.</summary>
-    public AnalysisSequence Compose()
+    public AnalysisSequence CreateAnalysis()
     {
         var search = new TimeSearch(this);
         var means = _rmean is { } end ? new RestrictedMeans(this, end) : null;
@@ -132,19 +132,19 @@ internal sealed class SurvivalJob
         Causes == 1 ? [1] : Cohort.Read(state).ListLevels(Status).Remove(0);
 
     /// <summary>As R names it: <c>arm=A, sex=F</c>.</summary>
-    public string NameGroup(int group) =>
-        NameParts(group, (value, level) => $"{value.Name}={value.Levels[level]}", "all");
+    public string GetGroupName(int group) =>
+        FormatGroup(group, (value, level) => $"{value.Name}={value.Levels[level]}", "all");
 
     /// <summary>As the effects name it: <c>A, F</c>.</summary>
-    public string NameLevels(int group) => NameParts(group, (value, level) => value.Levels[level], "all");
+    public string GetLevelNames(int group) => FormatGroup(group, (value, level) => value.Levels[level], "all");
 
-    public string NameCause(int cause) => $"{Outcome.Event.Name}={Outcome.Event.Levels[cause]}";
+    public string GetCauseName(int cause) => $"{Outcome.Event.Name}={Outcome.Event.Levels[cause]}";
 
-    private string NameParts(int group, Func<Expression, int, string> formatLevel, string nameIfUngrouped)
+    private string FormatGroup(int group, Func<Expression, int, string> formatLevel, string nameIfUngrouped)
     {
         if (_grouping.Variables.Length == 0)
             return nameIfUngrouped;
-        var levels = _grouping.Split(group);
+        var levels = _grouping.GetClassIndices(group);
         return string.Join(
             ", ", _grouping.Variables.Zip(levels, (variable, level) => formatLevel(variable.Value, level)));
     }
@@ -155,21 +155,21 @@ internal sealed class SurvivalJob
     private JobResult AddNames(JobResult result)
     {
         var labels = new Labels(Job.Columns);
-        result = result.AddLabel(ResultRoles.Outcome, labels.NameEvent(Outcome.Event))
-            .AddLabel(ResultRoles.Time, labels.NameTime(Outcome.Time))
+        result = result.AddLabel(ResultRoles.Outcome, labels.GetEventLabel(Outcome.Event))
+            .AddLabel(ResultRoles.Time, labels.GetTimeLabel(Outcome.Time))
             .AddLabel(ResultRoles.TimeUnit, labels.FindUnit(Outcome.Time))
-            .With(ResultRoles.Groups, Enumerable.Range(0, Groups).Select(NameGroup).ToList())
+            .With(ResultRoles.Groups, Enumerable.Range(0, Groups).Select(GetGroupName).ToList())
             .AddLabel(ResultRoles.Treatment,
-                string.Join(", ", _grouping.Variables.Select(one => labels.Name(one.Value))));
+                string.Join(", ", _grouping.Variables.Select(variable => labels.GetLabel(variable.Value))));
         foreach (var group in Enumerable.Range(0, Groups))
         {
-            var label = NameParts(group, labels.NameAlone, "All patients");
-            result = result.AddLabel(NameGroup(group), label).AddLabel(ResultRoles.NameArm(NameLevels(group)), label);
+            var label = FormatGroup(group, labels.GetStandaloneLabel, "All patients");
+            result = result.AddLabel(GetGroupName(group), label).AddLabel(ResultRoles.NameArm(GetLevelNames(group)), label);
         }
         foreach (var cause in Enumerable.Range(1, Causes))
             result = result.AddLabel(
-                NameCause(cause),
-                Causes > 1 ? labels.NameAlone(Outcome.Event, cause) : labels.NameEvent(Outcome.Event));
+                GetCauseName(cause),
+                Causes > 1 ? labels.GetStandaloneLabel(Outcome.Event, cause) : labels.GetEventLabel(Outcome.Event));
         return result;
     }
 
@@ -183,8 +183,8 @@ internal sealed class SurvivalJob
     private void SelectRows()
     {
         var variables = _grouping.Variables.Concat(Formula.Strata).ToList();
-        Selection.NeedTimes(Key, Outcome);
-        Selection.Need(Key, variables.Select(variable => variable.Value));
+        Selection.RequireTimes(Key, Outcome);
+        Selection.Require(Key, variables.Select(variable => variable.Value));
         Selection.Count(_grouping);
         Selection.Count(new Grouping(Key, Status) { Role = GroupRole.Counted });
         Selection.Count(new Grouping(Key, [.. _grouping.Variables, Status]) { Role = GroupRole.Counted });
@@ -208,7 +208,7 @@ internal sealed class SurvivalJob
     {
         result = AddNames(result) with { Formula = Formula.Text };
         result = result.Explain(
-            $"The time was {Labels.Quote(Outcome.Time)}. Patients with {NameCause(0)} counted as censored.");
+            $"The time was {Labels.Quote(Outcome.Time)}. Patients with {GetCauseName(0)} counted as censored.");
         if (Groups == 1 && (Formula.HasHospitalStrata || !Formula.Strata.IsEmpty))
             result = result.Warn(AnalysisFaults.EstimateMissing,
                 "strata() only affects the test between groups, and this "

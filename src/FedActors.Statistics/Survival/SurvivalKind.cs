@@ -20,6 +20,6 @@ public sealed class SurvivalKind : AnalysisKind<SurvivalSettings>
     {
         if (job.HasNoise)
             return new AnalysisSequence(new NoisyCurves(new SurvivalJob(settings, job)).ListParts());
-        return new SurvivalJob(settings, job).Compose();
+        return new SurvivalJob(settings, job).CreateAnalysis();
     }
 }

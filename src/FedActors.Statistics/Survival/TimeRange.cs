@@ -13,7 +13,7 @@ internal readonly record struct TimedPatient(int Series, long Tick)
 internal sealed record TimeRange(int Series, long Low, long High)
 {
     private static readonly Comparer<TimeRange> ByEnd =
-        Comparer<TimeRange>.Create((one, other) => (one.Series, one.High).CompareTo((other.Series, other.High)));
+        Comparer<TimeRange>.Create((range, other) => (range.Series, range.High).CompareTo((other.Series, other.High)));
 
     public long Patients { get; init; }
 

@@ -65,8 +65,8 @@ internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         var (divided, parts) = Plan(state);
-        var counted = parts.Zip(sum.Totals.Chunk(Width)).Where(one => one.Second[0] > 0)
-            .Select(one => ReadPart(one.First, one.Second));
+        var counted = parts.Zip(sum.Totals.Chunk(Width)).Where(item => item.Second[0] > 0)
+            .Select(item => ReadPart(item.First, item.Second));
         var all = state.Find<Ranges>()!.All.Where(range => !divided.Contains(range)).Concat(counted);
         return state.With(new Ranges([.. Sort(all)]));
     }

@@ -10,7 +10,7 @@ namespace FedActors.Tables.Checks;
 internal sealed class CheckedColumn
 {
     /// <summary>The sums of fewer patients could reveal them, and chance would explain most differences.</summary>
-    public const int EnoughPatients = 50;
+    public const int MinPatients = 50;
 
     // A column counts as nearly empty if its completeness is below this fraction of the other hospitals'.
     private const double NearlyEmptyRatio = 0.2;
@@ -24,8 +24,8 @@ internal sealed class CheckedColumn
         _totals = all;
         var (input, _, others, levels) = all.Used;
         var type = all.Used.IsCategory ? ColumnType.Category : ColumnType.Number;
-        _expression = Expression.Read(new DeclaredColumn(Name, type) { Values = input.Values });
-        var allowsMoments = all.Used.Known >= Math.Max(EnoughPatients, smallCounts.Minimum);
+        _expression = Expression.FromColumn(new DeclaredColumn(Name, type) { Values = input.Values });
+        var allowsMoments = all.Used.Known >= Math.Max(MinPatients, smallCounts.Minimum);
         // The sums of the large groups would reveal those of a small one.
         allowsMoments &= !levels.Any(count => smallCounts.IsSmall(count)) && !smallCounts.IsSmall(others);
         LacksMoments = !allowsMoments;
@@ -62,7 +62,7 @@ internal sealed class CheckedColumn
     /// <summary>Reads the column of all used patients.</summary>
     public LocalColumn Inspect(PatientRecords used, NumberProfile? profile)
     {
-        var (min, max) = _expression.Open(used.Table).FindEnds(used);
+        var (min, max) = _expression.CreateReader(used.Table).FindEnds(used);
         return new LocalColumn(profile, min, max);
     }
 
@@ -71,20 +71,20 @@ internal sealed class CheckedColumn
     /// <param name="others">The total of <see cref="Profile"/>, without this hospital's part.</param>
     public IEnumerable<DataFinding?> Compare(LocalData data, WatchedCounts local, LocalColumn values, double[] others)
     {
-        var localCompleteness = new Proportion(local.Given, data.Counts.Candidates);
-        var otherCompleteness = new Proportion(_totals.Given, data.Totals.Candidates).Without(localCompleteness);
-        if (IsEmpty(localCompleteness, otherCompleteness, data.Chance))
+        var localCompleteness = new Proportion(local.PatientsWithValue, data.Counts.Candidates);
+        var otherCompleteness = new Proportion(_totals.PatientsWithValue, data.Totals.Candidates).Without(localCompleteness);
+        if (IsEmpty(localCompleteness, otherCompleteness, data.Significance))
             yield return new DataFinding(DataDiscrepancy.Empty,
                 $"{localCompleteness} of the patients here have a value, "
                 + $"and {otherCompleteness} at the other hospitals.");
         if (_totals.Used.Others == 0)
         {
-            yield return new LevelShares(local.Used, _totals.Used).Compare(data.Chance);
+            yield return new LevelShares(local.Used, _totals.Used).Compare(data.Significance);
             yield break;
         }
-        foreach (var finding in values.Profile?.Compare(NumberProfile.Read(others), data.Chance) ?? [])
+        foreach (var finding in values.Profile?.Compare(NumberProfile.Read(others), data.Significance) ?? [])
             yield return finding;
-        yield return LevelShares.CompareDefaults(local.Used, _totals.Used, data.Chance);
+        yield return LevelShares.CompareDefaults(local.Used, _totals.Used, data.Significance);
         // This test needs no sum, so it also runs for a column with a small group.
         yield return FindOutliers(values, data.Sample.Read(_expression));
     }
@@ -93,17 +93,17 @@ internal sealed class CheckedColumn
         && (significance.IsAbsent(local, others)
             || significance.BoundAbove(local) < NearlyEmptyRatio * significance.BoundBelow(others));
 
-    private Expression CreateIndicator(int level) => _expression.Test(value => value == level);
+    private Expression CreateIndicator(int level) => _expression.ToCondition(value => value == level);
 
     private static DataFinding? FindOutliers(LocalColumn all, double[] sample)
     {
         var sorted = sample.Where(value => !double.IsNaN(value)).Order().ToList();
-        if (sorted.Count < EnoughPatients)
+        if (sorted.Count < MinPatients)
             return null;
         // The sample can miss a single far value.
         sorted[0] = all.Min;
-        sorted[^1] = all.Most;
-        if (!NumberChecks.HasFarGroup(sorted) && !NumberChecks.HaveTwoScales(sorted))
+        sorted[^1] = all.Max;
+        if (!NumberChecks.HasOutliers(sorted) && !NumberChecks.HaveTwoScales(sorted))
             return null;
         return new DataFinding(DataDiscrepancy.Outliers, "Look at the smallest and the largest values.");
     }
@@ -113,8 +113,8 @@ internal sealed class CheckedColumn
 /// <param name="Counts">Its own part of the first sum.</param>
 /// <param name="Totals">The first sum.</param>
 internal sealed record LocalData(
-    PatientRecords Used, PatientSample Sample, CohortCounts Counts, CohortCounts Totals, SignificanceLevel Chance);
+    PatientRecords Used, PatientSample Sample, CohortCounts Counts, CohortCounts Totals, SignificanceLevel Significance);
 
 /// <summary>The values of one column at one hospital.</summary>
 /// <param name="Min">Of all used patients; NaN if none has a value.</param>
-internal sealed record LocalColumn(NumberProfile? Profile, double Min, double Most);
+internal sealed record LocalColumn(NumberProfile? Profile, double Min, double Max);

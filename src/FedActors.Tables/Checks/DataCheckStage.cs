@@ -26,7 +26,7 @@ public sealed class DataCheckStage(JobContext job, CohortCountStage cohort) : IA
         ],
     };
 
-    public MaxVectorLengths MaxVectorLengths => DataComparison.MeasureMaxLengths(cohort.Selection);
+    public MaxVectorLengths MaxVectorLengths => DataComparison.GetMaxVectorLengths(cohort.Selection);
 
     public Step? NextStep(AnalysisState state)
     {
@@ -34,10 +34,10 @@ public sealed class DataCheckStage(JobContext job, CohortCountStage cohort) : IA
             return null;
         var comparison = Plan(state);
         if (state.Sums == 0)
-            return new SumStep("moments", job, TableQuestion.AskForReals(comparison.Moments, comparison.Sum));
+            return new SumStep("moments", job, TableQuestion.AskForReals(comparison.MomentsLength, comparison.Sum));
         if (state.Find<PooledMoments>() is not { } moments)
             return null;
-        var question = TableQuestion.AskForCounts(comparison.Flags, own => comparison.Flag(own, moments.Numbers));
+        var question = TableQuestion.AskForCounts(comparison.FlagsLength, own => comparison.ComputeFlags(own, moments.Numbers));
         return new SumStep("compare", job, question);
     }
 
@@ -59,11 +59,11 @@ public sealed class DataCheckStage(JobContext job, CohortCountStage cohort) : IA
             return result.Warn(CheckFaults.ColumnDoubtful, "Some numbers are so large that the hospitals could not "
                 + "compare their data. Declare the range of each column in the dictionary.");
         return result.Explain("The hospitals did not compare their data. That needs columns of at least "
-            + $"{CheckedColumn.EnoughPatients} patients.");
+            + $"{CheckedColumn.MinPatients} patients.");
     }
 
     private bool HasEnoughData(AnalysisState state) =>
-        !cohort.Selection.Watched.IsEmpty && cohort.Read(state).Used >= CheckedColumn.EnoughPatients;
+        !cohort.Selection.Watched.IsEmpty && cohort.Read(state).Used >= CheckedColumn.MinPatients;
 
     // Both sums use the same comparison, because it keeps a hospital's moments.
     private DataComparison Plan(AnalysisState state)
@@ -71,7 +71,7 @@ public sealed class DataCheckStage(JobContext job, CohortCountStage cohort) : IA
         var totals = cohort.Read(state);
         lock (_planning)
         {
-            if (_plan is null || !_plan.Totals.IsSame(totals))
+            if (_plan is null || !_plan.Totals.HasSameCounts(totals))
                 _plan = new DataComparison(cohort.Selection, totals, job.MinimumCount);
             return _plan;
         }

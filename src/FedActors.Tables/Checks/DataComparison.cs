@@ -28,17 +28,17 @@ internal sealed class DataComparison
         Totals = totals;
         _columns = [.. totals.ListWatched().Select(column => new CheckedColumn(column, new SmallCounts(minimumCount)))];
         _relations = new OutcomeRelations(selection, _columns, totals, minimumCount);
-        _times = EventTimes.Plan(selection, totals, minimumCount);
+        _times = EventTimes.TryCreate(selection, totals, minimumCount);
     }
 
     /// <summary>The job's first sum.</summary>
     public CohortCounts Totals { get; }
 
     /// <summary>The length of <see cref="Sum"/>.</summary>
-    public int Moments => TimesAt + (_times?.Length ?? 0);
+    public int MomentsLength => TimesAt + (_times?.Length ?? 0);
 
-    /// <summary>The length of <see cref="Flag"/>.</summary>
-    public int Flags => GetFlagsLength(_columns.Count);
+    /// <summary>The length of <see cref="ComputeFlags"/>.</summary>
+    public int FlagsLength => GetFlagsLength(_columns.Count);
 
     // The findings come first, and then those that an officer has checked.
     private int FindingFlags => CountFindingFlags(_columns.Count);
@@ -54,13 +54,13 @@ internal sealed class DataComparison
     private IEnumerable<string> OutcomeColumns => _selection.Outcome?.Columns ?? [];
 
     /// <summary>The lengths of both sums if no group is too small for a comparison.</summary>
-    public static MaxVectorLengths MeasureMaxLengths(Selection selection)
+    public static MaxVectorLengths GetMaxVectorLengths(Selection selection)
     {
         var columns = selection.Watched;
         var profiles = columns.Count(column => column.Type != ColumnType.Category) * (long)NumberProfile.Length;
         var features = columns.Sum(column => Math.Max(1L, column.Values.Length));
         var relations = Correlation.Length * OutcomeRelations.CountMaxOutcomes(selection) * features;
-        return MaxVectorLengths.OfReals(profiles + relations + EventTimes.MeasureMaxLengths(selection))
+        return MaxVectorLengths.OfReals(profiles + relations + EventTimes.GetMaxVectorLength(selection))
             .Join(new MaxVectorLengths(GetFlagsLength(columns.Length)));
     }
 
@@ -71,17 +71,17 @@ internal sealed class DataComparison
     /// <param name="moments">The total of <see cref="Sum"/>.</param>
     /// <returns>1 for each finding, and else 0. The findings that the officer has checked follow. The last flags say
     /// which columns vary at this hospital.</returns>
-    public double[] Flag(JobPatients patients, double[] moments)
+    public double[] ComputeFlags(JobPatients patients, double[] moments)
     {
         var counts = new CohortCounts(_selection, _selection.CountPatients(patients));
         var significance = new SignificanceLevel((double)Totals.Hospitals * _columns.Count);
         var measured = _localMoments.GetValue(patients, ComputeLocalMoments);
         var data = new LocalData(_selection.Apply(patients), measured.Sample, counts, Totals, significance);
-        List<LocalColumn> columns = [.. _columns.Select((one, k) => one.Inspect(data.Used, measured.Profiles[k]))];
+        List<LocalColumn> columns = [.. _columns.Select((checkedColumn, k) => checkedColumn.Inspect(data.Used, measured.Profiles[k]))];
         double[] otherHospitals = [.. moments.Zip(measured.Numbers, (all, local) => all - local)];
         var findings =
             Compare(data, columns, measured.Numbers[RelationsAt..TimesAt], otherHospitals, patients.IsChecked);
-        var flags = new double[Flags];
+        var flags = new double[FlagsLength];
         foreach (var (k, flagKey) in ListFlagKeys().Index())
         {
             var finding = findings.Find(flagKey.Column);
@@ -94,12 +94,12 @@ internal sealed class DataComparison
             flags[patients.IsChecked(localFinding) ? FindingFlags + k : k] = 1;
         }
         foreach (var (k, column) in columns.Index())
-            flags[VaryingAt + k] = column.Min < column.Most ? 1 : 0;
+            flags[VaryingAt + k] = column.Min < column.Max ? 1 : 0;
         return flags;
     }
 
     /// <summary>Adds the findings, and says which checks ran.</summary>
-    /// <param name="flags">The total of <see cref="Flag"/>.</param>
+    /// <param name="flags">The total of <see cref="ComputeFlags"/>.</param>
     public JobResult Report(JobResult result, double[] flags)
     {
         // Open and checked findings are counted apart. So one hospital's mark cannot silence another's finding.
@@ -154,9 +154,9 @@ internal sealed class DataComparison
         var relations = otherHospitals[RelationsAt..TimesAt];
         var times = otherHospitals[TimesAt..];
         var columnFindings =
-            CompareColumns(data, columns, otherHospitals, _times?.Explain(data, times) ?? ((_, _) => false));
+            CompareColumns(data, columns, otherHospitals, _times?.CreateFollowUpExplanation(data, times) ?? ((_, _) => false));
         // A doubtful column takes no part in the check of the outcome. One that an officer has checked does.
-        var doubtful = columnFindings.Where(one => !isChecked(one.Value.DescribeColumn(one.Key, Outcome)))
+        var doubtful = columnFindings.Where(pair => !isChecked(pair.Value.DescribeColumn(pair.Key, Outcome)))
             .ToDictionary();
         var outcomeFinding = _times?.Compare(data, times, doubtful)
             ?? _relations.CompareOutcome(data, relations, doubtful.Keys.ToHashSet());
@@ -167,7 +167,7 @@ internal sealed class DataComparison
             if (kind == DataDiscrepancy.Mirrored || kind == DataDiscrepancy.Shares)
                 columnFindings.Remove(column);
         }
-        foreach (var (column, finding) in _relations.CompareColumns(localRelations, relations, data.Chance))
+        foreach (var (column, finding) in _relations.CompareColumns(localRelations, relations, data.Significance))
             columnFindings.TryAdd(column, finding);
         return new Findings(columnFindings, outcomeFinding);
     }
@@ -177,14 +177,14 @@ internal sealed class DataComparison
         Func<string, DataDiscrepancy, bool> isExplained)
     {
         var findings = new Dictionary<string, DataFinding>();
-        var at = 0;
+        var index = 0;
         foreach (var (column, local, values) in _columns.Zip(data.Counts.ListWatched(), columns))
         {
-            var found = column.Compare(data, local, values, otherHospitals[at..(at + column.Length)])
+            var found = column.Compare(data, local, values, otherHospitals[index..(index + column.Length)])
                 .OfType<DataFinding>();
-            if (found.FirstOrDefault(one => !isExplained(column.Name, one.Kind)) is { } finding)
+            if (found.FirstOrDefault(dataFinding => !isExplained(column.Name, dataFinding.Kind)) is { } finding)
                 findings.Add(column.Name, finding);
-            at += column.Length;
+            index += column.Length;
         }
         return findings;
     }
@@ -236,13 +236,13 @@ internal sealed class DataComparison
             .ToList() is [_, ..] skippedColumns)
             yield return "The checks of units and of the relation to an outcome did not run for "
                 + $"{Quote(skippedColumns)}. "
-                + $"They need {CheckedColumn.EnoughPatients} patients with a value, and no small group.";
+                + $"They need {CheckedColumn.MinPatients} patients with a value, and no small group.";
         if (_relations.LacksOutcome)
             yield return "The check of the columns' relation to the outcome did not run. It needs an outcome with at "
                 + $"most {OutcomeRelations.MaxClasses} classes, and no small one.";
         if (_selection.Time is not null && _times is null)
             yield return "The check of event and censoring did not run. It needs at least "
-                + $"{EventTimes.EnoughPatients} patients with each, and no small group.";
+                + $"{EventTimes.MinPatients} patients with each, and no small group.";
     }
 
     private JobResult WarnOfSpellings(JobResult result)
@@ -251,7 +251,7 @@ internal sealed class DataComparison
         foreach (var column in Totals.ListWatched())
         {
             var values = column.Used.Input.Values.Where((_, level) => column.Used.Levels[level] >= minimum);
-            if (ColumnChecks.CaseAdvice(column.Name, values) is { } advice)
+            if (ColumnChecks.GetCaseAdvice(column.Name, values) is { } advice)
                 result = result.Warn(CheckFaults.ColumnDoubtful, $"'{column.Name}': {advice}", column.Name);
         }
         return result;

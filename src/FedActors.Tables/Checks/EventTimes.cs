@@ -19,7 +19,7 @@ internal sealed class EventTimes
 {
     /// <summary>The minimum number of patients for each ending. The moments of fewer patients would reveal much about
     /// them, and be of little use.</summary>
-    public const int EnoughPatients = 10;
+    public const int MinPatients = 10;
 
     // More causes count as one.
     private const int MaxEndings = 8;
@@ -45,18 +45,18 @@ internal sealed class EventTimes
     }
 
     /// <summary>The length of <see cref="Sum"/>.</summary>
-    public int Length => FollowUp.Measure(_endings);
+    public int Length => FollowUp.GetLength(_endings);
 
     /// <summary>The most that <see cref="Length"/> can be.</summary>
-    public static int MeasureMaxLengths(Selection selection) =>
-        selection.Time is null ? 0 : FollowUp.Measure(MaxEndings);
+    public static int GetMaxVectorLength(Selection selection) =>
+        selection.Time is null ? 0 : FollowUp.GetLength(MaxEndings);
 
     /// <summary>Null if the outcome has no time, or if too few patients have the event or are censored.</summary>
-    public static EventTimes? Plan(Selection selection, CohortCounts totals, int minimum)
+    public static EventTimes? TryCreate(Selection selection, CohortCounts totals, int minimum)
     {
         if (selection is not { Time: not null, Event: { } eventIndicator })
             return null;
-        var smallCounts = new SmallCounts(Math.Max(EnoughPatients, minimum));
+        var smallCounts = new SmallCounts(Math.Max(MinPatients, minimum));
         if (selection.Causes is { Value.Levels.Length: <= MaxEndings } causes
             && !totals.Read(causes).Any(smallCounts.IsSmall))
             return new EventTimes(selection, causes.Value, causes.Value.Levels.Length);
@@ -65,7 +65,7 @@ internal sealed class EventTimes
     }
 
     /// <summary>One hospital's part of the sum.</summary>
-    public double[] Sum(PatientRecords used) => FollowUp.Add(ListPatients(used), _endings).ToNumbers();
+    public double[] Sum(PatientRecords used) => FollowUp.FromPatients(ListPatients(used), _endings).ToNumbers();
 
     /// <summary>Null unless this hospital's events seem to be its censored times, or another cause.</summary>
     /// <param name="otherTotals">The total of <see cref="Sum"/>, without this hospital's part.</param>
@@ -75,22 +75,22 @@ internal sealed class EventTimes
         // With another unit of time, the others' hazard predicts nothing here.
         if (ListTimeColumns().Any(column => findings.GetValueOrDefault(column)?.Kind == DataDiscrepancy.Far))
             return null;
-        var local = FollowUp.Add(ListPatients(data.Used), _endings);
+        var local = FollowUp.FromPatients(ListPatients(data.Used), _endings);
         var others = FollowUp.Read(otherTotals);
         foreach (var cause in ListCauses(others))
         {
             var early = local.CountEarly(others, cause, ending: cause);
             var alternatives = Enumerable.Range(0, _endings).Select(ending => local.CountEarly(others, cause, ending));
             var hasBetterFit = alternatives.Any(rival => rival.Mismatch < MaxMismatchFraction * early.Mismatch);
-            if (IsLargeMismatch(early) && early.IsReal(data.Chance) && hasBetterFit)
+            if (IsLargeMismatch(early) && early.IsReal(data.Significance) && hasBetterFit)
                 return new DataFinding(
                     DataDiscrepancy.Timing, "Up to the other hospitals' median time of an event, there "
                     + $"are about {FormatCount(early.Observed)} events here. "
                     + $"The others' hazard predicts {FormatCount(early.Expected)}.");
         }
-        var isReversed = local.Order.IsReal(data.Chance) && local.Order.Value * others.Order.Value < 0;
+        var isReversed = local.Order.IsReal(data.Significance) && local.Order.Value * others.Order.Value < 0;
         if (!isReversed || HasDifferentFollowUp(local, others, RatioAffectingOrder)
-            || !local.Order.Contradicts(others.Order, data.Chance))
+            || !local.Order.Contradicts(others.Order, data.Significance))
             return null;
         return new DataFinding(DataDiscrepancy.Timing,
             $"The correlation of event and time is {local.Order} here, and {others.Order} at the other hospitals.");
@@ -98,10 +98,10 @@ internal sealed class EventTimes
 
     /// <summary>Gives a test of whether this hospital's follow-up explains a finding in a column.</summary>
     /// <inheritdoc cref="Compare" path="/param[@name='ofOthers']"/>
-    public Func<string, DataDiscrepancy, bool> Explain(LocalData data, double[] otherTotals)
+    public Func<string, DataDiscrepancy, bool> CreateFollowUpExplanation(LocalData data, double[] otherTotals)
     {
         var patients = ListPatients(data.Used);
-        var local = FollowUp.Add(patients, _endings);
+        var local = FollowUp.FromPatients(patients, _endings);
         var others = FollowUp.Read(otherTotals);
         var causes = ListCauses(others);
         var hasSameHazard = causes.Count > 0
@@ -145,7 +145,7 @@ internal sealed class EventTimes
     }
 
     private List<int> ListCauses(FollowUp others) =>
-        [.. Enumerable.Range(1, _endings - 1).Where(cause => others.Endings[cause].Patients >= EnoughPatients)];
+        [.. Enumerable.Range(1, _endings - 1).Where(cause => others.Endings[cause].Patients >= MinPatients)];
 
     private IEnumerable<string> ListEventColumns() => _ending.Columns.Except(_selection.Time!.Columns);
 

@@ -53,7 +53,7 @@ internal sealed class OutcomeRelations
 
     /// <summary>One hospital's part of the sum.</summary>
     public double[] Sum(PatientSample sample) =>
-        [.. _outcomes.SelectMany(read => Correlate(sample, read(sample))).SelectMany(one => one.ToNumbers())];
+        [.. _outcomes.SelectMany(read => Correlate(sample, read(sample))).SelectMany(correlation => correlation.ToNumbers())];
 
     /// <summary>The columns whose relation to the outcome differs here.</summary>
     /// <param name="own">This hospital's <see cref="Sum"/>.</param>
@@ -61,10 +61,10 @@ internal sealed class OutcomeRelations
     public IEnumerable<(string Column, DataFinding Finding)> CompareColumns(
         double[] own, double[] others, SignificanceLevel chance) =>
         from outcome in Read(own).Zip(Read(others))
-        from one in _features.Zip(outcome.First, outcome.Second)
-        where one.Second.Contradicts(one.Third, chance)
-        select (one.First.Column, new DataFinding(DataDiscrepancy.Relation,
-            $"Its correlation with the outcome is {one.Second} here, and {one.Third} at the other hospitals."));
+        from item in _features.Zip(outcome.First, outcome.Second)
+        where item.Second.Contradicts(item.Third, chance)
+        select (item.First.Column, new DataFinding(DataDiscrepancy.Relation,
+            $"Its correlation with the outcome is {item.Second} here, and {item.Third} at the other hospitals."));
 
     /// <summary>Tests the others' model on this hospital's patients; null if they agree with it.</summary>
     /// <inheritdoc cref="CompareColumns" path="/param[@name='others']"/>
@@ -74,11 +74,11 @@ internal sealed class OutcomeRelations
         foreach (var (read, correlations) in _outcomes.Zip(Read(others)))
         {
             var model = _features.Zip(correlations).Where(term => !faulty.Contains(term.First.Column)).ToList();
-            if (!model.Exists(term => term.Second.IsReal(data.Chance)))
+            if (!model.Exists(term => term.Second.IsReal(data.Significance)))
                 continue;
             var scores = Score(data.Sample, model);
             if (Correlation.FindContradiction(
-                scores, read(data.Sample), data.Sample.Records.Count, data.Chance) is { } finding)
+                scores, read(data.Sample), data.Sample.Records.Count, data.Significance) is { } finding)
                 return finding;
         }
         return null;
@@ -92,7 +92,7 @@ internal sealed class OutcomeRelations
     private static IEnumerable<Expression> Split(Expression outcome) => outcome.Levels.Length switch
     {
         <= 2 => [outcome],
-        <= MaxClasses => outcome.Levels.Select((_, level) => outcome.Test(value => value == level)),
+        <= MaxClasses => outcome.Levels.Select((_, level) => outcome.ToCondition(value => value == level)),
         _ => [],
     };
 

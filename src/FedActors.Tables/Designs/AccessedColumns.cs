@@ -13,12 +13,12 @@ public static class AccessedColumns
     {
         var dictionary = job.Columns;
         var listed = names.ToList();
-        var columns = dictionary.AddSources(listed).Where(column => dictionary.Find(column) is not DerivedColumn)
+        var columns = dictionary.WithSourceColumns(listed).Where(column => dictionary.Find(column) is not DerivedColumn)
             .Select(column => dictionary.Find(column)?.Name ?? column);
         return new AnalysisLimits(MaxRounds: 0)
         {
             Columns = [.. RowFilter.Parse(job).Columns.Union(columns, StringComparer.OrdinalIgnoreCase)],
-            Variables = [.. listed.Select(dictionary.Find).OfType<DerivedColumn>().Select(one => one.Name).Distinct()],
+            Variables = [.. listed.Select(dictionary.Find).OfType<DerivedColumn>().Select(derivedColumn => derivedColumn.Name).Distinct()],
         };
     }
 }

@@ -20,7 +20,7 @@ namespace FedActors.Tables.Designs;
 public static class DataIndependentDefaults
 {
     /// <summary>The largest absolute value of a scaled number.</summary>
-    public const double Reach = 1.5;
+    public const double MaxScaledValue = 1.5;
 
     // 0 has no logarithm and no inverse. A range that includes it then begins at this share of its maximum.
     private const double MinPositiveFraction = 1e-3;
@@ -32,7 +32,7 @@ public static class DataIndependentDefaults
     public static ModelDesign Scale(ModelDesign design, DataDictionary dictionary)
     {
         var variables = design.Bind(dictionary).Variables.ToList();
-        design = MarkDeclaredMissing(design, dictionary);
+        design = WithMissingIndicators(design, dictionary);
         var ranges = variables.ToLookup(variable => variable.Name, variable => variable.Value.Range);
         var features = design.Matrix.Design.Columns.Select(column => column.IsIndicator
             ? new Feature(column.Name)
@@ -51,21 +51,21 @@ public static class DataIndependentDefaults
     }
 
     /// <summary>The design with a term <c>is.na()</c> for each input that declares a code for missing values.</summary>
-    public static ModelDesign MarkDeclaredMissing(ModelDesign design, DataDictionary dictionary)
+    public static ModelDesign WithMissingIndicators(ModelDesign design, DataDictionary dictionary)
     {
         var variables = design.Bind(dictionary).Variables;
-        var withMissingCodes = variables.Where(one => design.FillsMissing && !one.Value.Column!.Missing.IsEmpty);
+        var withMissingCodes = variables.Where(item => design.FillsMissing && !item.Value.Column!.Missing.IsEmpty);
         return design with { Marked = [.. withMissingCodes.Select(variable => variable.Name)] };
     }
 
     /// <summary>The largest squared length of a row's features. All indicators of one term have at most one 1.
     /// </summary>
-    public static double BoundSquaredLength(ModelDesign scaled)
+    public static double GetMaxSquaredNorm(ModelDesign scaled)
     {
         var requestedTerms = scaled.Matrix.Asked.Terms.ToHashSet();
         var terms = scaled.Matrix.Design.Columns.GroupBy(column => column.Term!)
-            .Where(one => requestedTerms.Contains(one.Key));
-        return Math.Max(1, terms.Sum(columns => columns.First().IsIndicator ? 1 : Reach * Reach * columns.Count()));
+            .Where(grouping => requestedTerms.Contains(grouping.Key));
+        return Math.Max(1, terms.Sum(columns => columns.First().IsIndicator ? 1 : MaxScaledValue * MaxScaledValue * columns.Count()));
     }
 
     /// <summary>A clipping norm, rounded up to a tenth, that leaves every single row's gradient
@@ -74,14 +74,14 @@ public static class DataIndependentDefaults
     {
         // The errors of all classes together have a squared length of at most 2. The intercept adds 1.
         var squaredError = scaled.Target.Kind == OutcomeKind.Class ? 2 : 1;
-        return Math.Ceiling(10 * Math.Sqrt(squaredError * (1 + BoundSquaredLength(scaled)))) / 10;
+        return Math.Ceiling(10 * Math.Sqrt(squaredError * (1 + GetMaxSquaredNorm(scaled)))) / 10;
     }
 
     private static TargetPlan Scale(TargetPlan target, DataDictionary dictionary)
     {
         if (target.IsDecided)
             return target;
-        var value = Expression.Read(dictionary.Find(target.Column)!);
+        var value = Expression.FromColumn(dictionary.Find(target.Column)!);
         if (value.IsYesOrNo)
             return target with { Centre = target.Centre ?? 0, Scale = 1 };
         var (_, centre, scale) = ScaleToRange(target.Column, value.Range, target.Centre);
@@ -97,11 +97,11 @@ public static class DataIndependentDefaults
                     + "patients would reveal more than epsilon says."));
         var middle = centre ?? (range.Low + range.High) / 2;
         var farthest = Math.Max(range.High - middle, middle - range.Low);
-        return new Feature(name, middle, farthest > 0 ? farthest / Reach : 1) { Fill = middle };
+        return new Feature(name, middle, farthest > 0 ? farthest / MaxScaledValue : 1) { Fill = middle };
     }
 
-    private static ValueRange Multiply(ValueRange one, ValueRange other) =>
-        ValueRange.Follow(factors => factors[0] * factors[1], one, other);
+    private static ValueRange Multiply(ValueRange range, ValueRange other) =>
+        ValueRange.Follow(factors => factors[0] * factors[1], range, other);
 
     private static ValueRange GetSplineRange(NaturalSpline spline, int column, ValueRange input)
     {

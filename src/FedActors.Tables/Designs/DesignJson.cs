@@ -44,8 +44,8 @@ public static class DesignJson
     // Small groups concern one job. A finished model leaves out no patient and no feature, whatever its file says.
     private static ModelDesign Finish(ModelDesign design) => design with
     {
-        Categories = [.. design.Categories.Select(one => one with { Small = [] })],
-        Features = [.. design.Features.Select(one => one with { IsLeftOut = false })],
+        Categories = [.. design.Categories.Select(levels => levels with { Small = [] })],
+        Features = [.. design.Features.Select(feature => feature with { IsLeftOut = false })],
     };
 
     private static bool HasNull(JsonNode? json) => json switch

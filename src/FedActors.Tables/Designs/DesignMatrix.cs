@@ -51,10 +51,10 @@ public sealed class DesignMatrix
     public Selection Learnable => field ??= SelectRows(_design.Target.SelectLearnable());
 
     /// <summary>The name of the term that marks the missing values of an input.</summary>
-    public static string NameMarker(Variable input) => $"is.na({input.Name})";
+    public static string GetMissingIndicatorName(Variable input) => $"is.na({input.Name})";
 
     /// <summary>Whether a further term marks the missing values of an input.</summary>
-    public bool IsMarked(Variable input) => _design.Marked.Contains(input.Name);
+    public bool HasMissingIndicator(Variable input) => _design.Marked.Contains(input.Name);
 
     /// <summary>The indices of a category's levels in the model, with the reference first.</summary>
     public ImmutableArray<int> ListLevels(Variable variable)
@@ -66,11 +66,11 @@ public sealed class DesignMatrix
     }
 
     /// <summary>The name of a category's reference; empty if no patient had a value.</summary>
-    public string NameReference(Variable category) =>
+    public string GetReferenceLevelName(Variable category) =>
         ListLevels(category) is [var first, ..] ? category.Value.Levels[first] : "";
 
     /// <summary>Is 1 if a variable is missing, or has a level that the model does not know. Else it is 0.</summary>
-    public Expression TestUnknown(Variable variable)
+    public Expression CreateMissingIndicator(Variable variable)
     {
         var levels = ListLevels(variable).Select(double (level) => level).ToHashSet();
         return Expression.Combine(ValueKind.Boolean, value => IsKnown(value[0]) ? 0 : 1, variable.Value);
@@ -99,12 +99,12 @@ public sealed class DesignMatrix
         var features = _design.Features;
         if (!features.IsEmpty)
             Design.Write(records, values, finish: Scale);
-        var binaryFeatures = features.Index().Where(one => one.Item.Share is not null);
+        var binaryFeatures = features.Index().Where(item => item.Item.Share is not null);
         var patients = records.HasSeveralRows ? records.Patients : null;
         return new PatientTable([.. features.Select(feature => feature.Name)], outcomes, values, patients)
         {
-            Shares = [.. binaryFeatures.Select(one => (one.Index, one.Item.Share!.Value))],
-            OutcomeShare = _design.Target.Share,
+            BinaryFeatureProportions = [.. binaryFeatures.Select(item => (item.Index, item.Item.Share!.Value))],
+            OutcomePrevalence = _design.Target.Share,
         };
 
         void Scale(Span<double> row)
@@ -118,10 +118,10 @@ public sealed class DesignMatrix
     {
         if (_design.FillsMissing)
             return selection;
-        selection.Need(Asked.Key, Asked.Variables.Select(variable => variable.Value).Concat(Asked.Offsets));
+        selection.Require(Asked.Key, Asked.Variables.Select(variable => variable.Value).Concat(Asked.Offsets));
         foreach (var category in Asked.Variables.Where(variable => variable.Value.Kind == ValueKind.Category))
             selection.Keep($"a value of '{category.Name}' that the model does not know",
-                TestUnknown(category).Test(isUnknown => isUnknown == 0), warns: true);
+                CreateMissingIndicator(category).ToCondition(isUnknown => isUnknown == 0), warns: true);
         return selection;
     }
 
@@ -131,7 +131,7 @@ public sealed class DesignMatrix
         var categories = _design.Columns.Where(column => column.Type == ColumnType.Category);
         foreach (var column in categories.ExceptBy(_design.Inputs, column => column.Name))
             selection.Keep($"an undeclared value of '{column.Name}'", Expression.Combine(
-                ValueKind.Condition, level => level[0] == Expression.NoLevel ? 0 : 1, Expression.Read(column)));
+                ValueKind.Condition, level => level[0] == Expression.NoLevel ? 0 : 1, Expression.FromColumn(column)));
         return selection;
     }
 
@@ -144,8 +144,8 @@ public sealed class DesignMatrix
         foreach (var term in Asked.Terms)
         {
             terms.Add(term);
-            if (term.Variables is [var input] && IsMarked(input))
-                terms.Add(new FormulaTerm([new Variable(TestUnknown(input) with { Name = NameMarker(input) })]));
+            if (term.Variables is [var input] && HasMissingIndicator(input))
+                terms.Add(new FormulaTerm([new Variable(CreateMissingIndicator(input) with { Name = GetMissingIndicatorName(input) })]));
         }
         terms.AddRange(Asked.Offsets.Select(offset => new FormulaTerm([new Variable(offset with { Levels = [] })])));
         var formula = Asked with { Terms = [.. terms], Offsets = [] };

@@ -20,11 +20,11 @@ public sealed class InputNotes(ModelDesign design, PatientRecords records)
         foreach (var input in Matrix.Asked.Variables.Where(variable => variable.HasLevels))
         {
             var name = input.Value.Column!.Name;
-            var substitute = Matrix.IsMarked(input) ? "missing" : $"'{Matrix.NameReference(input)}'";
+            var substitute = Matrix.HasMissingIndicator(input) ? "missing" : $"'{Matrix.GetReferenceLevelName(input)}'";
             var empty = input.Value.Evaluate(records).Count(double.IsNaN);
-            if (empty > 0 && !Matrix.IsMarked(input))
+            if (empty > 0 && !Matrix.HasMissingIndicator(input))
                 yield return $"Empty cells in '{name}': {empty:#,0}. They count as {substitute}.";
-            if (Matrix.TestUnknown(input).Evaluate(records).Sum() - empty is > 0 and var unknown)
+            if (Matrix.CreateMissingIndicator(input).Evaluate(records).Sum() - empty is > 0 and var unknown)
                 yield return
                     $"Words in '{name}' that the model does not know: {unknown:#,0}. They count as {substitute}.";
         }
@@ -33,7 +33,7 @@ public sealed class InputNotes(ModelDesign design, PatientRecords records)
     /// <summary>All notes for a prediction.</summary>
     public IEnumerable<string> ListForNewPatients() =>
     [
-        .. ColumnChecks.WordsAmongNumbers(design.Columns, records),
+        .. ColumnChecks.ListNonNumericWarnings(design.Columns, records),
         .. Matrix.Predictable.CountLeftOut(records)
             .Select(reason => $"Rows with {reason.Key}: {reason.Value:#,0}. They get no prediction."),
         .. Matrix.Filled.SelectMany(DescribeNumber),
@@ -43,17 +43,17 @@ public sealed class InputNotes(ModelDesign design, PatientRecords records)
     private IEnumerable<string> DescribeNumber(Variable input)
     {
         var name = input.Value.Column!.Name;
-        var feature = design.Features.First(one => one.Name == input.Name);
+        var feature = design.Features.First(item => item.Name == input.Name);
         var values = input.Value.Evaluate(records);
         if (values.Count(IsFar) is > 0 and var far)
             yield return $"Values of '{name}' that lie far from those of the training: {far:#,0}. They "
                 + "count as they are. Check their unit. If they mean unknown, make them NULL with --query.";
 
         var empty = values.Count(double.IsNaN);
-        if (empty > 0 && !Matrix.IsMarked(input))
+        if (empty > 0 && !Matrix.HasMissingIndicator(input))
             yield return $"Empty cells in '{name}': {empty:#,0}. The model has no mark for them. "
                 + "They count as the mean."
-                + (feature.Share is null ? "" : $" {ColumnChecks.TickAdvice(name, "0", "1")}");
+                + (feature.Share is null ? "" : $" {ColumnChecks.GetCheckboxAdvice(name, "0", "1")}");
         else if (empty == values.Length && empty >= EnoughRows)
             yield return $"'{name}' is empty in every row.";
 

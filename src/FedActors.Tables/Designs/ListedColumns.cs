@@ -41,7 +41,7 @@ public sealed record ListedColumns(ImmutableArray<string> Inputs, TargetPlan Tar
     {
         var source =
             new ExpressionSource(formula, "formula", "Write the outcome, ~ and the terms: died ~ arm * sex + age.");
-        if (Parser.Read(source) is not { Token.Text: "~", Arguments: [var response, _] })
+        if (Parser.Parse(source) is not { Token.Text: "~", Arguments: [var response, _] })
             throw source.Refuse(0, "The formula has no ~ between its outcome and its terms.");
         if (!response.Calls("Surv"))
             return new TargetSettings { Column = Name(response) };
@@ -56,7 +56,7 @@ public sealed record ListedColumns(ImmutableArray<string> Inputs, TargetPlan Tar
         {
             if (part is { IsName: true, Label: "" })
                 return part.Token.Text;
-            var text = part.Write(token => token.IsSymbol("*") ? Token.Times : null);
+            var text = part.Format(token => token.IsSymbol("*") ? Token.Times : null);
             return part.Calls("I") ? text : $"I({text})";
         }
     }
@@ -67,7 +67,7 @@ public sealed record ListedColumns(ImmutableArray<string> Inputs, TargetPlan Tar
     {
         ImmutableArray<DeclaredColumn> named =
             [.. Inputs.Where(name => name != All).Select(name => dictionary.Require(name, Key))];
-        if (named.OfType<DerivedColumn>().FirstOrDefault(one => one.Spline is not null) is { } spline)
+        if (named.OfType<DerivedColumn>().FirstOrDefault(derivedColumn => derivedColumn.Spline is not null) is { } spline)
             throw SettingFault.Forbid("inputs", $"'{spline.Name}' is a spline, which only a formula can use");
 
         // Each input of a pattern gets a copy of its declaration. A short text must not become a huge model.

@@ -92,7 +92,7 @@ public sealed record ModelDesign(TargetPlan Target)
 
     /// <summary>The values of a column that the model knows. Empty for a number.</summary>
     public ImmutableArray<string> ListValues(DeclaredColumn column) =>
-        Categories.FirstOrDefault(one => one.Name == Syntax.QuoteName(column.Name))?.Levels ?? column.Values;
+        Categories.FirstOrDefault(levels => levels.Name == Syntax.QuoteName(column.Name))?.Levels ?? column.Values;
 
     /// <summary>The formula without the terms that are left out. Nothing binds its response.</summary>
     /// <exception cref="FaultException">FA-1070: it does not fit the dictionary. FA-4100: it is too large.</exception>
@@ -108,7 +108,7 @@ public sealed record ModelDesign(TargetPlan Target)
 
     /// <summary>The design with the <see cref="Columns"/> and <see cref="Variables"/> that its terms name.</summary>
     /// <inheritdoc cref="Bind" path="/exception"/>
-    public ModelDesign Declare(DataDictionary dictionary)
+    public ModelDesign WithDeclarations(DataDictionary dictionary)
     {
         var requestedFormula = (this with { LeftOut = [] }).Bind(dictionary);
         var names = FillsMissing ? [.. Inputs] : requestedFormula.ListNames().ToList();
@@ -121,8 +121,8 @@ public sealed record ModelDesign(TargetPlan Target)
             variables.Insert(0, variable.Definition);
             names.AddRange(ExpressionText.Parse(variable.Definition.Is).ListNames());
         }
-        var columns = names.Select(dictionary.Find).OfType<DeclaredColumn>().Where(one => one is not DerivedColumn)
-            .DistinctBy(column => column.Name).Select(one => one with { Label = "", Labels = [], Encoder = null });
+        var columns = names.Select(dictionary.Find).OfType<DeclaredColumn>().Where(declaredColumn => declaredColumn is not DerivedColumn)
+            .DistinctBy(column => column.Name).Select(declaredColumn => declaredColumn with { Label = "", Labels = [], Encoder = null });
         // Only an expression needs ranges and steps.
         if (FillsMissing && variables.Count == 0)
             columns = columns.Select(column => column with { Minimum = null, Maximum = null, Step = null });
@@ -142,7 +142,7 @@ public sealed record ModelDesign(TargetPlan Target)
             LeftOut = FillsMissing ? [] : [.. Bind(dictionary).Terms.Select(term => term.Name).Except(keptTerms)],
             Categories = [.. ListCategories(fitted, getLevels)],
         };
-        return restricted.Declare(dictionary);
+        return restricted.WithDeclarations(dictionary);
     }
 
     /// <summary>As <see cref="Restrict"/>, for a decided design. It keeps the index of each weight.</summary>
@@ -152,9 +152,9 @@ public sealed record ModelDesign(TargetPlan Target)
         var keptTerms = fitted.Terms.Select(term => term.Name).ToHashSet();
         var features = Features.Zip(Matrix.Design.Columns, (feature, column) =>
             keptTerms.Contains(column.Term!.Name) ? feature : feature with { IsLeftOut = true, Share = null });
-        var withSmallLevels = ListCategories(fitted, Matrix.ListLevels).Where(one => !one.Small.IsEmpty);
+        var withSmallLevels = ListCategories(fitted, Matrix.ListLevels).Where(levels => !levels.Small.IsEmpty);
         return this
-            with { Features = [.. features], Categories = [.. withSmallLevels.UnionBy(Categories, one => one.Name)] };
+            with { Features = [.. features], Categories = [.. withSmallLevels.UnionBy(Categories, levels => levels.Name)] };
     }
 
     /// <summary>A decided design whose features are the columns of the design matrix, as they are.</summary>
@@ -171,7 +171,7 @@ public sealed record ModelDesign(TargetPlan Target)
         Features.Zip(weights, (feature, weight) => weight * feature.Centre / feature.Scale).Sum();
 
     /// <summary>The design without any number or level that sums have decided.</summary>
-    public ModelDesign Reopen() => this with
+    public ModelDesign WithoutEstimatedValues() => this with
     {
         Categories = [],
         Marked = HasFixedTerms ? Marked : [],
@@ -181,7 +181,7 @@ public sealed record ModelDesign(TargetPlan Target)
 
     /// <summary>Whether this design could have resulted from the <paramref name="requested"/> design. The job's first
     /// sums choose centres and scales, and remove terms and levels, but never add any.</summary>
-    public bool Completes(ModelDesign requested)
+    public bool IsCompletionOf(ModelDesign requested)
     {
         var requestedTarget = requested.Target;
         var hasTarget = Target.Columns.SequenceEqual(requestedTarget.Columns) && Target.Kind == requestedTarget.Kind
@@ -192,11 +192,11 @@ public sealed record ModelDesign(TargetPlan Target)
             && !Variables.Except(requested.Variables).Any();
         var declared = requested.Columns.ToLookup(column => column.Name);
         return hasTarget && hasTerms
-            && Columns.All(column => declared[column.Name].Any(other => Follows(column, other)));
+            && Columns.All(column => declared[column.Name].Any(other => MatchesDeclaration(column, other)));
     }
 
     /// <summary>Whether one of the <see cref="Columns"/> has the type of a declaration, and no further value.</summary>
-    public bool Follows(DeclaredColumn column, DeclaredColumn declared) =>
+    public bool MatchesDeclaration(DeclaredColumn column, DeclaredColumn declared) =>
         column.Type == declared.Type && !ListValues(column).Except(declared.Values).Any();
 
     /// <summary>Compares all values. The equality of records would compare their lists by reference.</summary>
@@ -205,9 +205,9 @@ public sealed record ModelDesign(TargetPlan Target)
 
     private static IEnumerable<CategoryLevels> ListCategories(
         Formula fitted, Func<Variable, ImmutableArray<int>> getLevels) =>
-        fitted.Variables.Where(one => one.Value.Kind == ValueKind.Category).Select(one => new CategoryLevels(one.Name)
+        fitted.Variables.Where(variable => variable.Value.Kind == ValueKind.Category).Select(variable => new CategoryLevels(variable.Name)
         {
-            Levels = [.. getLevels(one).Select(level => one.Value.Levels[level])],
-            Small = [.. fitted.Changes.ListLeftOut(LeftOutLevels.WholeJob, one.Name)],
+            Levels = [.. getLevels(variable).Select(level => variable.Value.Levels[level])],
+            Small = [.. fitted.Changes.ListLeftOut(LeftOutLevels.WholeJob, variable.Name)],
         });
 }

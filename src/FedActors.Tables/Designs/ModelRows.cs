@@ -13,7 +13,7 @@ public static class ModelRows
     /// <param name="onlyLearnable">Whether to leave out a record whose target the model cannot learn. A trainer does
     /// so, because a refusal would reveal that record. Without differential privacy, the job's first sum reports such
     /// records.</param>
-    public static PatientRecords Usable(
+    public static PatientRecords KeepUsable(
         this PatientRecords records, ModelDesign design, IDictionary<string, int>? leftOut = null,
         bool onlyLearnable = false)
     {
@@ -28,7 +28,7 @@ public static class ModelRows
     }
 
     /// <summary>The inputs and outcomes of all records.</summary>
-    /// <param name="records">As <see cref="Usable"/> returns them.</param>
+    /// <param name="records">As <see cref="KeepUsable"/> returns them.</param>
     /// <param name="where">The query, for faults.</param>
     /// <exception cref="FaultException">FA-2004, FA-2005: a value of the target cannot be used.</exception>
     public static PatientTable Tabulate(this ModelDesign design, PatientRecords records, string where) =>
@@ -40,7 +40,7 @@ public static class ModelRows
     public static PatientTable[] Tabulate(this ModelDesign design, IReadOnlyList<PatientRecords> records, string where)
     {
         var width = design.Features.Length;
-        ArraySegment<double> remaining = new double[records.Sum(one => (long)one.Rows.Length) * width];
+        ArraySegment<double> remaining = new double[records.Sum(patientRecords => (long)patientRecords.Rows.Length) * width];
         var tables = new PatientTable[records.Count];
         foreach (var (k, one) in records.Index())
         {

@@ -45,7 +45,7 @@ public static class TargetRows
         if (target.Kind == OutcomeKind.Nothing)
             return Expression.Zero;
         if (target.Kind == OutcomeKind.Class)
-            return Expression.Read(new DeclaredColumn(target.Name, ColumnType.Category) { Values = target.Classes });
+            return Expression.FromColumn(new DeclaredColumn(target.Name, ColumnType.Category) { Values = target.Classes });
         if (target.Kind != OutcomeKind.Real)
             return ReadNumber(target.Name);
         var scaling = new Feature(target.Name, target.Centre!.Value, target.Scale!.Value);
@@ -64,10 +64,10 @@ public static class TargetRows
     {
         if (name.Length == 0 || dictionary.Find(name) is not { Type: not ColumnType.File } column)
             return null;
-        return Expression.Read(column);
+        return Expression.FromColumn(column);
     }
 
-    private static Expression ReadNumber(string name) => Expression.Read(new DeclaredColumn(name, ColumnType.Number));
+    private static Expression ReadNumber(string name) => Expression.FromColumn(new DeclaredColumn(name, ColumnType.Number));
 
     private static Expression Test(string name, Func<Column, int, bool> holds)
     {

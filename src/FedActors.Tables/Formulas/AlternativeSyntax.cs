@@ -51,11 +51,11 @@ internal static class AlternativeSyntax
         Accept("np.maximum(age, 50)", "pmax(age, 50)"),
         Accept("np.where(age >= 80, 1, 0)", "ifelse(age >= 80, 1, 0)"),
 
-        Refuse("died ~ .", "died ~ age + crp + days + dose + sex + stage + year", SyntaxProposals.ListColumns),
-        Refuse("poly(age, 2)", "age + I(age^2)", SyntaxProposals.ListPowers),
+        Refuse("died ~ .", "died ~ age + crp + days + dose + sex + stage + year", SyntaxProposals.ExpandDot),
+        Refuse("poly(age, 2)", "age + I(age^2)", SyntaxProposals.ExpandPoly),
         Refuse("age ** 2", "I(age^2)", SyntaxProposals.WrapPower),
         Refuse("(age >= 80)", "I(age >= 80)", SyntaxProposals.WrapComparison),
-        Refuse("I(stage >= 'III')", "I(stage == 'III' | stage == 'IV')", SyntaxProposals.ListValues),
+        Refuse("I(stage >= 'III')", "I(stage == 'III' | stage == 'IV')", SyntaxProposals.ExpandCategoryComparison),
         Refuse("I(days %in% 30:365)", "I(days >= 30 & days <= 365)", SyntaxProposals.CompareWithEnds),
         Refuse("rcs(age, c(40, 60, 80))", "ns(age, knots = c(60), Boundary.knots = c(40, 80))", SplineProposal.Write),
         Refuse("s(age)", "ns(age, knots = c(47, 73), Boundary.knots = c(20, 100))", SplineProposal.Write),
@@ -63,8 +63,8 @@ internal static class AlternativeSyntax
         Refuse("ns(age, df = 2)", "ns(age, knots = c(60), Boundary.knots = c(20, 100))", SplineProposal.Write),
         Refuse("sex + (1 | patient)", "sex", SyntaxProposals.ClusterByPatient),
         Refuse("sex + cluster(patient)", "sex", SyntaxProposals.ClusterByPatient),
-        Refuse("sex + (1 | centre)", "sex + (1 | hospital)", SyntaxProposals.NameHospital),
-        Refuse("pmin(crp, 100, na.rm = TRUE)", "ifelse(is.na(crp), 100, pmin(crp, 100))", SyntaxProposals.SkipMissing),
+        Refuse("sex + (1 | centre)", "sex + (1 | hospital)", SyntaxProposals.UseHospitalAsRandomGroup),
+        Refuse("pmin(crp, 100, na.rm = TRUE)", "ifelse(is.na(crp), 100, pmin(crp, 100))", SyntaxProposals.ReplaceNaRm),
         Refuse("log(crp, base = 3)", "I(log(crp)/log(3))", SyntaxProposals.DivideLogarithms),
         Refuse("scale(age)", "age", SyntaxProposals.DropScale),
         Refuse("as.numeric(age >= 80)", "I(age >= 80)", SyntaxProposals.DropConversion),
@@ -81,13 +81,13 @@ internal static class AlternativeSyntax
             return syntax;
         var call = Syntax.Call(syntax.Token, [.. syntax.Arguments.Select(Translate)]);
         if (call.Token.Kind == TokenKind.Name)
-            call = All.Select(row => row.Translate?.Invoke(call)).FirstOrDefault(one => one is not null) ?? call;
+            call = All.Select(row => row.Translate?.Invoke(call)).FirstOrDefault(item => item is not null) ?? call;
         return call with { Label = syntax.Label };
     }
 
     /// <summary>What to write in the place of a refused spelling; null for any other part.</summary>
     internal static Proposal? Propose(FormulaPart part) =>
-        All.Select(row => row.Propose?.Invoke(part)).FirstOrDefault(one => one is not null);
+        All.Select(row => row.Propose?.Invoke(part)).FirstOrDefault(proposal => proposal is not null);
 
     private static AlternativeSyntaxRule Accept(string written, string here) =>
         new(written, here) { Translate = new CallPattern(written, here).Translate };

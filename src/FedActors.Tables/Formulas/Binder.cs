@@ -80,7 +80,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
     }
 
     /// <summary>The value of <c>ifelse</c>.</summary>
-    public static double Choose(double[] parts) => parts[0] switch
+    public static double EvaluateIfElse(double[] parts) => parts[0] switch
     {
         1 => parts[1],
         0 => parts[2],
@@ -91,7 +91,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
     public static string ReadText(Syntax value) => value.IsCall ? $"{value}" : value.Token.Text;
 
     /// <summary>The sign of a comparison whose sides change places.</summary>
-    public static string Mirror(string sign) => MirroredOperators[sign];
+    public static string MirrorOperator(string sign) => MirroredOperators[sign];
 
     /// <summary>An expression that arithmetic can use: anything but a category.</summary>
     public Expression BindNumber(Syntax syntax)
@@ -115,15 +115,15 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
     public Expression BindCategory(Syntax syntax) => MakeCategory(Bind(syntax), syntax.At);
 
     /// <inheritdoc cref="BindCategory"/>
-    /// <param name="at">The expression's place in the text.</param>
-    public Expression MakeCategory(Expression expression, int at)
+    /// <param name="index">The expression's place in the text.</param>
+    public Expression MakeCategory(Expression expression, int index)
     {
         if (expression.Kind == ValueKind.Boolean)
             return expression with { Kind = ValueKind.Category, Levels = ["0", "1"], Column = null };
         if (expression.Kind != ValueKind.Number)
             return expression;
         var values = expression.Outcomes ?? CutPoints.ListValues(expression.Column, MaxLevels)
-            ?? throw source.Refuse(at,
+            ?? throw source.Refuse(index,
             $"'{expression.Name}' is a number, but a category is needed here.",
             "Write I(age >= 80) or cut(age, c(0, 60, 120)). Or declare it with a range of at most "
             + $"{MaxLevels} steps, or as a category.");
@@ -143,7 +143,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
             throw DataDictionary.RefuseUnknownHospitals($"job.{source.Key}");
         if (DataDictionary.IsReserved(name))
             throw source.Refuse(syntax, $"'{name}' has a special meaning, and no job can read it.", "Leave it out.");
-        var nearest = SpellingSuggestion.Of(name, dictionary.Entries.Select(entry => entry.Name));
+        var nearest = SpellingSuggestion.FindClosest(name, dictionary.Entries.Select(entry => entry.Name));
         throw source.Refuse(syntax, $"The dictionary declares no number, category or boolean '{name}'.",
             nearest is null ? null : $"Did you mean '{nearest}'?");
     }
@@ -170,9 +170,9 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
             throw source.Refuse(call, "The knots must lie between two different Boundary.knots.", Form);
         if (knots.Length > NaturalSpline.MaxKnots || knots.Distinct().Count() < knots.Length)
             throw source.Refuse(call, $"A spline has up to {NaturalSpline.MaxKnots} different knots.", Form);
-        return (Expression.Read(column) with { HasArithmetic = true }, new NaturalSpline(low, knots, high));
+        return (Expression.FromColumn(column) with { HasArithmetic = true }, new NaturalSpline(low, knots, high));
 
-        double[] ReadKnots(Syntax list) => [.. ListItems(list).Select(knot => ReadCut(column, knot)).Order()];
+        double[] ReadKnots(Syntax list) => [.. ListItems(list).Select(knot => ParseCutPoint(column, knot)).Order()];
     }
 
     /// <summary>The arguments of a call, if there are so many and none has a name.</summary>
@@ -191,7 +191,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
         if (leaf is { IsName: true, Token.Text: "Inf" })
             return Infinity;
         if (leaf is { IsName: true, Token.Text: not "NA" })
-            return Expression.Read(BindColumn(leaf));
+            return Expression.FromColumn(BindColumn(leaf));
         var constant = leaf.IsName ? double.NaN : double.Parse(leaf.Token.Text, CultureInfo.InvariantCulture);
         if (double.IsInfinity(constant))
             throw source.Refuse(leaf, $"{leaf.Token.Text} is too large.");
@@ -207,14 +207,14 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
     {
         "(" or "I" => Bind(RequireArguments(call, 1)[0]),
         "factor" or "as.factor" => Categories.BindFactor(call),
-        "relevel" => Categories.BindReference(call),
+        "relevel" => Categories.BindRelevel(call),
         "cut" => Categories.BindCut(call),
         "is.na" => BindIsMissing(call),
-        "ifelse" when CategoryBinder.GivesText(call) => Categories.BindTexts(call),
-        "ifelse" => BindChoice(call),
+        "ifelse" when CategoryBinder.ReturnsString(call) => Categories.BindTexts(call),
+        "ifelse" => BindIfElse(call),
         "[" => BindSplineColumn(call),
         "%in%" => BindList(call),
-        "!" => BindCondition(RequireArguments(call, 1)[0]).Test(value => value == 0),
+        "!" => BindCondition(RequireArguments(call, 1)[0]).ToCondition(value => value == 0),
         "&" => BindLogic(call, decisive: 0),
         "|" => BindLogic(call, decisive: 1),
         var sign when MirroredOperators.ContainsKey(sign) => BindComparison(call),
@@ -223,16 +223,16 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
 
     private Expression BindArithmetic(Syntax call) => call.Token.Text switch
     {
-        "+" when call.Arguments.Length == 1 => Compute(call, 1, x => x[0]),
-        "-" when call.Arguments.Length == 1 => Compute(call, 1, x => -x[0]),
-        "+" => Compute(call, 2, x => x[0] + x[1]),
-        "-" => Compute(call, 2, x => x[0] - x[1]),
-        "*" => Compute(call, 2, x => x[0] * x[1]),
-        "/" => Compute(call, 2, x => x[0] / x[1]),
-        "^" => Compute(call, 2, x => Power(x[0], x[1])),
-        "pmin" => Compute(call, 2, x => Math.Min(x[0], x[1]), selectsArgument: true),
-        "pmax" => Compute(call, 2, x => Math.Max(x[0], x[1]), selectsArgument: true),
-        var name when Functions.TryGetValue(name, out var function) => Compute(call, 1, x => function(x[0])),
+        "+" when call.Arguments.Length == 1 => BindFunction(call, 1, x => x[0]),
+        "-" when call.Arguments.Length == 1 => BindFunction(call, 1, x => -x[0]),
+        "+" => BindFunction(call, 2, x => x[0] + x[1]),
+        "-" => BindFunction(call, 2, x => x[0] - x[1]),
+        "*" => BindFunction(call, 2, x => x[0] * x[1]),
+        "/" => BindFunction(call, 2, x => x[0] / x[1]),
+        "^" => BindFunction(call, 2, x => Power(x[0], x[1])),
+        "pmin" => BindFunction(call, 2, x => Math.Min(x[0], x[1]), selectsArgument: true),
+        "pmax" => BindFunction(call, 2, x => Math.Max(x[0], x[1]), selectsArgument: true),
+        var name when Functions.TryGetValue(name, out var function) => BindFunction(call, 1, x => function(x[0])),
         var other => throw source.Refuse(call.Token.At, $"'{other}' cannot be used here.",
             "Functions of a row are: I, factor, relevel, cut, is.na, ifelse, pmin, pmax, "
             + $"{string.Join(", ", Functions.Keys)}. In a formula, ns, offset and strata are terms of their own."),
@@ -247,7 +247,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
     }
 
     // With selectsArgument, the result equals one of the arguments, so it keeps their declared step.
-    private Expression Compute(
+    private Expression BindFunction(
         Syntax call, int arguments, Func<double[], double> function, bool selectsArgument = false)
     {
         var parts = Array.ConvertAll(RequireArguments(call, arguments), part => BindNumber(part).AsOperand());
@@ -257,13 +257,13 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
             HasArithmetic = true,
             Range = ValueRange.Follow(function, Array.ConvertAll(parts, part => part.Range)),
             Step = selectsArgument && steps is [var only] ? only : null,
-            Outcomes = ListOutcomes(function, parts),
+            Outcomes = ListPossibleValues(function, parts),
         };
     }
 
     // Lists all values that the function can return. Null if there are too many, or if any is not exactly a float:
     // rounded results could give different level names on different platforms.
-    private static double[]? ListOutcomes(Func<double[], double> function, Expression[] parts)
+    private static double[]? ListPossibleValues(Func<double[], double> function, Expression[] parts)
     {
         if (Array.Exists(parts, part => part.Outcomes is null))
             return null;
@@ -278,14 +278,14 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
 
     private Expression BindIsMissing(Syntax call)
     {
-        var column = Expression.Read(BindColumn(RequireArguments(call, 1)[0])).AsOperand();
+        var column = Expression.FromColumn(BindColumn(RequireArguments(call, 1)[0])).AsOperand();
         return Expression.Combine(ValueKind.Condition, value => double.IsNaN(value[0]) ? 1 : 0, column);
     }
 
-    private Expression BindChoice(Syntax call)
+    private Expression BindIfElse(Syntax call)
     {
         BindCondition(RequireArguments(call, 3)[0]);
-        return Compute(call, 3, Choose, selectsArgument: true);
+        return BindFunction(call, 3, EvaluateIfElse, selectsArgument: true);
     }
 
     private Expression BindSplineColumn(Syntax call)
@@ -322,7 +322,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
             throw source.Refuse(sides[1], $"'{column.Name}' is not a number, so its values have no order.",
                 "Use ==, != or %in%.");
         var constant = ReadValue(column, sides[1]);
-        return Expression.Read(column).AsOperand().Test(value => sign switch
+        return Expression.FromColumn(column).AsOperand().ToCondition(value => sign switch
         {
             "==" => value == constant,
             "!=" => value != constant,
@@ -338,7 +338,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
         var sides = RequireArguments(call, 2);
         var column = BindCompared(sides[0]);
         var values = ListItems(sides[1]).Select(item => ReadValue(column, item)).ToHashSet();
-        return Expression.Combine(ValueKind.Condition, x => values.Contains(x[0]) ? 1 : 0, Expression.Read(column));
+        return Expression.Combine(ValueKind.Condition, x => values.Contains(x[0]) ? 1 : 0, Expression.FromColumn(column));
     }
 
     // A computed category has only its levels, so a comparison with it makes no new cut.
@@ -366,9 +366,9 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
     {
         ParsingBudget.Check();
         if (column.Type == ColumnType.Number)
-            return ReadCut(column, value);
+            return ParseCutPoint(column, value);
         if (column.Type == ColumnType.Boolean)
-            return ReadTruth(value);
+            return ParseBoolean(value);
         var text = ReadText(value);
         if (value.IsName)
             throw source.Refuse(value, $"The text needs a value in quotes here, but has '{text}'.");
@@ -381,7 +381,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
     }
 
     /// <summary>Parses a boolean literal as 1 or 0.</summary>
-    public double ReadTruth(Syntax value) => ReadText(value) switch
+    public double ParseBoolean(Syntax value) => ReadText(value) switch
     {
         "TRUE" or "true" or "1" => 1,
         "FALSE" or "false" or "0" => 0,
@@ -389,7 +389,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
     };
 
     /// <summary>Parses a cut point, which must be a multiple of the declared step of the column.</summary>
-    public double ReadCut(DeclaredColumn column, Syntax value)
+    public double ParseCutPoint(DeclaredColumn column, Syntax value)
     {
         var isNegative = value.Calls("-") && value.Arguments.Length == 1;
         var digits = isNegative ? value.Arguments[0] : value;

@@ -18,7 +18,7 @@ internal sealed class CallPattern(string written, string here)
         return Match(Written, call, arguments) ? Fill(Here, arguments, call.At) : null;
     }
 
-    private static Syntax Parse(string text) => Parser.ReadAsWritten(new ExpressionSource(text, Key: "", Example: ""));
+    private static Syntax Parse(string text) => Parser.ParseAsWritten(new ExpressionSource(text, Key: "", Example: ""));
 
     private static bool Match(Syntax pattern, Syntax syntax, Dictionary<string, Syntax> arguments)
     {
@@ -30,16 +30,16 @@ internal sealed class CallPattern(string written, string here)
             && pattern.Arguments.Zip(syntax.Arguments).All(pair => Match(pair.First, pair.Second, arguments));
     }
 
-    private static Syntax Fill(Syntax pattern, Dictionary<string, Syntax> arguments, int at)
+    private static Syntax Fill(Syntax pattern, Dictionary<string, Syntax> arguments, int index)
     {
         if (arguments.TryGetValue($"{pattern.WithoutLabel}", out var argument))
             return Adapt(argument, pattern) with { Label = pattern.Label };
-        var token = pattern.Token with { At = at };
+        var token = pattern.Token with { At = index };
         if (!pattern.IsCall)
             return pattern with { Token = token };
-        var parts = pattern.Arguments.Select(part => Fill(part, arguments, at));
+        var parts = pattern.Arguments.Select(part => Fill(part, arguments, index));
         if (pattern.IsOperator)
-            parts = parts.Select(part => part.Enclose());
+            parts = parts.Select(part => part.Parenthesize());
         return Syntax.Call(token, [.. parts]) with { Label = pattern.Label };
     }
 

@@ -18,7 +18,7 @@ internal sealed class CategoryBinder(Binder binder)
     private ExpressionSource Source => binder.Source;
 
     /// <summary>Whether the syntax is a string literal, or an <c>ifelse</c> that can return a string.</summary>
-    public static bool GivesText(Syntax syntax) => ListTexts(syntax).Any();
+    public static bool ReturnsString(Syntax syntax) => ListTexts(syntax).Any();
 
     /// <summary>As in R, an interval includes its upper end, and a value outside all intervals is missing.</summary>
     public Expression BindCut(Syntax call)
@@ -28,7 +28,7 @@ internal sealed class CategoryBinder(Binder binder)
             throw Source.Refuse(call, "cut() needs a column and its breaks.", CutUsage);
         var column = binder.BindColumn(input);
         double[] breaks =
-            [.. binder.ListItems(list).Select(one => ReadInfinity(one) ?? binder.ReadCut(column, one)).Order()];
+            [.. binder.ListItems(list).Select(syntax => ReadInfinity(syntax) ?? binder.ParseCutPoint(column, syntax)).Order()];
         if (breaks.Length is < 3 or > Binder.MaxLevels || breaks.Distinct().Count() < breaks.Length)
             throw Source.Refuse(list, $"cut() needs 3 to {Binder.MaxLevels} different breaks. They cannot follow "
                 + "from the patients.", CutUsage);
@@ -38,8 +38,8 @@ internal sealed class CategoryBinder(Binder binder)
         var levels = labels is null ? intervals.ListNames() : ReadTexts(labels);
         if (levels.Length != breaks.Length - 1)
             throw Source.Refuse(labels!, $"The breaks make {breaks.Length - 1} intervals. Give each one a label.");
-        var number = Expression.Read(column).AsOperand();
-        var cut = Expression.Combine(ValueKind.Category, value => intervals.Find(value[0]), number);
+        var number = Expression.FromColumn(column).AsOperand();
+        var cut = Expression.Combine(ValueKind.Category, value => intervals.FindInterval(value[0]), number);
         return cut with { Levels = levels, HasArithmetic = true, IsOrdered = true };
     }
 
@@ -54,7 +54,7 @@ internal sealed class CategoryBinder(Binder binder)
 
     /// <summary>Binds <c>relevel</c>. The reference must be a string: R reads a number as an index into the observed
     /// levels, which no single hospital knows.</summary>
-    public Expression BindReference(Syntax call)
+    public Expression BindRelevel(Syntax call)
     {
         if (MatchArguments(call, RelevelUsage, "x", "ref") is not [{ } input, { Token.Kind: TokenKind.Text } reference])
             throw Source.Refuse(call, "relevel() needs a category and one of its values.", RelevelUsage);
@@ -112,13 +112,13 @@ internal sealed class CategoryBinder(Binder binder)
         if (syntax.Calls("ifelse"))
         {
             var parts = binder.RequireArguments(syntax, 3);
-            var choice = Expression.Combine(ValueKind.Category, Binder.Choose,
+            var choice = Expression.Combine(ValueKind.Category, Binder.EvaluateIfElse,
                 binder.BindCondition(parts[0]), BindTexts(parts[1], levels), BindTexts(parts[2], levels));
             return choice with { Levels = levels, HasArithmetic = true };
         }
-        if (!GivesText(syntax) && $"{syntax}" != "NA")
+        if (!ReturnsString(syntax) && $"{syntax}" != "NA")
             throw Source.Refuse(syntax, $"The text needs a value in quotes here, but has '{syntax}'.");
-        var level = GivesText(syntax) ? levels.IndexOf(syntax.Token.Text) : double.NaN;
+        var level = ReturnsString(syntax) ? levels.IndexOf(syntax.Token.Text) : double.NaN;
         return Expression.Combine(ValueKind.Category, _ => level);
     }
 
@@ -137,7 +137,7 @@ internal sealed class CategoryBinder(Binder binder)
     }
 
     private bool? ParseOptionalBoolean(Syntax? value) =>
-        value is null ? null : binder.ReadTruth(value with { Label = "" }) == 1;
+        value is null ? null : binder.ParseBoolean(value with { Label = "" }) == 1;
 
     private ImmutableArray<string> ReadTexts(Syntax list)
     {
@@ -147,13 +147,13 @@ internal sealed class CategoryBinder(Binder binder)
             : throw Source.Refuse(list, "A category needs at least two values, and they must differ.");
     }
 
-    /// <param name="IsRight">Whether an interval includes its upper end, and not its lower one.</param>
+    /// <param name="IsRightClosed">Whether an interval includes its upper end, and not its lower one.</param>
     /// <param name="IncludesLowest">Whether the outermost interval also includes its other end.</param>
-    private sealed record CutIntervals(double[] Breaks, bool IsRight, bool IncludesLowest)
+    private sealed record CutIntervals(double[] Breaks, bool IsRightClosed, bool IncludesLowest)
     {
         private int Last => Breaks.Length - 2;
 
-        public double Find(double value)
+        public double FindInterval(double value)
         {
             for (var k = 0; k <= Last; k++)
             {
@@ -174,9 +174,9 @@ internal sealed class CategoryBinder(Binder binder)
             _ => NumberText.Of(end),
         };
 
-        private bool IncludesLowerBound(int k) => !IsRight || IncludesLowest && k == 0;
+        private bool IncludesLowerBound(int k) => !IsRightClosed || IncludesLowest && k == 0;
 
-        private bool IncludesUpperBound(int k) => IsRight || IncludesLowest && k == Last;
+        private bool IncludesUpperBound(int k) => IsRightClosed || IncludesLowest && k == Last;
 
         private string FormatInterval(int k)
         {

@@ -29,7 +29,7 @@ public sealed record DesignFactor(Variable Variable, int Index)
         { Spline: not null } => $"{Variable.Name}[, {Index + 1}]",
         { HasLevels: false } => Variable.Name,
         { Value.Kind: ValueKind.Condition } => Index == 1 ? Variable.Name : $"(!{Variable.Name})",
-        _ => $"({Design.WriteMembership(Variable, [Index])})",
+        _ => $"({Design.FormatMembershipCondition(Variable, [Index])})",
     };
 }
 
@@ -93,7 +93,7 @@ public sealed class Design
                 var variableFactors = ListFactors(variable, hasReference);
                 bytes *= Math.Max(1, variableFactors.Count);
                 ParsingBudget.Reserve(columns.Count * BytesOfColumn + bytes);
-                products = variableFactors.SelectMany(next => previousProducts.Select(one => one.Add(next)));
+                products = variableFactors.SelectMany(next => previousProducts.Select(product => product.Add(next)));
             }
             columns.AddRange(products.Select(factors => new DesignColumn(term, factors)));
         }
@@ -109,7 +109,7 @@ public sealed class Design
     public ImmutableArray<int> ListLevels(Variable variable) => _getLevels(variable);
 
     /// <summary>A condition that holds for these levels of a category.</summary>
-    public static string WriteMembership(Variable variable, IEnumerable<int> levels)
+    public static string FormatMembershipCondition(Variable variable, IEnumerable<int> levels)
     {
         var value = variable.Value;
         var isText = value.Column is not null || value.HasArithmetic || value.IsOwn;
@@ -163,7 +163,7 @@ public sealed class Design
         return [.. byVariable.Select(same => new VariableReader(same.Key, Read(same.Key), [.. same]))];
 
         ValueReader Read(Variable variable) =>
-            variable == assigned?.Variable ? ValueReader.ReadEach(_ => assigned.Value) : variable.Value.Open(table);
+            variable == assigned?.Variable ? ValueReader.ReadEach(_ => assigned.Value) : variable.Value.CreateReader(table);
     }
 
     // Writes table row rows[i] to matrix row indices[i].

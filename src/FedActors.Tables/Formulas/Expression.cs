@@ -22,8 +22,8 @@ public enum ValueKind
 
 /// <summary>A checked expression. It gives one number for each row. NaN is a missing value, and so is an infinite
 /// result.</summary>
-/// <param name="Open">Creates a reader of the expression's values in a table that conforms to the dictionary.</param>
-public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
+/// <param name="CreateReader">Creates a reader of the expression's values in a table that conforms to the dictionary.</param>
+public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> CreateReader)
 {
     /// <summary>The value of a number that is read as a category, and is none of its levels.</summary>
     public const double NoLevel = InputValues.NoLevel;
@@ -45,7 +45,7 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
     public bool IsOrdered
     {
         get => field || !Columns.Any(StudyPlan.IsHospital)
-            && Levels.All(level => double.IsFinite(Patients.Column.NumberOf(level)));
+            && Levels.All(level => double.IsFinite(Patients.Column.ParseNumber(level)));
         init;
     }
 
@@ -104,7 +104,7 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
     public bool IsYesOrNo => Kind is ValueKind.Boolean or ValueKind.Condition;
 
     /// <summary>A declared column or a variable. The type must not be file.</summary>
-    public static Expression Read(DeclaredColumn declared)
+    public static Expression FromColumn(DeclaredColumn declared)
     {
         ParsingBudget.Check();
         var expression = declared.Type switch
@@ -144,12 +144,12 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
         };
 
         ValueReader CreateCombinedReader(Table table) =>
-            ValueReader.Combine(compute, Array.ConvertAll(parts, part => part.Open(table)));
+            ValueReader.Combine(compute, Array.ConvertAll(parts, part => part.CreateReader(table)));
     }
 
     /// <summary>Returns the expression for use inside another expression, where infinite values are not missing, as in
     /// R.</summary>
-    internal Expression AsOperand() => this with { Open = table => Open(table).KeepInfinities() };
+    internal Expression AsOperand() => this with { CreateReader = table => CreateReader(table).KeepInfinities() };
 
     /// <summary>A number as a category whose levels are these values.</summary>
     public Expression AsCategory(double[] values)
@@ -165,11 +165,11 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
         var newIndices = Levels.Select(name => names.Contains(name) ? names.IndexOf(name) : double.NaN).ToList();
         // Missing values and NoLevel pass through unchanged.
         var recoded = Combine(ValueKind.Category, level => level[0] >= 0 ? newIndices[(int)level[0]] : level[0], this);
-        return this with { Kind = ValueKind.Category, Open = recoded.Open, Levels = names };
+        return this with { Kind = ValueKind.Category, CreateReader = recoded.CreateReader, Levels = names };
     }
 
     /// <summary>Returns a condition that applies a predicate to this value. A missing value stays missing.</summary>
-    public Expression Test(Func<double, bool> predicate) => Combine(ValueKind.Condition, values =>
+    public Expression ToCondition(Func<double, bool> predicate) => Combine(ValueKind.Condition, values =>
     {
         if (double.IsNaN(values[0]))
             return double.NaN;
@@ -177,7 +177,7 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
     }, this);
 
     /// <summary>The values of some rows, in their order.</summary>
-    public double[] Evaluate(PatientRecords records) => Open(records.Table).Read(records);
+    public double[] Evaluate(PatientRecords records) => CreateReader(records.Table).Read(records);
 
     /// <summary>The records for which this condition is true.</summary>
     public PatientRecords Filter(PatientRecords records) =>
@@ -185,5 +185,5 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
 
     /// <summary>Gives the value as a function of a row's number. For many rows, <see cref="Evaluate"/> is faster.
     /// </summary>
-    public Func<int, double> Bind(Table table) => Open(table).ReadRow;
+    public Func<int, double> Bind(Table table) => CreateReader(table).ReadRow;
 }

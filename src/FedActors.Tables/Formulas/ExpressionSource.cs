@@ -9,9 +9,9 @@ namespace FedActors.Tables.Formulas;
 public sealed record ExpressionSource(string Text, string Key, string Example)
 {
     /// <summary>FA-1070, with the place in the text.</summary>
-    /// <param name="at">From 0.</param>
-    public FaultException Refuse(int at, string what, string? fix = null) => new(new Fault(
-        FormulaFaults.ExpressionRefused, UntrustedText.Safe(what), $"job.{Key}, character {at + 1}",
+    /// <param name="index">From 0.</param>
+    public FaultException Refuse(int index, string what, string? fix = null) => new(new Fault(
+        FormulaFaults.ExpressionRefused, UntrustedText.Safe(what), $"job.{Key}, character {index + 1}",
         UntrustedText.Safe(fix ?? Example)));
 
     /// <inheritdoc cref="Refuse(int, string, string?)"/>

@@ -10,7 +10,7 @@ public static class ExpressionText
     private const string Usage = "Write a column, or an expression such as plogis(0.04 * age - 5).";
 
     /// <inheritdoc cref="Normalise" path="/exception"/>
-    public static Syntax Parse(string text) => Parser.Read(new ExpressionSource(text, "variables", Usage));
+    public static Syntax Parse(string text) => Parser.Parse(new ExpressionSource(text, "variables", Usage));
 
     /// <summary>The arguments of a text such as <c>Surv(days, died)</c>. Empty unless it calls this function.</summary>
     /// <inheritdoc cref="Normalise" path="/exception"/>
@@ -29,8 +29,8 @@ public static class ExpressionText
     /// <summary>As <see cref="Normalise"/>, with readable labels instead of names and logical operators.</summary>
     /// <param name="label">Gives null to keep a name.</param>
     /// <inheritdoc cref="Normalise" path="/exception"/>
-    public static string Label(string text, Func<string, string?> label) =>
-        Parse(text).Write(token => token.Kind == TokenKind.Name ? label(token.Text) : GetOperatorLabel(token.Text));
+    public static string FormatWithLabels(string text, Func<string, string?> label) =>
+        Parse(text).Format(token => token.Kind == TokenKind.Name ? label(token.Text) : GetOperatorLabel(token.Text));
 
     /// <summary>All names in a text, whether it can be parsed or not.</summary>
     public static IEnumerable<string> ListNames(string text) =>
@@ -54,7 +54,7 @@ public static class ExpressionText
     /// <summary>As <see cref="Read"/>, for a value that divides the patients into groups.</summary>
     public static Expression ReadCategory(string text, string key, DataDictionary dictionary) =>
         new Binder(new ExpressionSource(text, key, Usage), dictionary)
-            .MakeCategory(Read(text, key, dictionary), at: 0);
+            .MakeCategory(Read(text, key, dictionary), index: 0);
 
     /// <summary>The text without a call around it that changes no value, such as <c>I()</c>.</summary>
     public static string Unwrap(string text) => Parse(text) switch
@@ -65,7 +65,7 @@ public static class ExpressionText
     };
 
     /// <summary>The operator and the number of a text such as <c>age > 45</c>; null for any other text.</summary>
-    internal static (string Sign, string Number)? ReadCut(string text)
+    internal static (string Sign, string Number)? ParseThreshold(string text)
     {
         if (Parse(Unwrap(text)) is not { Token.Text: "<" or "<=" or ">" or ">=", Arguments: [var column, var end] } cut)
             return null;

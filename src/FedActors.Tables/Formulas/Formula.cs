@@ -39,7 +39,7 @@ public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Form
     public IEnumerable<Variable> Variables => Terms.SelectMany(term => term.Variables).Distinct();
 
     /// <summary>Everything on the right side that needs a value.</summary>
-    public IEnumerable<Expression> Inputs => Variables.Concat(Strata).Select(one => one.Value).Concat(Offsets);
+    public IEnumerable<Expression> Inputs => Variables.Concat(Strata).Select(variable => variable.Value).Concat(Offsets);
 
     /// <param name="key">The formula's key below <c>job</c>, for faults.</param>
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>
@@ -69,9 +69,9 @@ public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Form
     public static Formula Add(IEnumerable<string> names, string key, DataDictionary dictionary)
     {
         const string Text = "target ~ .";
-        var variables = names.Select(name => new Variable(Expression.Read(dictionary.Require(name, $"job.{key}"))));
+        var variables = names.Select(name => new Variable(Expression.FromColumn(dictionary.Require(name, $"job.{key}"))));
         var binder = new Binder(new ExpressionSource(Text, key, "Correct the inputs or the target."), dictionary);
-        return new Formula(binder, Syntax.Name("target"), [.. variables.Select(one => new FormulaTerm([one]))])
+        return new Formula(binder, Syntax.Name("target"), [.. variables.Select(variable => new FormulaTerm([variable]))])
         {
             Text = Text,
             HasIntercept = true,
@@ -86,7 +86,7 @@ public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Form
     public IEnumerable<string> ListNames()
     {
         var readsHospital = Inputs.Any(input => input.Columns.Any(StudyPlan.IsHospital));
-        var names = Parser.Read(Binder.Source).Arguments[1].ListNames();
+        var names = Parser.Parse(Binder.Source).Arguments[1].ListNames();
         return names.Where(name => readsHospital || !HasHospitalStrata || !StudyPlan.IsHospital(name));
     }
 
@@ -94,10 +94,10 @@ public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Form
     public Formula Change(ModelChanges changes)
     {
         var ordered = Variables.ToDictionary(variable => variable, MoveReference);
-        var terms = Terms.RemoveAll(term => changes.LeavesOut(Key, [.. term.Variables.Select(one => one.Name)]));
+        var terms = Terms.RemoveAll(term => changes.LeavesOut(Key, [.. term.Variables.Select(item => item.Name)]));
         var changed = this with
         {
-            Terms = [.. terms.Select(term => new FormulaTerm(Array.ConvertAll(term.Variables, one => ordered[one])))],
+            Terms = [.. terms.Select(term => new FormulaTerm(Array.ConvertAll(term.Variables, item => ordered[item])))],
             Changes = changes,
         };
         return terms.Length == Terms.Length ? changed : changed with { Text = changed.Write() };

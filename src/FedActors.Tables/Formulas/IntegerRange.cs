@@ -34,9 +34,9 @@ public sealed record IntegerRange(long From, long To)
     private static int? ReadEnd(Syntax end) =>
         int.TryParse($"{end}", CultureInfo.InvariantCulture, out var number) ? number : null;
 
-    private static Syntax WriteConstant(long number, int at)
+    private static Syntax WriteConstant(long number, int index)
     {
-        var digits = new Syntax(new Token(TokenKind.Number, $"{Math.Abs(number)}", at));
-        return number < 0 ? Syntax.Call(new Token(TokenKind.Symbol, "-", at), digits) : digits;
+        var digits = new Syntax(new Token(TokenKind.Number, $"{Math.Abs(number)}", index));
+        return number < 0 ? Syntax.Call(new Token(TokenKind.Symbol, "-", index), digits) : digits;
     }
 }

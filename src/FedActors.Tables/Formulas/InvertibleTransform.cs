@@ -37,7 +37,7 @@ public sealed record InvertibleTransform(Expression Value, Func<double, double> 
     /// <summary>The logarithms, roots, reciprocals and logits of single columns in a value, also within its variables.
     /// The logarithm of a product or a ratio counts as that of each factor.</summary>
     /// <inheritdoc cref="IsInvertible" path="/param"/>
-    public static IEnumerable<InvertibleTransform> ListCurves(Expression value, Binder binder) =>
+    public static IEnumerable<InvertibleTransform> ListNonlinearTransforms(Expression value, Binder binder) =>
         ListCurves(Expand(value.Name, binder), binder);
 
     private static IEnumerable<InvertibleTransform> ListCurves(Syntax syntax, Binder binder)
@@ -118,7 +118,7 @@ public sealed record InvertibleTransform(Expression Value, Func<double, double> 
 
     // Parses the text, and replaces each variable with its definition.
     private static Syntax Expand(string text, Binder binder) =>
-        Expand(Parser.Read(binder.Source with { Text = text }), binder);
+        Expand(Parser.Parse(binder.Source with { Text = text }), binder);
 
     private static Syntax Expand(Syntax syntax, Binder binder)
     {

@@ -11,7 +11,7 @@ public sealed class Labels(DataDictionary dictionary)
     /// <summary>The result with the labels of these columns and variables, and of their values.</summary>
     public JobResult AddColumns(JobResult result, IEnumerable<string> names)
     {
-        foreach (var column in names.Select(dictionary.Find).OfType<DeclaredColumn>().Where(one => !one.IsPattern))
+        foreach (var column in names.Select(dictionary.Find).OfType<DeclaredColumn>().Where(declaredColumn => !declaredColumn.IsPattern))
         {
             result = result.AddLabel(column.Name, column.Label);
             foreach (var (value, label) in column.Values.Zip(column.Labels))
@@ -25,14 +25,14 @@ public sealed class Labels(DataDictionary dictionary)
         value.Column is { Label: not "" and var label } ? $"“{label}”" : $"'{value.Name}'";
 
     /// <summary>Such as "Age", or "Age >= 75".</summary>
-    public string Name(Expression value) => ExpressionText.Label(ExpressionText.Unwrap(value.Name), Name);
+    public string GetLabel(Expression value) => ExpressionText.FormatWithLabels(ExpressionText.Unwrap(value.Name), Name);
 
     /// <summary>A column's label, or else its name.</summary>
     public string Name(string column) => dictionary.Find(column) is { Label: not "" and var label } ? label : column;
 
     /// <summary>Such as "Age (years)".</summary>
-    public string NameWithUnit(Expression value) =>
-        FindUnit(value) is { Length: > 0 } unit ? $"{Name(value)} ({unit})" : Name(value);
+    public string GetLabelWithUnit(Expression value) =>
+        FindUnit(value) is { Length: > 0 } unit ? $"{GetLabel(value)} ({unit})" : GetLabel(value);
 
     /// <summary>The unit of an expression; empty if it has none.</summary>
     public string FindUnit(Expression value)
@@ -43,7 +43,7 @@ public sealed class Labels(DataDictionary dictionary)
     }
 
     /// <summary>Such as "Female", or "yes".</summary>
-    public string NameLevel(Expression value, int level)
+    public string GetLevelLabel(Expression value, int level)
     {
         ParsingBudget.Check();
         var declared = value.Columns is [var only] && !value.HasArithmetic ? dictionary.Find(only) : value.Origin;
@@ -56,11 +56,11 @@ public sealed class Labels(DataDictionary dictionary)
     }
 
     /// <summary>A level below the heading of its subgroup. The two sides of a cut are "≤45" and ">45".</summary>
-    public string NameSubgroup(Expression value, int level)
+    public string GetSubgroupLabel(Expression value, int level)
     {
-        var levelLabel = NameLevel(value, level);
+        var levelLabel = GetLevelLabel(value, level);
         var variable = dictionary.Find(ExpressionText.Unwrap(value.Name).Trim('`')) as DerivedColumn;
-        var cut = ExpressionText.ReadCut(variable?.Definition.Is ?? value.Name);
+        var cut = ExpressionText.ParseThreshold(variable?.Definition.Is ?? value.Name);
         if (levelLabel is not ("yes" or "no") || cut is not var (sign, number))
             return levelLabel;
         var isAbove = sign.StartsWith('>') == (levelLabel == "yes");
@@ -75,33 +75,33 @@ public sealed class Labels(DataDictionary dictionary)
     }
 
     /// <summary>Such as "Sex: Female".</summary>
-    public string NameGroup(Expression value, int level) => $"{Name(value)}: {NameLevel(value, level)}";
+    public string GetGroupLabel(Expression value, int level) => $"{GetLabel(value)}: {GetLevelLabel(value, level)}";
 
     /// <summary>A group that stands without a heading: "Aspirin", but "Diabetes: yes".</summary>
-    public string NameAlone(Expression value, int level)
+    public string GetStandaloneLabel(Expression value, int level)
     {
-        var levelLabel = NameLevel(value, level);
-        var needsHeading = levelLabel is "yes" or "no" or { Length: 1 } || double.IsFinite(Column.NumberOf(levelLabel));
-        return needsHeading ? NameGroup(value, level) : levelLabel;
+        var levelLabel = GetLevelLabel(value, level);
+        var needsHeading = levelLabel is "yes" or "no" or { Length: 1 } || double.IsFinite(Column.ParseNumber(levelLabel));
+        return needsHeading ? GetGroupLabel(value, level) : levelLabel;
     }
 
     /// <summary>Such as "Death", "Not “Death”", or "Status: dead".</summary>
-    public string NameEvent(Expression value)
+    public string GetEventLabel(Expression value)
     {
         // R's idiom for a reverse Kaplan-Meier curve, or for a column that marks censoring.
         if (value is { Levels: [_, _], Columns: [var only] } && ExpressionText.Unwrap(value.Name) == $"1 - {only}")
             return $"Not “{Name(only)}”";
-        if (value is { Kind: ValueKind.Category, Levels: [_, _] } && NameLevel(value, 1) is not ("yes" or "1"))
-            return NameGroup(value, 1);
-        return NameWithUnit(value);
+        if (value is { Kind: ValueKind.Category, Levels: [_, _] } && GetLevelLabel(value, 1) is not ("yes" or "1"))
+            return GetGroupLabel(value, 1);
+        return GetLabelWithUnit(value);
     }
 
     /// <summary>The label of a follow-up time. A truncated time, such as pmin(days, 365), keeps the label of its
     /// column.</summary>
-    public string NameTime(Expression time) => NameWithUnit(
-        time is { Column: null, Step: not null, Columns: [var only] } ? Expression.Read(dictionary.Find(only)!) : time);
+    public string GetTimeLabel(Expression time) => GetLabelWithUnit(
+        time is { Column: null, Step: not null, Columns: [var only] } ? Expression.FromColumn(dictionary.Find(only)!) : time);
 
-    public string Name(FormulaTerm term) => string.Join(" × ", term.Variables.Select(variable => Name(variable.Value)));
+    public string Name(FormulaTerm term) => string.Join(" × ", term.Variables.Select(variable => GetLabel(variable.Value)));
 
     /// <summary>Such as "Sex: Male vs Female", "Age, per 10 years", or "Aspirin × Sex: Male".</summary>
     public string Name(DesignColumn column, Design design)
@@ -113,7 +113,7 @@ public sealed class Labels(DataDictionary dictionary)
         var first = design.ListLevels(category)[0];
         var hasReference =
             !design.Columns.Any(other => other.Factors is [var one] && one == only with { Index = first });
-        return hasReference ? $"{Name(only)} vs {NameLevel(category.Value, first)}" : Name(only);
+        return hasReference ? $"{Name(only)} vs {GetLevelLabel(category.Value, first)}" : Name(only);
     }
 
     private string Name(DesignFactor factor)
@@ -124,14 +124,14 @@ public sealed class Labels(DataDictionary dictionary)
         if (factor.Variable.HasLevels)
         {
             var isTrueCondition = value.Kind == ValueKind.Condition && factor.Index == 1;
-            return isTrueCondition ? Name(value) : NameGroup(value, factor.Index);
+            return isTrueCondition ? GetLabel(value) : GetGroupLabel(value, factor.Index);
         }
 
         // I(age/10) becomes "Age, per 10 years".
-        if (value.Name.Split('(', '/', ')') is ["I", var name, var divisor, ""] && Column.NumberOf(divisor) > 0
+        if (value.Name.Split('(', '/', ')') is ["I", var name, var divisor, ""] && Column.ParseNumber(divisor) > 0
             && dictionary.Find(name) is { } column)
             return $"{Name(name)}, per {divisor} {column.Unit}".TrimEnd();
-        return NameWithUnit(value);
+        return GetLabelWithUnit(value);
     }
 
     private bool IsBoolean(string name) => dictionary.Find(name.Trim('`'))?.Type == ColumnType.Boolean;

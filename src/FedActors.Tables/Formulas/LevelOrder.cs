@@ -29,7 +29,7 @@ public static class LevelOrder
     /// <summary>Whether a person has ordered the levels, or they are ascending numbers.</summary>
     internal static bool HasRanks(Expression category)
     {
-        double[] codes = [.. category.Levels.Select(Column.NumberOf)];
+        double[] codes = [.. category.Levels.Select(Column.ParseNumber)];
         return category.Guessed == GuessedLevels.None || codes.Zip(codes.Skip(1)).All(two => two.First < two.Second);
     }
 

@@ -34,10 +34,10 @@ public sealed class Parser
     /// <summary>Parses the text, and translates each accepted <see cref="AlternativeSyntax"/> into the canonical
     /// syntax.</summary>
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>
-    public static Syntax Read(ExpressionSource source) => AlternativeSyntax.Translate(ReadAsWritten(source));
+    public static Syntax Parse(ExpressionSource source) => AlternativeSyntax.Translate(ParseAsWritten(source));
 
-    /// <inheritdoc cref="Read" path="/exception"/>
-    internal static Syntax ReadAsWritten(ExpressionSource source)
+    /// <inheritdoc cref="Parse" path="/exception"/>
+    internal static Syntax ParseAsWritten(ExpressionSource source)
     {
         var parser = new Parser(source);
         var syntax = parser.ReadExpression(minPrecedence: 1, depth: 0);

@@ -65,7 +65,7 @@ public sealed class RowFilter
     {
         if (!Columns.Any(StudyPlan.IsHospital))
             return null;
-        var column = Expression.Read(_dictionary.Find(StudyPlan.HospitalColumn)!);
+        var column = Expression.FromColumn(_dictionary.Find(StudyPlan.HospitalColumn)!);
         return [.. ListPossibleLevels(column).Select(level => column.Levels[level]).Intersect(hospitals)];
     }
 

@@ -31,7 +31,7 @@ internal static class SplineProposal
                 WriteSpline(input, knots?.ToString() ?? WriteList(spread[1..^1]), WriteList([spread[0], spread[^1]])),
                 Reason, "The following knots come from the column's range, so move them to where most patients are.");
         return part.IsTerm
-            ? new Proposal(SyntaxProposals.WritePowers(input, highest: 3), Reason,
+            ? new Proposal(SyntaxProposals.FormatPowers(input, highest: 3), Reason,
                 "Knots need a column with a step and a range. Powers need neither.")
             : null;
     }
@@ -44,7 +44,7 @@ internal static class SplineProposal
     // The inner knots that give as many coefficients. The number of rcs() also counts the two outer ones.
     private static int CountKnots(Syntax call)
     {
-        var size = call.Arguments.Skip(1).FirstOrDefault(one => one.Label is "" or "df" or "k" or "parms");
+        var size = call.Arguments.Skip(1).FirstOrDefault(syntax => syntax.Label is "" or "df" or "k" or "parms");
         if (!int.TryParse(size?.Token.Text, out var number))
             return DefaultKnots;
         return Math.Clamp(call.Calls("rcs") ? number - 2 : number - 1, 1, MaxKnots);

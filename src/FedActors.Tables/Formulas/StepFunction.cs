@@ -16,14 +16,14 @@ public sealed class StepFunction
     public StepFunction(Syntax call, Binder binder)
     {
         var isMirrored = call.IsOperator && call.Arguments is [{ IsName: false }, { IsName: true }];
-        var argument = call.Arguments.FirstOrDefault(one => one.Label == "x")
-            ?? call.Arguments.Where(one => one.Label.Length == 0).ElementAt(isMirrored ? 1 : 0);
+        var argument = call.Arguments.FirstOrDefault(syntax => syntax.Label == "x")
+            ?? call.Arguments.Where(syntax => syntax.Label.Length == 0).ElementAt(isMirrored ? 1 : 0);
         Input = argument.WithoutLabel;
 
         // The call reads a variable whose value this object sets.
         var input = binder.Bind(Input);
         _levels = input.IsYesOrNo ? 2 : input.Levels.Length;
-        var probe = input with { Open = _ => ValueReader.ReadEach(_ => _value) };
+        var probe = input with { CreateReader = _ => ValueReader.ReadEach(_ => _value) };
         var column = DerivedColumn.Declare(new NamedExpression("x", ""), new Variable(probe));
         // A condition stays a category with the levels FALSE and TRUE.
         if (input.Kind == ValueKind.Condition && !Input.IsName)
@@ -35,7 +35,7 @@ public sealed class StepFunction
 
         var levels = Enumerable.Range(0, _levels).Select(double (level) => level);
         var constants = call.Arguments.Remove(argument).SelectMany(binder.ListItems).Select(Binder.ReadText);
-        var numbers = constants.Concat(result.Levels).Select(Column.NumberOf).Where(double.IsFinite);
+        var numbers = constants.Concat(result.Levels).Select(Column.ParseNumber).Where(double.IsFinite);
         Breaks = _levels > 0 ? [.. levels] : [.. numbers.Distinct().DefaultIfEmpty().Order()];
     }
 

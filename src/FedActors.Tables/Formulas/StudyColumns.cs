@@ -46,10 +46,10 @@ public static class StudyColumns
     {
         var entries = dictionary.Entries.Where(entry => entry.IsPattern || study.Covers(entry.Name));
         // A definition may read the hospital. Each job that uses the definition needs the approval for that column.
-        var listed = new DataDictionary(entries).AddHospital(study.NameHospitals());
+        var listed = new DataDictionary(entries).AddHospital(study.ListHospitalNames());
         var columns = Place(() => JobVariables.Declare(study.Variables, listed), "job.", "study.");
         // A column that an amendment has removed must not return as a variable.
-        var all = dictionary.AddHospital(study.NameHospitals());
+        var all = dictionary.AddHospital(study.ListHospitalNames());
         Place(() => JobVariables.Declare(study.Variables, all), "job.", "study.");
         foreach (var population in study.Populations)
             Place(() => RowFilter.Parse(population.Is, columns), "job.where", $"study.populations.{population.Name}");

@@ -46,54 +46,54 @@ public sealed partial record Syntax(Token Token)
     public static Syntax Name(string name) => new(new Token(TokenKind.Name, name, At: 0));
 
     /// <summary>A column's name as R writes it in a formula.</summary>
-    public static string QuoteName(string name) => PlainName().IsMatch(name) ? name : $"`{name}`";
+    public static string QuoteName(string name) => PlainNamePattern().IsMatch(name) ? name : $"`{name}`";
 
     /// <summary>A value of a category as a constant.</summary>
     public static string QuoteText(string text) => text.Contains('"') ? $"'{text}'" : $"\"{text}\"";
 
     /// <summary>The names in it, without those of functions and arguments.</summary>
-    public IEnumerable<string> ListNames() => IsName ? [Token.Text] : Arguments.SelectMany(one => one.ListNames());
+    public IEnumerable<string> ListNames() => IsName ? [Token.Text] : Arguments.SelectMany(syntax => syntax.ListNames());
 
     public bool Calls(string function) => IsCall && Token.Text == function;
 
     /// <summary>The argument of this name, without the name; null if the call has none.</summary>
-    internal Syntax? FindArgument(string label) => Arguments.FirstOrDefault(one => one.Label == label)?.WithoutLabel;
+    internal Syntax? FindArgument(string label) => Arguments.FirstOrDefault(syntax => syntax.Label == label)?.WithoutLabel;
 
     /// <summary>The same in brackets, if it needs them to be an operand.</summary>
-    internal Syntax Enclose() => IsOperator ? Call(new Token(TokenKind.Symbol, "(", At), this) : this;
+    internal Syntax Parenthesize() => IsOperator ? Call(new Token(TokenKind.Symbol, "(", At), this) : this;
 
     /// <summary>The text as R's <c>deparse</c> writes it. R names coefficients in this way.</summary>
-    public override string ToString() => Write(KeepAll);
+    public override string ToString() => Format(KeepAll);
 
     /// <inheritdoc cref="ToString"/>
     /// <param name="rename">Returns the replacement for a name or an operator; null to keep it.</param>
-    public string Write(Func<Token, string?> rename)
+    public string Format(Func<Token, string?> rename)
     {
         ParsingBudget.Check();
-        var text = IsCall ? RecallOrWriteCall(rename) : WriteLeaf(rename);
+        var text = IsCall ? FormatCallCached(rename) : FormatLeaf(rename);
         return Label.Length == 0 ? text : $"{Label} = {text}";
     }
 
-    private string WriteLeaf(Func<Token, string?> rename) => Token.Kind switch
+    private string FormatLeaf(Func<Token, string?> rename) => Token.Kind switch
     {
         TokenKind.Name => rename(Token) ?? QuoteName(Token.Text),
         TokenKind.Text => QuoteText(Token.Text),
-        _ => WriteNumber(double.Parse(Token.Text, CultureInfo.InvariantCulture)),
+        _ => FormatNumber(double.Parse(Token.Text, CultureInfo.InvariantCulture)),
     };
 
-    private string RecallOrWriteCall(Func<Token, string?> rename)
+    private string FormatCallCached(Func<Token, string?> rename)
     {
         if (rename != KeepAll)
-            return WriteCall(rename);
-        return CallText!.Value ??= WriteCall(rename);
+            return FormatCall(rename);
+        return CallText!.Value ??= FormatCall(rename);
     }
 
-    private string WriteCall(Func<Token, string?> rename)
+    private string FormatCall(Func<Token, string?> rename)
     {
         // The bar of a random effect is no "or".
         if (Calls("|") && Arguments is [{ Token.Text: "1" }, { IsName: true, Token.Text: "hospital" }])
             rename = _ => null;
-        string[] arguments = [.. Arguments.Select(argument => argument.Write(rename))];
+        string[] arguments = [.. Arguments.Select(argument => argument.Format(rename))];
         ParsingBudget.Reserve(arguments.Sum(text => (double)sizeof(char) * text.Length));
         return (Token.Text, arguments) switch
         {
@@ -108,7 +108,7 @@ public sealed partial record Syntax(Token Token)
     }
 
     // R writes up to 15 digits, with an exponent only if that is shorter.
-    private static string WriteNumber(double number)
+    private static string FormatNumber(double number)
     {
         var scientific = number.ToString("0.##############e+00", CultureInfo.InvariantCulture);
         var plain = number.ToString("0.##############################", CultureInfo.InvariantCulture);
@@ -122,5 +122,5 @@ public sealed partial record Syntax(Token Token)
 
     // Matches names that R writes without backticks, such as age and bmi.z.
     [GeneratedRegex(@"^\p{L}[\w.]*\z")]
-    private static partial Regex PlainName();
+    private static partial Regex PlainNamePattern();
 }

@@ -13,7 +13,7 @@ internal static partial class SyntaxProposals
     private const string OnlyRandomEffect = "The only random effect is the hospital's intercept.";
 
     /// <summary>Replaces the dot in <c>y ~ .</c> with the declared columns.</summary>
-    public static Proposal? ListColumns(FormulaPart part)
+    public static Proposal? ExpandDot(FormulaPart part)
     {
         if (part is not { IsTerm: true, Syntax: { IsName: true, Token.Text: "." } })
             return null;
@@ -29,22 +29,22 @@ internal static partial class SyntaxProposals
     }
 
     /// <summary>Replaces <c>poly(x, 2)</c> with <c>x + I(x^2)</c>.</summary>
-    public static Proposal? ListPowers(FormulaPart part)
+    public static Proposal? ExpandPoly(FormulaPart part)
     {
         if (!part.IsTerm || !part.Syntax.Calls("poly") || part.Syntax.Arguments is not [var input, var degree, ..])
             return null;
         degree = part.Syntax.FindArgument("degree") ?? degree;
         if (!int.TryParse(degree.Token.Text, out var highest) || highest is < 1 or > HighestPower)
             return null;
-        return new Proposal(WritePowers(input, highest),
+        return new Proposal(FormatPowers(input, highest),
             "The columns of poly() follow from the patients. Plain powers give the same fit.");
     }
 
     /// <summary>Such as <c>age + I(age^2)</c>.</summary>
-    public static string WritePowers(Syntax input, int highest)
+    public static string FormatPowers(Syntax input, int highest)
     {
-        var powers = Enumerable.Range(2, highest - 1).Select(power => $"I({input.WithoutLabel.Enclose()}^{power})");
-        return string.Join(" + ", powers.Prepend(WriteTerm(input)));
+        var powers = Enumerable.Range(2, highest - 1).Select(power => $"I({input.WithoutLabel.Parenthesize()}^{power})");
+        return string.Join(" + ", powers.Prepend(FormatTerm(input)));
     }
 
     public static Proposal? WrapPower(FormulaPart part)
@@ -67,7 +67,7 @@ internal static partial class SyntaxProposals
     /// <summary>Replaces <c>stage &gt; "I"</c> with a test for each matching level. It avoids %in%, which would turn a
     /// missing value into FALSE.</summary>
     // %in% would be shorter, but it makes FALSE of a missing value.
-    public static Proposal? ListValues(FormulaPart part)
+    public static Proposal? ExpandCategoryComparison(FormulaPart part)
     {
         if (part.Syntax is not { IsOperator: true, Token.Text: "<" or "<=" or ">" or ">=" } comparison)
             return null;
@@ -84,9 +84,9 @@ internal static partial class SyntaxProposals
         if (limit < 0 || values.Count == 0)
             return null;
         var text = string.Join(" | ", values.Select(value => $"{name} == {Syntax.QuoteText(value)}"));
-        if (LevelOrder.HasRanks(Expression.Read(column)))
+        if (LevelOrder.HasRanks(Expression.FromColumn(column)))
             return new Proposal(text, $"'{column.Name}' is a category, so a comparison must name its values.");
-        return new Proposal(text, LevelOrder.DescribeGuess(Expression.Read(column)),
+        return new Proposal(text, LevelOrder.DescribeGuess(Expression.FromColumn(column)),
             "The following text uses that order, so correct its values if the order is wrong.");
     }
 
@@ -116,7 +116,7 @@ internal static partial class SyntaxProposals
             "Clustered errors need the hospital as a term, and not as a random intercept.");
     }
 
-    public static Proposal? NameHospital(FormulaPart part)
+    public static Proposal? UseHospitalAsRandomGroup(FormulaPart part)
     {
         if (!part.IsTerm || FindRandomGroup(part.Syntax) is not { IsName: true } group
             || StudyPlan.IsHospital(group.Token.Text))
@@ -125,7 +125,7 @@ internal static partial class SyntaxProposals
     }
 
     /// <summary>Replaces <c>na.rm</c> in pmin and pmax with explicit tests for missing values.</summary>
-    public static Proposal? SkipMissing(FormulaPart part)
+    public static Proposal? ReplaceNaRm(FormulaPart part)
     {
         var call = part.Syntax;
         if (!call.Calls("pmin") && !call.Calls("pmax") || call.FindArgument("na.rm") is not { } naRm)
@@ -142,9 +142,9 @@ internal static partial class SyntaxProposals
         var text = $"{call.Token.Text}({first}, {second})";
         if (naRm.Token.Text is "FALSE" or "F")
             return new Proposal(text, reason);
-        if (WriteIsMissing(second) is { } lacksSecond)
+        if (FormatIsMissing(second) is { } lacksSecond)
             text = $"ifelse({lacksSecond}, {first}, {text})";
-        if (WriteIsMissing(first) is { } lacksFirst)
+        if (FormatIsMissing(first) is { } lacksFirst)
             text = $"ifelse({lacksFirst}, {second}, {text})";
         return new Proposal(text, reason);
 
@@ -158,7 +158,7 @@ internal static partial class SyntaxProposals
 
     public static Proposal? DropScale(FormulaPart part) =>
         part.Syntax is { Token.Text: "scale" or "center" or "standardize", Arguments: [var input, ..] }
-            ? new Proposal(WriteTerm(input), "A centre and a scale cannot follow from the patients.",
+            ? new Proposal(FormatTerm(input), "A centre and a scale cannot follow from the patients.",
                 "You can choose your own, as in I((age - 60)/10).")
             : null;
 
@@ -171,10 +171,10 @@ internal static partial class SyntaxProposals
             return null;
         // In R, this is the usual way to get the numbers of a factor's labels.
         if (input.Calls("as.character") && input.Arguments is [var labelled])
-            return new Proposal(WriteTerm(labelled), Reason, "Declare the column with type = number.");
+            return new Proposal(FormatTerm(labelled), Reason, "Declare the column with type = number.");
         var declared = input.IsName ? part.Dictionary.Find(input.Token.Text) : null;
         if (declared is not { Type: ColumnType.Category, Values: { Length: > 1 and <= MaxNumberedValues } values })
-            return new Proposal(WriteTerm(input), Reason, ForCategory);
+            return new Proposal(FormatTerm(input), Reason, ForCategory);
         var text = $"{values.Length}";
         for (var number = values.Length - 1; number > 0; number--)
             text = $"ifelse({input.WithoutLabel} == {Syntax.QuoteText(values[number - 1])}, {number}, {text})";
@@ -197,7 +197,7 @@ internal static partial class SyntaxProposals
             ? new Proposal(Syntax.QuoteName(name), "A name needs no Q(). An unusual one stands in backticks.")
             : null;
 
-    private static string WriteTerm(Syntax value) =>
+    private static string FormatTerm(Syntax value) =>
         value.IsOperator ? $"I({value.WithoutLabel})" : $"{value.WithoutLabel}";
 
     // The group in (1 | group); null for any other syntax.
@@ -213,16 +213,16 @@ internal static partial class SyntaxProposals
     }
 
     // The name only chooses between two proposals. The user reads that proposal, and decides.
-    private static bool NamesHospital(Syntax group) => WordForHospital().IsMatch(group.Token.Text);
+    private static bool NamesHospital(Syntax group) => HospitalNamePattern().IsMatch(group.Token.Text);
 
     // Null for a value that is never missing.
-    private static string? WriteIsMissing(Syntax value)
+    private static string? FormatIsMissing(Syntax value)
     {
         ParsingBudget.Check();
         if (value.IsName)
             return $"is.na({value})";
         var conditions = value.Arguments.Where(argument => argument.Label.Length == 0)
-            .Select(WriteIsMissing).OfType<string>().Distinct().ToList();
+            .Select(FormatIsMissing).OfType<string>().Distinct().ToList();
         if (conditions.Count == 0)
             return null;
         var skipsMissing = value.FindArgument("na.rm") is { Token.Text: not ("FALSE" or "F") };
@@ -231,5 +231,5 @@ internal static partial class SyntaxProposals
 
     // Matches names such as hospital_id, site, centre and institution.
     [GeneratedRegex("hosp|site|cent(re|er)|clinic|inst", RegexOptions.IgnoreCase)]
-    private static partial Regex WordForHospital();
+    private static partial Regex HospitalNamePattern();
 }

@@ -31,7 +31,7 @@ internal sealed class SyntaxSuggestion
     {
         _source = source;
         _dictionary = dictionary;
-        _whole = Parser.Read(source);
+        _whole = Parser.Parse(source);
     }
 
     /// <summary>The syntax of a text.</summary>
@@ -73,7 +73,7 @@ internal sealed class SyntaxSuggestion
         if (_proposals.Count == 0)
             _firstIndex = syntax.Token.At;
         _proposals.Add(proposal);
-        return Rewrite(Parser.Read(_source with { Text = proposal.Text }), isTerm) with { Label = syntax.Label };
+        return Rewrite(Parser.Parse(_source with { Text = proposal.Text }), isTerm) with { Label = syntax.Label };
     }
 
     private Syntax RewriteArguments(Syntax call, bool isTerm)
@@ -87,7 +87,7 @@ internal sealed class SyntaxSuggestion
             if (isNew && addsTerms && argument.Token.Text == Proposal.NoTerm)
                 continue;
             var needsBrackets = isNew && call.IsOperator && !addsTerms && !call.Calls("~");
-            arguments.Add(needsBrackets ? argument.Enclose() : argument);
+            arguments.Add(needsBrackets ? argument.Parenthesize() : argument);
         }
         if (arguments.Count == call.Arguments.Length)
             return Syntax.Call(call.Token, [.. arguments]) with { Label = call.Label };

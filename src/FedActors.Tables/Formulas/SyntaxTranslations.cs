@@ -11,7 +11,7 @@ internal static class SyntaxTranslations
     {
         if (!call.Calls("Surv"))
             return null;
-        var given = call.Arguments.RemoveAll(one => one is { Label: "type", Token.Text: "right" or "counting" });
+        var given = call.Arguments.RemoveAll(syntax => syntax is { Label: "type", Token.Text: "right" or "counting" });
         var matched = new Syntax?[ArgumentsOfSurv.Length];
         foreach (var argument in given.OrderBy(argument => argument.Label.Length == 0))
         {
@@ -27,6 +27,6 @@ internal static class SyntaxTranslations
 
     /// <summary>An ordered factor has treatment contrasts here, so it is a factor.</summary>
     public static Syntax? DropOrdered(Syntax call) => call.Token.Text is "ordered" or "as.ordered" or "factor"
-        ? Syntax.Call(call.Token with { Text = "factor" }, call.Arguments.RemoveAll(one => one.Label == "ordered"))
+        ? Syntax.Call(call.Token with { Text = "factor" }, call.Arguments.RemoveAll(syntax => syntax.Label == "ordered"))
         : null;
 }

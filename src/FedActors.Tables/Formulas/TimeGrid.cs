@@ -48,7 +48,7 @@ public sealed class TimeGrid
 
     /// <summary>How much of the time from <paramref name="entry"/> to <paramref name="exit"/> lies in an interval.
     /// </summary>
-    public double MeasureExposure(int interval, double entry, double exit) =>
+    public double ComputeExposure(int interval, double entry, double exit) =>
         Math.Max(0, Math.Min(exit, Times[interval]) - Math.Max(entry, GetStart(interval)));
 
     /// <summary>As R's <c>cut</c> names it: <c>(7,30]</c>.</summary>

@@ -20,7 +20,7 @@ public sealed partial record Token(TokenKind Kind, string Text, int At)
         foreach (Match match in Pattern().Matches(text))
         {
             ParsingBudget.Check();
-            var kind = Enum.GetValues<TokenKind>().First(one => match.Groups[$"{one}"].Success);
+            var kind = Enum.GetValues<TokenKind>().First(tokenKind => match.Groups[$"{tokenKind}"].Success);
             var word = match.Groups[$"{kind}"].Value;
             var meaning = match.Value switch
             {

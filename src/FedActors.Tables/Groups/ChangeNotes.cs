@@ -19,7 +19,7 @@ internal static class ChangeNotes
                 $"the value '{category.Value.Levels[only]}' of '{category.Name}'",
             [var category] => $"each of these values of '{category.Name}': "
                 + TruncatedList.Quote(cells.Select(cell => category.Value.Levels[cell])),
-            var all => $"one of the combinations of '{string.Join("' and '", all.Select(one => one.Name))}'",
+            var all => $"one of the combinations of '{string.Join("' and '", all.Select(variable => variable.Name))}'",
         };
         return $"Fewer than {minimum} patients have {groups}.";
     }

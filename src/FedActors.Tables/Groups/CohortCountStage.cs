@@ -43,7 +43,7 @@ public sealed class CohortCountStage : IAnalysis
 
     public AnalysisLimits Limits { get; }
 
-    public MaxVectorLengths MaxVectorLengths => new(CohortCounts.Measure(Selection));
+    public MaxVectorLengths MaxVectorLengths => new(CohortCounts.GetLength(Selection));
 
     public Selection Selection { get; }
 
@@ -52,7 +52,7 @@ public sealed class CohortCountStage : IAnalysis
     public bool ImputesValues { get; init; }
 
     /// <summary>The columns that a hospital needs beside those of the selection's values.</summary>
-    public ImmutableArray<string> FurtherColumns { get; init; } = [];
+    public ImmutableArray<string> AdditionalColumns { get; init; } = [];
 
     /// <summary>Further rules about the totals. They throw a <see cref="FaultException"/> to end the job.</summary>
     public Action<CohortCounts> Check { get; init; } = _ => { };
@@ -64,27 +64,27 @@ public sealed class CohortCountStage : IAnalysis
     {
         if (state.Sums > 0)
             return null;
-        var question = TableQuestion.AskForCounts(CohortCounts.Measure(Selection), Selection.CountPatients);
-        return new SumStep("groups", _job, question with { Columns = Selection.Columns.AddRange(FurtherColumns) });
+        var question = TableQuestion.AskForCounts(CohortCounts.GetLength(Selection), Selection.CountPatients);
+        return new SumStep("groups", _job, question with { Columns = Selection.Columns.AddRange(AdditionalColumns) });
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
-        state = Admit(state, sum);
+        state = ValidateAndStore(state, sum);
         var counts = Read(state);
         // The rule refuses a small class of the outcome. Any other change comes too late here.
         if (new SmallGroupFormulaRule(counts, _job.MinimumCount).Apply(ModelChanges.None).Notes is [var change, ..])
             throw SmallGroupRule.Refuse(
                 $"{TruncatedList.Quote(change.Variables)} still has a small group.", "job", "Leave the term out.");
         Check(counts);
-        return RequireHolders(state, counts);
+        return RequireEnoughContributors(state, counts);
     }
 
     /// <summary>The changes that this sum makes necessary; the same object if it needs none.</summary>
     /// <exception cref="FaultException">The sum ends the job.</exception>
     internal ModelChanges Revise(AnalysisState state, DecryptedSum sum, ModelChanges before)
     {
-        var counts = Read(Admit(state, sum));
+        var counts = Read(ValidateAndStore(state, sum));
         var revised = Selection.Revisions.Select(revise => revise(counts, before, _job.MinimumCount))
             .Prepend(new SmallGroupFormulaRule(counts, _job.MinimumCount).Apply(before));
         return revised.FirstOrDefault(changes => !ReferenceEquals(changes, before), before);
@@ -92,9 +92,9 @@ public sealed class CohortCountStage : IAnalysis
 
     /// <summary>The state with the <see cref="CohortCounts"/> at the beginning of these totals.</summary>
     /// <exception cref="FaultException">FA-6016: too few hospitals gave a used patient.</exception>
-    private AnalysisState Keep(AnalysisState state, ImmutableArray<double> totals)
+    private AnalysisState StoreTotals(AnalysisState state, ImmutableArray<double> totals)
     {
-        state = state.With(new CohortTotals(totals[..CohortCounts.Measure(Selection)]));
+        state = state.With(new CohortTotals(totals[..CohortCounts.GetLength(Selection)]));
         var counts = Read(state);
         if (counts.Used == 0 || counts.HospitalsWithPatients == counts.Hospitals)
             return state;
@@ -141,34 +141,34 @@ public sealed class CohortCountStage : IAnalysis
 
     private static string Shorten(string text) => text.Length > 80 ? $"{text[..77]}..." : text;
 
-    private static string ListReasons(CohortCounts counts)
+    private static string DescribeExclusions(CohortCounts counts)
     {
         var reasons = counts.Losses.Where(loss => loss.Patients > 0).Select(loss => loss.Rule.Reason).ToList();
         var heldOut = counts.HeldOut > 0 ? "Held-out patients do not count. " : "";
         return reasons.Count == 0 ? heldOut.TrimEnd() : $"{heldOut}Others are left out: {string.Join("; ", reasons)}.";
     }
 
-    private AnalysisState Admit(AnalysisState state, DecryptedSum sum)
+    private AnalysisState ValidateAndStore(AnalysisState state, DecryptedSum sum)
     {
         var counts = new CohortCounts(Selection, [.. sum.Totals]);
         SmallGroupRule.CheckSelected(_job, counts.Selected);
         if (counts.Used < _job.MinimumCount)
-            throw SmallGroupRule.RefuseCohort(ListReasons(counts), _job.MinimumCount);
-        if (Array.FindIndex(counts.Wrong, patients => patients > 0) is >= 0 and var violatedRule)
+            throw SmallGroupRule.RefuseCohort(DescribeExclusions(counts), _job.MinimumCount);
+        if (Array.FindIndex(counts.Violations, patients => patients > 0) is >= 0 and var violatedRule)
             throw new FaultException(Selection.ValueRules[violatedRule].Fault);
         // Without the removed hospitals, groups are often small. So their cause comes first.
-        return Keep(state, sum.Totals);
+        return StoreTotals(state, sum.Totals);
     }
 
     // Records how many hospitals contribute to the rarest partially observed value, and checks that they are enough.
-    private AnalysisState RequireHolders(AnalysisState state, CohortCounts counts)
+    private AnalysisState RequireEnoughContributors(AnalysisState state, CohortCounts counts)
     {
-        var rarest = Selection.Partial.Where(value => counts.CountHolders(value) > 0).MinBy(counts.CountHolders);
-        if (rarest is null || counts.CountHolders(rarest) == counts.HospitalsWithPatients)
+        var rarest = Selection.Partial.Where(value => counts.CountHospitalsWithValue(value) > 0).MinBy(counts.CountHospitalsWithValue);
+        if (rarest is null || counts.CountHospitalsWithValue(rarest) == counts.HospitalsWithPatients)
             return state;
         var remaining = state.Find<RemainingHospitals>()
             ?? new RemainingHospitals(counts.Hospitals, Causes: "") { AreSelected = SelectsHospitals(counts) };
-        return (remaining with { Rarest = new HeldValue(rarest.Name, counts.CountHolders(rarest)) }).AddTo(state, _job);
+        return (remaining with { Rarest = new HeldValue(rarest.Name, counts.CountHospitalsWithValue(rarest)) }).AddTo(state, _job);
     }
 
     // By the filter, or by a value that only some hospitals have, such as factor(hospital, levels = c('a', 'b')).
@@ -201,7 +201,7 @@ public sealed class CohortCountStage : IAnalysis
     private PatientCounts PublishPatients(CohortCounts counts, SmallCounts smallCounts)
     {
         var leftOut = counts.Losses.Select(loss => PublishLoss(loss, smallCounts))
-            .Prepend(new LeftOutPatients("where", smallCounts.Round(counts.Excluded))).Where(one => one.Patients != 0);
+            .Prepend(new LeftOutPatients("where", smallCounts.Round(counts.Excluded))).Where(patients => patients.Patients != 0);
         PublishedCount? events = Selection.Event is null ? null : smallCounts.Round(counts.WithEvent);
         var unused = counts.HeldOut + counts.Validation + counts.Excluded + counts.Losses.Sum(loss => loss.Patients);
         var total = unused == 0 ? PublishedCount.Unrounded(counts.Used) : smallCounts.Round(counts.Used + unused);
@@ -230,9 +230,9 @@ public sealed class CohortCountStage : IAnalysis
             Warn(loss.Rule.Keeps, $"The job left out {rows} rows of {patients} patients: {Shorten(loss.Rule.Reason)}. "
                 + "Their other rows count, but an event in a lost row does not. This can bias the result.");
         }
-        foreach (var rule in counts.Losses.Where(loss => loss.Rule.Warns && loss.Patients > 0).Select(one => one.Rule))
+        foreach (var rule in counts.Losses.Where(loss => loss.Rule.Warns && loss.Patients > 0).Select(ruleLoss => ruleLoss.Rule))
             Warn(rule.Keeps, $"Some patients are left out, because {rule.Reason}. {rule.Advice}".TrimEnd());
-        foreach (var (value, _) in Selection.Needed.Zip(counts.Uncomputable).Where(one => one.Second > 0))
+        foreach (var (value, _) in Selection.Needed.Zip(counts.Uncomputable).Where(item => item.Second > 0))
             Warn(value, $"'{Shorten(value.Name)}' has no value for some patients who have all its columns, as with "
                 + "the logarithm of 0, or a category that a model does not know. These rows are left out.");
         return result;

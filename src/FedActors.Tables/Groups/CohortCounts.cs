@@ -15,9 +15,9 @@ public sealed record RuleLoss(
 
 /// <summary>Who has a value in one watched column.</summary>
 /// <param name="Used">Its groups among the used patients.</param>
-/// <param name="Given">The candidates with a value, also if a rule leaves them out.</param>
+/// <param name="PatientsWithValue">The candidates with a value, also if a rule leaves them out.</param>
 /// <param name="EmptyHospitals">The hospitals that have candidates, but no value.</param>
-public sealed record WatchedCounts(ColumnSizes Used, double Given, double EmptyHospitals)
+public sealed record WatchedCounts(ColumnSizes Used, double PatientsWithValue, double EmptyHospitals)
 {
     public string Name => Used.Input.Name;
 }
@@ -74,19 +74,19 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
         (rule, lost) => new RuleLoss(rule, lost[LeftOutAt], lost[LostRowsAt], lost[WithLostRowsAt], lost[RemovedAt]));
 
     /// <summary>For each needed value: the patients with a row that has all its columns, and yet no value.</summary>
-    public double[] Uncomputable => numbers[UncomputableAt..WrongAt];
+    public double[] Uncomputable => numbers[UncomputableAt..ViolationsAt];
 
     /// <summary>For each rule for values: the patients who break it.</summary>
-    public double[] Wrong => numbers[WrongAt..CellsAt];
+    public double[] Violations => numbers[ViolationsAt..CellsAt];
 
     /// <inheritdoc cref="Selection.Further"/>
-    public double[] Further => numbers[FurtherAt..HoldersAt];
+    public double[] AdditionalCounts => numbers[FurtherAt..HoldersAt];
 
     private int UncomputableAt => LossesAt + CountsOfRule * selection.RowRules.Count;
 
-    private int WrongAt => UncomputableAt + selection.Needed.Count;
+    private int ViolationsAt => UncomputableAt + selection.Needed.Count;
 
-    private int CellsAt => WrongAt + selection.ValueRules.Count;
+    private int CellsAt => ViolationsAt + selection.ValueRules.Count;
 
     private int FurtherAt => CellsAt + selection.Cells;
 
@@ -95,9 +95,9 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     private int WatchedAt => HoldersAt + selection.Partial.Count;
 
     /// <summary>The length of <see cref="Selection.CountPatients"/>.</summary>
-    public static int Measure(Selection selection) =>
+    public static int GetLength(Selection selection) =>
         new CohortCounts(selection, []).WatchedAt
-        + selection.Watched.Sum(column => CountsOfGiven + ColumnSizes.Measure(column));
+        + selection.Watched.Sum(column => CountsOfGiven + ColumnSizes.GetLength(column));
 
     /// <summary>Counts one hospital's numbers. <see cref="Selection.CountPatients"/> keeps them.</summary>
     internal static double[] Count(Selection selection, JobPatients patients)
@@ -118,7 +118,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
             selection.Keep(patients.Validation).Count,
             .. CountLosses(selection, candidates, [heldOut, patients.Validation], isRemoved: used.Count == 0),
             .. selection.Needed.Select(value => CountUncomputable(candidates, value)),
-            .. selection.ValueRules.Select(rule => rule.IsWrong.Filter(used).Count),
+            .. selection.ValueRules.Select(rule => rule.IsViolated.Filter(used).Count),
             .. CountGroupings(selection, used),
             .. selection.Further.Count(used),
             .. selection.Partial.Select(value => Array.TrueForAll(value.Evaluate(used), double.IsNaN) ? 0 : 1),
@@ -127,31 +127,31 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     }
 
     /// <summary>Whether both are counts of one selection, and are equal.</summary>
-    internal bool IsSame(CohortCounts other) => other.Holds(selection, numbers);
+    internal bool HasSameCounts(CohortCounts other) => other.HasCounts(selection, numbers);
 
     /// <summary>The hospitals at which a used patient has this value of <see cref="Selection.Partial"/>.</summary>
-    public int CountHolders(Expression value) => (int)numbers[HoldersAt + selection.Partial.IndexOf(value)];
+    public int CountHospitalsWithValue(Expression value) => (int)numbers[HoldersAt + selection.Partial.IndexOf(value)];
 
     /// <summary>In the order of <see cref="Selection.Watched"/>.</summary>
     public IEnumerable<WatchedCounts> ListWatched()
     {
-        var at = WatchedAt;
+        var index = WatchedAt;
         foreach (var column in selection.Watched)
         {
-            var used = ColumnSizes.Read(column, numbers.AsSpan(at + CountsOfGiven));
-            yield return new WatchedCounts(used, numbers[at], numbers[at + 1]);
-            at += CountsOfGiven + ColumnSizes.Measure(column);
+            var used = ColumnSizes.Read(column, numbers.AsSpan(index + CountsOfGiven));
+            yield return new WatchedCounts(used, numbers[index], numbers[index + 1]);
+            index += CountsOfGiven + ColumnSizes.GetLength(column);
         }
     }
 
     /// <summary>Each grouping with the patients of its groups.</summary>
     public IEnumerable<(Grouping Grouping, double[] Patients)> ListGroups()
     {
-        var at = CellsAt;
+        var index = CellsAt;
         foreach (var grouping in selection.Groupings)
         {
-            yield return (grouping, numbers[at..(at + (int)grouping.Cells)]);
-            at += (int)grouping.Cells;
+            yield return (grouping, numbers[index..(index + (int)grouping.Cells)]);
+            index += (int)grouping.Cells;
         }
     }
 
@@ -159,8 +159,8 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     public double[] Read(params Variable[] variables)
     {
         var requested = new Grouping("", variables);
-        var at = CellsAt + selection.Locate(requested);
-        return numbers[at..(at + (int)requested.Cells)];
+        var index = CellsAt + selection.GetCellOffset(requested);
+        return numbers[index..(index + (int)requested.Cells)];
     }
 
     /// <summary>The levels of a category that patients have. As in R, a condition always has both.</summary>
@@ -176,7 +176,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
         where new SmallCounts(minimum).IsSmall(cell.Item)
         select (groups.Grouping, cell.Index);
 
-    private bool Holds(Selection counted, double[] counts) => counted == selection && counts.SequenceEqual(numbers);
+    private bool HasCounts(Selection counted, double[] counts) => counted == selection && counts.SequenceEqual(numbers);
 
     private static double[] CountLosses(
         Selection selection, PatientRecords candidates, PatientRecords[] others, bool isRemoved)
@@ -234,13 +234,13 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     private static double[] CountGroupings(Selection selection, PatientRecords used)
     {
         var counts = new double[selection.Cells];
-        foreach (var part in GroupSets.Divide(used))
+        foreach (var part in GroupSets.SplitIntoParts(used))
         {
-            var at = 0;
+            var index = 0;
             foreach (var grouping in selection.Groupings)
             {
-                part.AddPatients(grouping, counts.AsSpan(at));
-                at += (int)grouping.Cells;
+                part.AddPatients(grouping, counts.AsSpan(index));
+                index += (int)grouping.Cells;
             }
         }
         return counts;
@@ -262,6 +262,6 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
             return 0;
         var columns = expression.Columns.Select(name => records.Table.Find(name)!).ToList();
         var missing = records.Keep(Array.ConvertAll(expression.Evaluate(records), double.IsNaN));
-        return missing.Where(row => !columns.Exists(one => one.IsMissing(row))).Count;
+        return missing.Where(row => !columns.Exists(column => column.IsMissing(row))).Count;
     }
 }

@@ -23,13 +23,13 @@ public sealed record ColumnSizes(DeclaredColumn Input, long Missing, long Others
     public bool IsCategory => Input.Type == ColumnType.Category;
 
     /// <summary>The length of <see cref="Count"/>.</summary>
-    public static int Measure(DeclaredColumn input) =>
+    public static int GetLength(DeclaredColumn input) =>
         LevelsAt + (input.Type == ColumnType.Category ? input.Values.Length : 2);
 
     /// <summary>Reads <see cref="Count"/>, or a sum of such counts. Further numbers may follow them.</summary>
     public static ColumnSizes Read(DeclaredColumn input, ReadOnlySpan<double> counts)
     {
-        ImmutableArray<long> levels = [.. counts[LevelsAt..Measure(input)].ToArray().Select(count => (long)count)];
+        ImmutableArray<long> levels = [.. counts[LevelsAt..GetLength(input)].ToArray().Select(count => (long)count)];
         return new ColumnSizes(input, (long)counts[MissingAt], (long)counts[OthersAt], levels)
         {
             Known = (long)counts[KnownAt],
@@ -39,7 +39,7 @@ public sealed record ColumnSizes(DeclaredColumn Input, long Missing, long Others
     /// <summary>One hospital's counts.</summary>
     public static double[] Count(DeclaredColumn input, PatientRecords records)
     {
-        var groups = new PatientCounter(Measure(input));
+        var groups = new PatientCounter(GetLength(input));
         // A pattern also declares columns that the query does not return.
         if (records.Table.Find(input.Name) is not { } column)
             return groups.Counts;
@@ -53,7 +53,7 @@ public sealed record ColumnSizes(DeclaredColumn Input, long Missing, long Others
         for (var first = 0; first < rows.Length; first += buffer.Length)
         {
             var numbers = buffer[..Math.Min(buffer.Length, rows.Length - first)];
-            column.Numbers(rows.AsSpan(first, numbers.Length), numbers);
+            column.CopyNumbers(rows.AsSpan(first, numbers.Length), numbers);
             AddNumbers(groups, numbers, records.Patients.AsSpan(first));
         }
         return groups.Counts;
@@ -61,7 +61,7 @@ public sealed record ColumnSizes(DeclaredColumn Input, long Missing, long Others
 
     private static void AddWords(PatientCounter groups, DeclaredColumn input, Column column, PatientRecords records)
     {
-        var levels = input.Values.Index().DistinctBy(word => word.Item).ToDictionary(one => one.Item, one => one.Index);
+        var levels = input.Values.Index().DistinctBy(word => word.Item).ToDictionary(item => item.Item, item => item.Index);
         int[] ofWords = [.. column.Words.Select(FindLevel)];
         var rows = records.RowsToCount;
         for (var i = 0; i < rows.Length; i++)

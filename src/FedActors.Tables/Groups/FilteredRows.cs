@@ -11,9 +11,9 @@ internal sealed record FilteredRows(PatientRecords Kept, int[]? Reasons)
 {
     /// <summary>Applies the rules, one column after the other. A rule reads only the rows that all earlier rules have
     /// kept.</summary>
-    public static FilteredRows Judge(PatientRecords records, IReadOnlyList<RowRule> rules)
+    public static FilteredRows ApplyRules(PatientRecords records, IReadOnlyList<RowRule> rules)
     {
-        var readers = rules.Select(rule => rule.Keeps.Open(records.Table)).ToArray();
+        var readers = rules.Select(rule => rule.Keeps.CreateReader(records.Table)).ToArray();
         var ordered = records.InTableOrder;
         var reasons = new int[ordered.Rows.Length];
         Array.Fill(reasons, -1);

@@ -47,7 +47,7 @@ internal sealed class GroupSets
     }
 
     /// <summary>Divides the records into parts. The counts of all parts add up to those of the records.</summary>
-    public static IEnumerable<GroupSets> Divide(PatientRecords records)
+    public static IEnumerable<GroupSets> SplitIntoParts(PatientRecords records)
     {
         var readers = new Dictionary<Variable, ValueReader>();
         var patients = records.Patients;
@@ -106,11 +106,11 @@ internal sealed class GroupSets
         var intersection = CreateSet();
         foreach (var group in groups)
         {
-            foreach (var one in classes)
+            foreach (var groupSet in classes)
             {
-                if (!Intersect(group.Rows, one.Rows, intersection))
+                if (!Intersect(group.Rows, groupSet.Rows, intersection))
                     continue;
-                parts.Add(new GroupSet(group.Cell * width + one.Cell, intersection));
+                parts.Add(new GroupSet(group.Cell * width + groupSet.Cell, intersection));
                 intersection = CreateSet();
             }
         }
@@ -118,12 +118,12 @@ internal sealed class GroupSets
     }
 
     // Returns whether the two sets share a row.
-    private static bool Intersect(ulong[] one, ulong[] other, ulong[] intersection)
+    private static bool Intersect(ulong[] item, ulong[] other, ulong[] intersection)
     {
         var any = 0UL;
         for (var k = 0; k < intersection.Length; k++)
         {
-            intersection[k] = one[k] & other[k];
+            intersection[k] = item[k] & other[k];
             any |= intersection[k];
         }
         return any != 0;
@@ -132,10 +132,10 @@ internal sealed class GroupSets
     private List<GroupSet> ReadClasses(Variable variable)
     {
         if (!_readers.TryGetValue(variable, out var reader))
-            _readers[variable] = reader = variable.Value.Open(_table);
+            _readers[variable] = reader = variable.Value.CreateReader(_table);
         var classes = new ulong[Grouping.CountClasses(variable)][];
         var isNumber = variable is { HasLevels: false, Spline: null };
-        var referenceValues = isNumber ? Grouping.FindSides(variable) : ValueRange.YesOrNo;
+        var referenceValues = isNumber ? Grouping.GetReferenceValues(variable) : ValueRange.YesOrNo;
         Span<double> buffer = stackalloc double[ValueReader.RowsAtOnce];
         for (var first = 0; first < _rows.Count; first += buffer.Length)
         {
@@ -151,20 +151,20 @@ internal sealed class GroupSets
                 AddClasses(values, variable, first, classes);
             }
         }
-        return [.. classes.Select((rows, cell) => new GroupSet(cell, rows)).Where(one => one.Rows is not null)];
+        return [.. classes.Select((rows, cell) => new GroupSet(cell, rows)).Where(groupSet => groupSet.Rows is not null)];
     }
 
     // Adds the rows that have another value than this one. The first row begins a word.
     private static void AddRowsDifferentFrom(ReadOnlySpan<double> values, double excludedValue, int first, ulong[] set)
     {
-        for (var at = 0; at < values.Length; at += RowsInWord)
+        for (var index = 0; index < values.Length; index += RowsInWord)
         {
-            var wordValues = values.Slice(at, Math.Min(RowsInWord, values.Length - at));
+            var wordValues = values.Slice(index, Math.Min(RowsInWord, values.Length - index));
             var word = 0UL;
             // Without a branch, because no processor can predict these values. A missing value fails both tests.
             for (var i = 0; i < wordValues.Length; i++)
                 word |= ((wordValues[i] < excludedValue) | (wordValues[i] > excludedValue) ? 1UL : 0UL) << i;
-            set[(first + at) / RowsInWord] = word;
+            set[(first + index) / RowsInWord] = word;
         }
     }
 

@@ -21,7 +21,7 @@ public enum GroupRole
 
 /// <summary>The cross-classification of patients by the variables of an outcome or a term, used to find small groups. A
 /// category has a class for each level, and a spline for each interval between knots. A number has two overlapping
-/// classes, "not the high value" and "not the low value" (see <see cref="FindSides"/>). They reveal when all but a few
+/// classes, "not the high value" and "not the low value" (see <see cref="GetReferenceValues"/>). They reveal when all but a few
 /// patients share the same value.</summary>
 /// <param name="Key">The key of the job that asks for these groups.</param>
 public sealed record Grouping(string Key, params Variable[] Variables)
@@ -38,7 +38,7 @@ public sealed record Grouping(string Key, params Variable[] Variables)
     public double Cells => Variables.Aggregate(1.0, (cells, variable) => cells * CountClasses(variable));
 
     /// <summary>The class of each variable in a group.</summary>
-    public int[] Split(int cell)
+    public int[] GetClassIndices(int cell)
     {
         var classes = new int[Variables.Length];
         for (var k = classes.Length - 1; k >= 0; k--)
@@ -53,7 +53,7 @@ public sealed record Grouping(string Key, params Variable[] Variables)
 
     /// <summary>The low and high value that define a number's two classes: its only two possible values, or else the
     /// ends of a positive range, or else 0 and 1.</summary>
-    public static ValueRange FindSides(Variable variable)
+    public static ValueRange GetReferenceValues(Variable variable)
     {
         var number = variable.Value;
         if (FindOnlyValues(number) is { } onlyValues)
@@ -92,7 +92,7 @@ public sealed record Grouping(string Key, params Variable[] Variables)
         }
         if (variable.Value.IsYesOrNo)
             return $"{variable.Name} = {index}";
-        var (low, high) = FindSides(variable);
+        var (low, high) = GetReferenceValues(variable);
         return $"{variable.Name} other than {NumberText.Of(index == ColumnSizes.No ? high : low)}";
     }
 }

@@ -13,7 +13,7 @@ using FedActors.Tables.Questions;
 namespace FedActors.Tables.Groups;
 
 /// <summary>The job ends if the condition is true for a row that it uses.</summary>
-public sealed record ValueRule(Expression IsWrong, Fault Fault);
+public sealed record ValueRule(Expression IsViolated, Fault Fault);
 
 /// <summary>Analysis-specific counts that are appended to the first secure sum.</summary>
 /// <param name="Count">Gets the used records of one hospital.</param>
@@ -102,27 +102,27 @@ public sealed class Selection
     public static string DescribeMissing(Expression value) => value.Reason ?? $"no value in '{value.Name}'";
 
     /// <param name="key">The key of the job that reads these values.</param>
-    public void Need(string key, params IEnumerable<Expression> values)
+    public void Require(string key, params IEnumerable<Expression> values)
     {
         foreach (var value in values)
         {
             if (!_needed.Exists(known => known.Name == value.Name))
             {
                 _needed.Add(value);
-                Keep(DescribeMissing(value), TestPresence(value));
+                Keep(DescribeMissing(value), CreatePresenceCondition(value));
             }
             Read(key, value);
         }
     }
 
-    /// <summary>As <see cref="Need(string, IEnumerable{Expression})"/>, but a row stays without this value.</summary>
+    /// <summary>As <see cref="Require(string, IEnumerable{Expression})"/>, but a row stays without this value.</summary>
     public void Read(string key, Expression value)
     {
         ParsingBudget.Check();
         _accessed.Add(value);
         // One text can be a number in one place of a job, and a category in another.
         if (value.Kind == ValueKind.Category && _categories.Add(value.Name))
-            Refuse(value.Test(level => level == Expression.NoLevel), key,
+            AddValueRule(value.ToCondition(level => level == Expression.NoLevel), key,
                 $"'{value.Name}' counts as a category, but has values between the multiples of its step.",
                 "Use it as a number, or correct the step in the dictionary.");
     }
@@ -130,7 +130,7 @@ public sealed class Selection
     /// <summary>Needs the right side of a formula, and counts the groups of each of its terms.</summary>
     public void Need(Formula formula)
     {
-        Need(formula.Key, formula.Inputs);
+        Require(formula.Key, formula.Inputs);
         CountTerms(formula);
     }
 
@@ -171,17 +171,17 @@ public sealed class Selection
     /// <summary>Needs a time and an event, and counts the patients of each cause.</summary>
     public void Need(string key, SurvivalOutcome outcome)
     {
-        NeedTimes(key, outcome);
+        RequireTimes(key, outcome);
         Count(new Grouping(key, new Variable(outcome.Event)) { Role = GroupRole.Outcome });
     }
 
     /// <summary>Needs a time and an event. The analysis has its own rule for few events.</summary>
-    public void NeedTimes(string key, SurvivalOutcome outcome)
+    public void RequireTimes(string key, SurvivalOutcome outcome)
     {
         var (start, time, status) = outcome;
-        Need(key, outcome.Values);
+        Require(key, outcome.Values);
         KeepAtRisk(start, time);
-        Event = status.Test(level => level > 0);
+        Event = status.ToCondition(level => level > 0);
         Outcome = status;
         Time = time;
     }
@@ -190,7 +190,7 @@ public sealed class Selection
     /// <param name="start">Null if every row is at risk from the beginning.</param>
     public void KeepAtRisk(Expression? start, Expression time)
     {
-        _rowRules.Add(new RowRule($"'{time.Name}' is below 0", time.Test(value => value >= 0), Warns: true));
+        _rowRules.Add(new RowRule($"'{time.Name}' is below 0", time.ToCondition(value => value >= 0), Warns: true));
         Entry = start;
         if (start is null)
             return;
@@ -225,7 +225,7 @@ public sealed class Selection
     ];
 
     /// <summary>Adds a rule that ends the job if the condition is true for any used row.</summary>
-    public void Refuse(Expression isWrong, string key, string what, string fix) => _valueRules.Add(
+    public void AddValueRule(Expression isWrong, string key, string what, string fix) => _valueRules.Add(
         new ValueRule(isWrong, new Fault(AnalysisFaults.ValueNotAllowed, UntrustedText.Safe(what), $"job.{key}", fix)));
 
     /// <summary>Leaves out the rows that break a <see cref="ValueRule"/>. With differential privacy, no row may end a
@@ -233,7 +233,7 @@ public sealed class Selection
     public void LeaveOutWrongValues()
     {
         foreach (var rule in _valueRules)
-            _rowRules.Add(new(rule.Fault.What, rule.IsWrong.Test(isWrong => isWrong == 0)) { Advice = rule.Fault.Fix });
+            _rowRules.Add(new(rule.Fault.What, rule.IsViolated.ToCondition(isWrong => isWrong == 0)) { Advice = rule.Fault.Fix });
     }
 
     /// <exception cref="FaultException">FA-4100: the job has too many groups.</exception>
@@ -254,7 +254,7 @@ public sealed class Selection
 
     /// <summary>The index of a grouping's first group among all <see cref="Cells"/>.</summary>
     /// <exception cref="InvalidOperationException">The selection does not count these groups.</exception>
-    public int Locate(Grouping grouping) => _cellOffsets.TryGetValue(grouping.Signature, out var index)
+    public int GetCellOffset(Grouping grouping) => _cellOffsets.TryGetValue(grouping.Signature, out var index)
         ? index
         : throw new InvalidOperationException($"The first sum has not counted '{grouping.Name}'.");
 
@@ -274,7 +274,7 @@ public sealed class Selection
         UsesHeldOut ? new PatientRecords(patients.Test.Table, [], []) : patients.Test;
 
     /// <summary>The rows that break no rule. All sums of a job share them, so add no rule afterwards.</summary>
-    public PatientRecords Keep(PatientRecords records) => Judge(records).Kept;
+    public PatientRecords Keep(PatientRecords records) => FilterRows(records).Kept;
 
     /// <summary>One hospital's <see cref="CohortCounts"/>. All sums of a job share them, so add no group afterwards.
     /// </summary>
@@ -298,11 +298,11 @@ public sealed class Selection
             .CountBy(reason => _rowRules[reason].Reason);
 
     /// <inheritdoc cref="FilteredRows.Reasons"/>
-    internal int[]? ListReasons(PatientRecords records) => Judge(records).Reasons;
+    internal int[]? ListReasons(PatientRecords records) => FilterRows(records).Reasons;
 
-    private FilteredRows Judge(PatientRecords records) => _filteredRows.GetValue(records, all =>
+    private FilteredRows FilterRows(PatientRecords records) => _filteredRows.GetValue(records, all =>
     {
-        var filtered = FilteredRows.Judge(all, _rowRules);
+        var filtered = FilteredRows.ApplyRules(all, _rowRules);
         if (_hospitalRule is null || !new SmallCounts(_minPatientsPerHospital).IsSmall(filtered.Kept.Count))
             return filtered;
         return filtered.LeaveOutAll(_rowRules.IndexOf(_hospitalRule));
@@ -310,9 +310,9 @@ public sealed class Selection
 
     // Creates the condition that keeps a row: the value exists, or one of its columns is missing and will be imputed. A
     // value that is undefined for another reason, such as log(0), excludes the row.
-    private Expression TestPresence(Expression value)
+    private Expression CreatePresenceCondition(Expression value)
     {
-        var missing = Imputed.Where(column => value.Columns.Contains(column.Name)).Select(Expression.Read);
+        var missing = Imputed.Where(column => value.Columns.Contains(column.Name)).Select(Expression.FromColumn);
         return Expression.Combine(ValueKind.Condition, HasValueOrIsMissing, [value, .. missing]);
 
         static double HasValueOrIsMissing(double[] parts) =>

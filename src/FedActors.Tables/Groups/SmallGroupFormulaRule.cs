@@ -14,7 +14,7 @@ internal sealed class SmallGroupFormulaRule(CohortCounts counts, int minimum)
     {
         // One kind of change makes the other counts out of date. Terms come before levels, because the patients who
         // only lack a lost term return. Interactions come last, because a small level makes their groups small too.
-        var first = counts.ListSmallGroups(minimum).GroupBy(one => one.Grouping, one => one.Cell)
+        var first = counts.ListSmallGroups(minimum).GroupBy(item => item.Grouping, item => item.Cell)
             .OrderBy(small => small.Key.Variables.Length).ThenBy(small => small.Key.Role)
             .GroupBy(small => (small.Key.Variables.Length, small.Key.Role, small.Key.Key)).FirstOrDefault();
         return first?.Aggregate(before, (changes, small) => Change(changes, small.Key, [.. small])) ?? before;

@@ -77,25 +77,25 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, PatientRe
     {
         return this with
         {
-            Hospitals = [.. Hospitals.Select(one => one.Select(filter, table))],
+            Hospitals = [.. Hospitals.Select(records => records.Select(filter, table))],
             OfNoHospital = filter(OfNoHospital) with { Table = table },
             Table = table,
         };
     }
 
     /// <inheritdoc cref="HospitalRecords.SetAside"/>
-    public Cohort SetAside(double share) => this with { Hospitals = [.. Hospitals.Select(one => one.SetAside(share))] };
+    public Cohort SetAside(double share) => this with { Hospitals = [.. Hospitals.Select(records => records.SetAside(share))] };
 
     /// <summary>The training, validation and test records of each hospital.</summary>
     public IEnumerable<PatientRecords> OfHospitals =>
-        Hospitals.SelectMany(one => (PatientRecords[])[one.Train, one.Validation, one.Test]);
+        Hospitals.SelectMany(records => (PatientRecords[])[records.Train, records.Validation, records.Test]);
 
     internal int[] PatientOf { get; init; } = [];
 
     /// <summary>The records as if one hospital had them all. A patient of several hospitals is one patient.</summary>
     public PatientRecords Together(IEnumerable<PatientRecords> records)
     {
-        int[] rows = [.. records.SelectMany(one => one.Rows)];
+        int[] rows = [.. records.SelectMany(patientRecords => patientRecords.Rows)];
         var order = CountingSort.OrderOf(Array.ConvertAll(rows, row => PatientOf[row]), Patients);
         return PatientRecords.Of(Table, Array.ConvertAll(order, i => rows[i]), PatientOf);
     }
@@ -104,7 +104,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, PatientRe
     public int PatientsOf(IEnumerable<PatientRecords> records)
     {
         var isAmongThem = new bool[Patients];
-        foreach (var row in records.SelectMany(one => one.InTableOrder.Rows))
+        foreach (var row in records.SelectMany(patientRecords => patientRecords.InTableOrder.Rows))
             isAmongThem[PatientOf[row]] = true;
         return isAmongThem.Count(isOne => isOne);
     }

@@ -34,13 +34,13 @@ internal sealed class CohortBuilder(
         AssignRowsToPatients();
         var orderKeys = _rowKeys?.ToArray();
         var copies = _roles.PatientColumn is null ? RowHashes.TellApart(_rowKeys!, GetHospitalIndex) : 0;
-        _notes.CheckCopies(copies);
+        _notes.CheckDuplicateRows(copies);
         if (_patientCount < table.Rows)
             _notes.CheckRecords(_rowKeys!, _patientOf);
         var isHeldOutPatient = ChooseHeldOutPatients();
         if (localHospital is null)
-            _notes.CheckShared(_patientOf, _patientCount, GetHospitalIndex, hospitals);
-        _notes.CheckSpellings(_roles.PatientColumn);
+            _notes.CheckSharedPatients(_patientOf, _patientCount, GetHospitalIndex, hospitals);
+        _notes.CheckIdSpellings(_roles.PatientColumn);
         // The order of the training rows must not depend on which of several equal rows is held out.
         if (copies > 0)
             RowHashes.TellApart(orderKeys!, row => 2 * GetHospitalIndex(row) + (isHeldOutPatient[row] ? 1 : 0));
@@ -68,14 +68,14 @@ internal sealed class CohortBuilder(
 
     private void CheckNumbers()
     {
-        var fault = table.Columns.AsParallel().AsOrdered().Select(FindFault).FirstOrDefault(one => one is not null);
+        var fault = table.Columns.AsParallel().AsOrdered().Select(FindFault).FirstOrDefault(item => item is not null);
         if (fault is not null)
             throw new FaultException(fault);
 
         Fault? FindFault(Column column)
         {
             if (PatientRoles.IsRole(column.Name) || column.HoldsWords
-                || column.Range(table.Rows) is ( >= -MaxMagnitude, <= MaxMagnitude))
+                || column.GetRange(table.Rows) is ( >= -MaxMagnitude, <= MaxMagnitude))
                 return null;
             for (var row = 0; row < table.Rows; row++)
             {
@@ -112,7 +112,7 @@ internal sealed class CohortBuilder(
             var isHeldOutRow = GetHospitalIndex(row) < 0 && !isFold || isHeldOut(row);
             (isHeldOutRow ? hasHeldOutRow : hasTrainingRow)[_patientOf[row]] = true;
         }
-        _notes.CheckSides(hasHeldOutRow, hasTrainingRow);
+        _notes.CheckSplitOverlap(hasHeldOutRow, hasTrainingRow);
         return hasHeldOutRow;
     }
 
@@ -144,15 +144,15 @@ internal sealed class CohortBuilder(
             (rowSets[GetHospitalIndex(row) + 1, isHeldOutPatient[_patientOf[row]] ? 1 : 0] ??= []).Add(row);
         var sorted = new PatientRecords[hospitals.Length, 2];
         Parallel.For(0, sorted.Length, k => sorted[k / 2, k % 2] = Sort(content, rowSets[k / 2 + 1, k % 2], orderKeys));
-        var records = hospitals.Select((one, h) => new HospitalRecords(one, sorted[h, 0], sorted[h, 1])).ToList();
+        var records = hospitals.Select((id, h) => new HospitalRecords(id, sorted[h, 0], sorted[h, 1])).ToList();
         _notes.CheckTraining(records);
-        var training = records.Where(IsRetained).OrderBy(one => one.Hospital).ToImmutableArray();
+        var training = records.Where(IsRetained).OrderBy(hospitalRecords => hospitalRecords.Hospital).ToImmutableArray();
         if (training.IsEmpty)
             throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "No patient is left to train on.", where,
                 "Check the columns hospital and held_out: a patient trains if the hospital is not NULL and held_out is "
                     + "false."));
         var externalTestRows = rowSets[0, 1] ?? [];
-        externalTestRows.AddRange(records.Where(one => !IsRetained(one)).SelectMany(empty => empty.Test.Rows));
+        externalTestRows.AddRange(records.Where(hospitalRecords => !IsRetained(hospitalRecords)).SelectMany(empty => empty.Test.Rows));
         return new Cohort(training, Sort(content, isFold ? [] : externalTestRows, orderKeys), content)
         {
             Patients = _patientCount,
@@ -165,8 +165,8 @@ internal sealed class CohortBuilder(
 
     // Whether a hospital stays in the cohort. A node stays even if the job's random split leaves it no training rows,
     // because a refusal would reveal something about its patients.
-    private bool IsRetained(HospitalRecords one) =>
-        one.Train.Rows.Length > 0
+    private bool IsRetained(HospitalRecords records) =>
+        records.Train.Rows.Length > 0
             || localHospital is not null && _roles.HeldOutColumn is null && holdout.Share is not null;
 
     private PatientRecords Sort(Table content, List<int>? rows, UInt128[]? orderKeys)

@@ -19,15 +19,15 @@ internal sealed class CohortNotes(Table table)
     public ImmutableArray<string> ToList()
     {
         var columnNotes = table.Columns.AsParallel().AsOrdered()
-            .Select(column => (column.Name, Advice: ColumnChecks.PointsAdvice(column, table)))
-            .Where(one => one.Advice is not null)
-            .Select(one => $"The numbers of '{one.Name}' may be too small. {one.Advice}");
+            .Select(column => (column.Name, Advice: ColumnChecks.GetThousandsSeparatorAdvice(column, table)))
+            .Where(item => item.Advice is not null)
+            .Select(item => $"The numbers of '{item.Name}' may be too small. {item.Advice}");
         return [.. columnNotes, .. table.Notes, .. _notes];
     }
 
     public void CheckHospitals(Column column)
     {
-        if (ColumnChecks.CaseAdvice(column.Name, column.Words) is { } advice)
+        if (ColumnChecks.GetCaseAdvice(column.Name, column.Words) is { } advice)
             _notes.Add($"Hospitals: {advice}");
         else if (column.Words.GroupBy(word => string.Concat(word.Where(letter => !char.IsWhiteSpace(letter))))
             .FirstOrDefault(same => same.Count() > 1)?.ToList() is [var one, var other, ..])
@@ -37,7 +37,7 @@ internal sealed class CohortNotes(Table table)
     }
 
     /// <param name="copies">The rows that equal another row of their hospital, in a table without ids.</param>
-    public void CheckCopies(int copies)
+    public void CheckDuplicateRows(int copies)
     {
         if (copies > table.Rows / 50 && copies > MinRepeats + 10 * EstimateChanceDuplicates())
             _notes.Add($"{copies:#,0} rows are exact copies of another row at the same hospital. "
@@ -52,14 +52,14 @@ internal sealed class CohortNotes(Table table)
             _notes.Add(
                 $"{repeated:#,0} rows are exact copies of another row of the same patient. Such a patient counts "
                 + "several times in the model. If a join or the export has repeated the rows, write: SELECT DISTINCT.");
-        var largest = patientOf.CountBy(patient => patient).Select(one => one.Value).OrderDescending().Take(2).ToList();
+        var largest = patientOf.CountBy(patient => patient).Select(pair => pair.Value).OrderDescending().Take(2).ToList();
         if (largest is [>= MinRepeats and var max, var next] && max > 10 * next)
             _notes.Add($"One id in the column patient has {max:#,0} records, and no other has more than {next:#,0}. "
                 + "If this id stands for unknown patients, give them ids of their own, or leave them out.");
     }
 
     /// <summary>Both arrays have one entry for each patient.</summary>
-    public void CheckSides(bool[] hasHeldOutRow, bool[] hasTrainingRow)
+    public void CheckSplitOverlap(bool[] hasHeldOutRow, bool[] hasTrainingRow)
     {
         var both = Enumerable.Range(0, hasHeldOutRow.Length)
             .Count(patient => hasHeldOutRow[patient] && hasTrainingRow[patient]);
@@ -69,7 +69,7 @@ internal sealed class CohortNotes(Table table)
     }
 
     /// <param name="getHospitalIndex">A row's index in <paramref name="hospitals"/>; -1 if it has no hospital.</param>
-    public void CheckShared(int[] patientOf, int patients, Func<int, int> getHospitalIndex, HospitalId[] hospitals)
+    public void CheckSharedPatients(int[] patientOf, int patients, Func<int, int> getHospitalIndex, HospitalId[] hospitals)
     {
         var isShared = FindPatientsAtSeveralHospitals(patientOf, patients, getHospitalIndex);
         var shared = isShared.AsSpan().Count(true);
@@ -88,7 +88,7 @@ internal sealed class CohortNotes(Table table)
     }
 
     /// <param name="ids">The column patient, if there is one.</param>
-    public void CheckSpellings(Column? ids)
+    public void CheckIdSpellings(Column? ids)
     {
         // With very many ids, this check would take too long.
         if (ids is not { Words: { Length: <= MaxSpellings } words })
@@ -104,9 +104,9 @@ internal sealed class CohortNotes(Table table)
 
     public void CheckTraining(IEnumerable<HospitalRecords> records)
     {
-        var idle = records.Where(one => one.Train.Rows.Length == 0).Select(one => one.Hospital).ToList();
+        var idle = records.Where(hospitalRecords => hospitalRecords.Train.Rows.Length == 0).Select(hospitalRecords => hospitalRecords.Hospital).ToList();
         if (idle.Count > 0)
-            _notes.Add(HospitalChecks.ExplainIdle(idle, "held out"));
+            _notes.Add(HospitalChecks.ExplainNonTrainingHospitals(idle, "held out"));
     }
 
     private static bool[] FindPatientsAtSeveralHospitals(int[] patientOf, int patients, Func<int, int> getHospitalIndex)

@@ -23,7 +23,7 @@ public static partial class ColumnChecks
 {
     // Matches 2024-03-31, 31.3.2024 and 31MAR2024, each with an optional time.
     [GeneratedRegex(@"^(\d{4}[-./]\d\d?[-./]\d\d?|\d\d?[-./]\d\d?[-./]\d{4}|\d\d[A-Z]{3}\d{4})([ T]\d.*)?$")]
-    private static partial Regex WholeDate();
+    private static partial Regex DatePattern();
 
     // Matches column names such as name, last_name, Vorname and cognome.
     [GeneratedRegex(
@@ -31,20 +31,20 @@ public static partial class ColumnChecks
         ^((first|last|middle|sur|fore|given|family|full|maiden|patient|pat|patienten|vor|nach|familien)[ _.-]*)?name$
         |^(nom|pr[eé]nom|apellidos?|cognome)$
         """, RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace)]
-    private static partial Regex NameOfPerson();
+    private static partial Regex PersonNamePattern();
 
     // Matches column names such as case_id, Fall-Nr and recordId.
     [GeneratedRegex(@"(?i:[ _.-](id|nr))$|\p{Ll}(I[Dd]|Nr)$")]
-    private static partial Regex NameOfId();
+    private static partial Regex IdNamePattern();
 
     // Matches column names such as censored, os_cnsr and zensiert, but not not_censored.
     [GeneratedRegex("(^|(?<!not|non)[_ .])(censor|zens|cnsr)", RegexOptions.IgnoreCase)]
-    private static partial Regex NameOfCensoring();
+    private static partial Regex CensoringNamePattern();
 
     // Matches alive, is_survivor and event_free. It skips relapse_free_survival and dead_or_alive, where 1 usually is
     // the event.
     [GeneratedRegex("(free|frei)$|^(is_?)?(alive|survived|survivor)$", RegexOptions.IgnoreCase)]
-    private static partial Regex NameOfSurvivor();
+    private static partial Regex SurvivorNamePattern();
 
     // Matches a SELECT item that at most casts a column, up to its AS: "SELECT t.died " or ", CAST(died AS INT) ".
     private const string PlainColumn =
@@ -80,8 +80,8 @@ public static partial class ColumnChecks
         var firstRows = records.FirstRows;
         return from input in inputs
                let column = records.Table.Find(input.Name)!
-               let reason = Suspicion(column, target, records.Table, rows, firstRows)
-                   ?? NearCopy(column, target, records.Table, rows)
+               let reason = FindSuspicion(column, target, records.Table, rows, firstRows)
+                   ?? FindNearLeakage(column, target, records.Table, rows)
                where reason is not null
                select $"'{input.Name}' {reason}. Ask the researchers whether the job needs it.";
     }
@@ -93,7 +93,7 @@ public static partial class ColumnChecks
 
     /// <summary>What to do about a column whose points may separate thousands, so that its numbers are far too small.
     /// Null if they do not.</summary>
-    public static string? PointsAdvice(Column column, Table table)
+    public static string? GetThousandsSeparatorAdvice(Column column, Table table)
     {
         var texts = table.Columns.Where(other => other.IsText && !PatientRoles.IsRole(other.Name)).ToList();
         if (column.IsText || texts is [])
@@ -120,26 +120,26 @@ public static partial class ColumnChecks
     }
 
     /// <summary>The fault of the first column with dates; null if there is none.</summary>
-    public static Fault? DateFault(IEnumerable<Column> columns, string where) =>
+    public static Fault? FindDateFault(IEnumerable<Column> columns, string where) =>
         columns.FirstOrDefault(column => column.HoldsDates) is { } dates
             ? new Fault(AnalysisFaults.ValueNotAllowed,
-                $"'{dates.Name}' is neither a number nor a word, but a {DateKind(dates)}.",
-                where, $"{DateAdvice(dates)} Or leave the column out.")
+                $"'{dates.Name}' is neither a number nor a word, but a {GetDateKind(dates)}.",
+                where, $"{GetDateAdvice(dates)} Or leave the column out.")
             : null;
 
     /// <summary>Whether a column holds dates, also as text among years or other words.</summary>
     public static bool LooksLikeDates(Column column) => column.HoldsDates
-        || 2 * column.Words.Take(SampleSize).Count(WholeDate().IsMatch) > Math.Min(SampleSize, column.Words.Length);
+        || 2 * column.Words.Take(SampleSize).Count(DatePattern().IsMatch) > Math.Min(SampleSize, column.Words.Length);
 
     /// <summary>For a column that <see cref="LooksLikeDates"/>: "time" for values such as 2:15, else "date".</summary>
-    public static string DateKind(Column column) => column.Words is [[_, _, ':', ..], ..] ? "time" : "date";
+    public static string GetDateKind(Column column) => column.Words is [[_, _, ':', ..], ..] ? "time" : "date";
 
     /// <summary>What to do about a column of dates or times.</summary>
-    public static string DateAdvice(Column column)
+    public static string GetDateAdvice(Column column)
     {
         if (!column.HoldsDates)
             return "The dates are text. 'fedactors data describe' shows how to convert them.";
-        if (DateKind(column) == "time")
+        if (GetDateKind(column) == "time")
             return "Compute a number in the query. This gives minutes: "
                 + $"extract(epoch FROM {Sql.Name(column.Name)}) / 60.";
         return $"Compute a number in the query, for example date_diff('day', {Sql.Name(column.Name)}, another_date). "
@@ -148,14 +148,14 @@ public static partial class ColumnChecks
 
     /// <summary>Whether a column with this name usually has 1 for patients without an event. CNSR is the name in
     /// CDISC. The tables of R have a column cens in which 1 is the event.</summary>
-    public static bool IsCensoring(string name) => NameOfCensoring().IsMatch(name);
+    public static bool IsCensoring(string name) => CensoringNamePattern().IsMatch(name);
 
     /// <summary>Whether 1 in a column with this name usually means that the event has not happened.</summary>
-    public static bool DeniesEvent(string name) => IsCensoring(name) || NameOfSurvivor().IsMatch(name);
+    public static bool SuggestsInvertedEvent(string name) => IsCensoring(name) || SurvivorNamePattern().IsMatch(name);
 
     /// <summary>A sentence about an event that probably means the opposite. Null if the name is unsuspicious, or if the
     /// query computes the column.</summary>
-    public static string? CensoredEvent(TargetPlan target, string query)
+    public static string? FindInvertedEventWarning(TargetPlan target, string query)
     {
         var alias = $@"\bAS\s+""?{Regex.Escape(target.Event)}(?!\w)";
         var column = target.Event;
@@ -163,7 +163,7 @@ public static partial class ColumnChecks
             column = renamed.Groups["column"].Value;
         else if (Regex.IsMatch(query, alias, RegexOptions.IgnoreCase))
             column = "";
-        return target.Event.Length > 0 && DeniesEvent(column)
+        return target.Event.Length > 0 && SuggestsInvertedEvent(column)
             ? $"The job takes 1 in '{column}' as the event. If 1 means censored, all results are wrong. "
                 + $"Then write in the query: {Sql.Name(column)} = 0 AS {Sql.Name(target.Event)}."
                 + (column == target.Event ? " After a *, put this into REPLACE (...)." : "")
@@ -172,9 +172,9 @@ public static partial class ColumnChecks
 
     /// <summary>How to turn a column with empty cells into yes and no. A 0 in it always stays no.</summary>
     /// <param name="texts">Its values.</param>
-    public static string TickAdvice(string column, params IEnumerable<string> texts)
+    public static string GetCheckboxAdvice(string column, params IEnumerable<string> texts)
     {
-        var values = texts.SelectMany(text => new[] { Column.NumberOf(text), Table.AnswerOf(text) }).ToHashSet();
+        var values = texts.SelectMany(text => new[] { Column.ParseNumber(text), Table.ParseBoolean(text) }).ToHashSet();
         var name = Sql.Name(column);
         var answer = $"TRY_CAST({name} AS BOOLEAN)";
         if (values.Contains(1))
@@ -185,7 +185,7 @@ public static partial class ColumnChecks
     }
 
     /// <summary>What to do about words that differ only in upper and lower case. Null if there are none.</summary>
-    public static string? CaseAdvice(string column, IEnumerable<string> words) =>
+    public static string? GetCaseAdvice(string column, IEnumerable<string> words) =>
         words.GroupBy(word => word, StringComparer.OrdinalIgnoreCase)
             .FirstOrDefault(group => group.Count() > 1)?.Take(2).ToList()
             is [var one, var other]
@@ -196,37 +196,37 @@ public static partial class ColumnChecks
     /// <summary>Why a column should not be an input; null if nothing is suspicious.</summary>
     /// <param name="rows">Training records of all hospitals.</param>
     /// <param name="rowsByHospital">The same by hospital. Each hospital can number its own patients.</param>
-    public static string? Suspicion(Column column, TargetPlan target, Table table, int[] rows,
+    public static string? FindSuspicion(Column column, TargetPlan target, Table table, int[] rows,
         params IReadOnlyList<int[]> rowsByHospital)
     {
         if (rows.Length < MinRecords)
             return null;
         if (HoldsNames(column))
             return PersonNamesWarning;
-        if (!column.HoldsWords && IsNumberOfPerson(column, rows) || NumbersPatients(column, rowsByHospital) is not null)
+        if (!column.HoldsWords && LooksLikePatientId(column, rows) || FindPatientIdWarning(column, rowsByHospital) is not null)
             return PatientIdWarning;
         var labels = target.Column.Length + target.Event.Length > 0
             ? table.Find(target.Column.Length > 0 ? target.Column : target.Event)
             : null;
-        return RepeatsNumber(column, target, table, labels, rows) ?? RepeatsLabel(column, target, labels, rows);
+        return FindNumericLeakage(column, target, table, labels, rows) ?? FindLabelLeakage(column, target, labels, rows);
     }
 
-    private static string? RepeatsNumber(Column column, TargetPlan target, Table table, Column? labels, int[] rows)
+    private static string? FindNumericLeakage(Column column, TargetPlan target, Table table, Column? labels, int[] rows)
     {
         var numbers = target.Kind is null or OutcomeKind.Real ? labels : null;
         if (target.Time.Length > 0)
             numbers = table.Find(target.Time);
         if (numbers is not { HoldsWords: false } || column.HoldsWords)
             return null;
-        var pairs = PairsOf(column, numbers, rows);
-        if (IsMultiple(pairs))
+        var pairs = SamplePairs(column, numbers, rows);
+        if (IsLinearFunction(pairs))
             return $"gives the values of '{numbers.Name}' in other units, so it repeats the target";
-        if (HasSameOrder(pairs))
+        if (IsMonotonic(pairs))
             return $"orders the patients exactly as '{numbers.Name}' does, so it probably repeats the target";
         return null;
     }
 
-    private static string? RepeatsLabel(Column column, TargetPlan target, Column? labels, int[] rows)
+    private static string? FindLabelLeakage(Column column, TargetPlan target, Column? labels, int[] rows)
     {
         var hasClasses = target.Kind == OutcomeKind.Class || target.Kind is null && labels is { HoldsWords: true };
         if (labels is null || !hasClasses && (labels.IsText || target.Kind == OutcomeKind.Real))
@@ -234,18 +234,18 @@ public static partial class ColumnChecks
         // The label of each row that has one, as a number.
         var labelled = rows.Where(row => !column.IsMissing(row))
             .Select(row => (Row: row, Label: labels.IsText ? labels.Code(row) : labels.Number(row)))
-            .Where(one => hasClasses ? !labels.IsMissing(one.Row) : one.Label is 0 or 1);
-        var predictsTarget = !hasClasses && MissingTellsTarget(column, labels, rows)
-            || (column.HoldsWords ? WordsTellTarget(column, labelled, rows.Length) : TellsTarget(column, labelled));
+            .Where(item => hasClasses ? !labels.IsMissing(item.Row) : item.Label is 0 or 1);
+        var predictsTarget = !hasClasses && MissingnessPredictsTarget(column, labels, rows)
+            || (column.HoldsWords ? LevelsPredictTarget(column, labelled, rows.Length) : ThresholdsSeparateLabels(column, labelled));
         return predictsTarget
             ? $"alone tells '{labels.Name}' without an error, so it probably repeats the target"
             : null;
     }
 
     /// <summary>Explains why a binary column seems to leak a binary target; null if it does not. Unlike
-    /// <see cref="Suspicion"/>, this check tolerates one mismatch per 50 patients of the rarer outcome.</summary>
+    /// <see cref="FindSuspicion"/>, this check tolerates one mismatch per 50 patients of the rarer outcome.</summary>
     /// <param name="rows">The training records of one hospital.</param>
-    public static string? NearCopy(Column column, TargetPlan target, Table table, int[] rows)
+    public static string? FindNearLeakage(Column column, TargetPlan target, Table table, int[] rows)
     {
         if (target.Kind is not (OutcomeKind.Binary or OutcomeKind.Survival)
             || table.Find(target.Name) is not { } labels)
@@ -274,25 +274,25 @@ public static partial class ColumnChecks
     /// <summary>Why a column seems to number the patients of each hospital; null if it does not.</summary>
     /// <param name="column">Any column.</param>
     /// <param name="rowsByHospital">For each hospital, one row of each patient.</param>
-    public static string? NumbersPatients(Column column, params IReadOnlyList<int[]> rowsByHospital)
+    public static string? FindPatientIdWarning(Column column, params IReadOnlyList<int[]> rowsByHospital)
     {
         if (column.HoldsWords)
             return null;
         var largeHospitals = rowsByHospital.Where(rows => rows.Length >= MinRecords).ToList();
-        var isId = largeHospitals.Count > 0 && largeHospitals.TrueForAll(rows => IsNumberOfPerson(column, rows));
+        var isId = largeHospitals.Count > 0 && largeHospitals.TrueForAll(rows => LooksLikePatientId(column, rows));
         return isId ? PatientIdWarning : null;
     }
 
     // A column 'name' with a few words holds something else, such as the names of drugs.
     private static bool HoldsNames(Column column) =>
-        column.HoldsWords && column.Words.Length > MinRecords / 2 && NameOfPerson().IsMatch(column.Name);
+        column.HoldsWords && column.Words.Length > MinRecords / 2 && PersonNamePattern().IsMatch(column.Name);
 
     /// <summary>Returns a warning for each of a hospital's columns that is empty, constant, or an identifier.</summary>
-    public static IEnumerable<string> Useless(PatientRecords records)
+    public static IEnumerable<string> ListUselessColumnWarnings(PatientRecords records)
     {
         var rows = records.InTableOrder.Rows;
         var firstRows = records.FirstRows;
-        foreach (var column in records.Table.Columns.Where(one => rows.Length >= MinRecords && !one.HoldsPaths))
+        foreach (var column in records.Table.Columns.Where(item => rows.Length >= MinRecords && !item.HoldsPaths))
         {
             var values = rows.Where(row => !column.IsMissing(row))
                 .Select(row => column.IsText ? column.Code(row) : column.Number(row)).Distinct().Take(2).Count();
@@ -304,7 +304,7 @@ public static partial class ColumnChecks
                 _ when column.HoldsWords && !column.HoldsDates
                     && column.Words.Length > Math.Max(MinRecords / 2, records.Count / 2) =>
                     "has another word for most patients, so it looks like a name or an id",
-                _ => NumbersPatients(column, firstRows),
+                _ => FindPatientIdWarning(column, firstRows),
             };
             if (reason is not null)
                 yield return $"'{column.Name}' {reason}. Correct the query, or leave the column out.";
@@ -315,7 +315,7 @@ public static partial class ColumnChecks
     /// <param name="target">The job's target.</param>
     /// <param name="table">All rows of a query.</param>
     /// <param name="mayQuote">Whether the sentence may give the names of files instead of the numbers of rows.</param>
-    public static string? WithoutTarget(TargetPlan target, Table table, bool mayQuote)
+    public static string? DescribeMissingTargets(TargetPlan target, Table table, bool mayQuote)
     {
         var column = table.Find(target.Name);
         var files = mayQuote ? table.Files : null;
@@ -326,7 +326,7 @@ public static partial class ColumnChecks
     }
 
     /// <summary>Which columns of numbers have values that are not numbers, one sentence each.</summary>
-    public static IEnumerable<string> WordsAmongNumbers(IEnumerable<DeclaredColumn> inputs, PatientRecords records)
+    public static IEnumerable<string> ListNonNumericWarnings(IEnumerable<DeclaredColumn> inputs, PatientRecords records)
     {
         foreach (var input in inputs.Where(input => input.Type != ColumnType.Category))
         {
@@ -345,7 +345,7 @@ public static partial class ColumnChecks
 
     /// <summary>Whether a column looks like a patient id: nearly all values are distinct integers, and either the name
     /// suggests an id, or the range is so narrow that random values would repeat.</summary>
-    public static bool IsNumberOfPerson(Column column, int[] rows)
+    public static bool LooksLikePatientId(Column column, int[] rows)
     {
         var seen = new HashSet<double>();
         var min = double.PositiveInfinity;
@@ -366,13 +366,13 @@ public static partial class ColumnChecks
             min = double.MinNumber(min, value);
             max = double.MaxNumber(max, value);
         }
-        return HospitalChecks.IsPatientName(column.Name) || NameOfId().IsMatch(column.Name)
+        return HospitalChecks.IsPatientIdName(column.Name) || IdNamePattern().IsMatch(column.Name)
             || max - min < (double)seen.Count * seen.Count / IdRangeDivisor / (1 + repeated);
     }
 
     // Values of both columns in rows from all over the table, ordered by the target. Empty if the target has few
     // different values.
-    private static (double Target, double Input)[] PairsOf(Column column, Column target, int[] rows)
+    private static (double Target, double Input)[] SamplePairs(Column column, Column target, int[] rows)
     {
         var step = 1 + rows.Length / SampleSize;
         (double Target, double Input)[] pairs = [.. Enumerable.Range(0, rows.Length / step).Select(k => rows[k * step])
@@ -384,15 +384,15 @@ public static partial class ColumnChecks
     }
 
     // One patient with huge values would put any two columns on a line. So the line must also hold without the ends.
-    private static bool IsMultiple((double Target, double Input)[] pairs) =>
-        IsLine(pairs) && IsLine(pairs[(pairs.Length / 10)..^(pairs.Length / 10)]);
+    private static bool IsLinearFunction((double Target, double Input)[] pairs) =>
+        IsCollinear(pairs) && IsCollinear(pairs[(pairs.Length / 10)..^(pairs.Length / 10)]);
 
-    private static bool IsLine((double Target, double Input)[] pairs) => pairs.Length > 0
+    private static bool IsCollinear((double Target, double Input)[] pairs) => pairs.Length > 0
         && Math.Pow(
-            Correlation.Pearson(pairs.Select(one => one.Target), pairs.Select(one => one.Input)), 2) > MinRSquared;
+            Correlation.Pearson(pairs.Select(pair => pair.Target), pairs.Select(pair => pair.Input)), 2) > MinRSquared;
 
     // Whether many different numbers only rise or only fall with the target, as its logarithm does.
-    private static bool HasSameOrder((double Target, double Input)[] pairs)
+    private static bool IsMonotonic((double Target, double Input)[] pairs)
     {
         var directions = pairs.Zip(pairs.Skip(1), (pair, next) => Math.Sign(next.Input - pair.Input))
             .Where(sign => sign != 0).ToList();
@@ -400,7 +400,7 @@ public static partial class ColumnChecks
     }
 
     // Whether only the patients with one label have a value, such as a cause of death.
-    private static bool MissingTellsTarget(Column column, Column labels, int[] rows)
+    private static bool MissingnessPredictsTarget(Column column, Column labels, int[] rows)
     {
         var known = new int[2];
         var missing = new int[2];
@@ -417,20 +417,20 @@ public static partial class ColumnChecks
 
     // Whether each level occurs with a single label. Columns with many levels are exempt, because chance can cause
     // that.
-    private static bool WordsTellTarget(Column column, IEnumerable<(int Row, double Label)> labelled, int rows)
+    private static bool LevelsPredictTarget(Column column, IEnumerable<(int Row, double Label)> labelled, int rows)
     {
         var labelOf = new Dictionary<int, double>();
-        return labelled.All(one => labelOf.TryAdd(column.Code(one.Row), one.Label)
-                || labelOf[column.Code(one.Row)] == one.Label)
+        return labelled.All(item => labelOf.TryAdd(column.Code(item.Row), item.Label)
+                || labelOf[column.Code(item.Row)] == item.Label)
             && HasTwoFrequentLabels(labelled) && labelOf.Count <= rows / 10;
     }
 
     // Whether thresholds on the column separate the labels perfectly.
-    private static bool TellsTarget(Column column, IEnumerable<(int Row, double Label)> labelled)
+    private static bool ThresholdsSeparateLabels(Column column, IEnumerable<(int Row, double Label)> labelled)
     {
         var ranges = new Dictionary<double, (double Min, double Max)>();
         var count = 0;
-        foreach (var (row, label) in labelled.Where(one => !double.IsNaN(column.Number(one.Row))))
+        foreach (var (row, label) in labelled.Where(item => !double.IsNaN(column.Number(item.Row))))
         {
             var value = column.Number(row);
             var (min, max) = ranges.GetValueOrDefault(label, (value, value));
@@ -449,5 +449,5 @@ public static partial class ColumnChecks
     }
 
     private static bool HasTwoFrequentLabels(IEnumerable<(int Row, double Label)> labelled) =>
-        labelled.CountBy(one => one.Label).Count(label => label.Value >= MinRecords / 4) >= 2;
+        labelled.CountBy(item => item.Label).Count(label => label.Value >= MinRecords / 4) >= 2;
 }

@@ -35,8 +35,8 @@ internal static class CountingSort
         for (var i = 0; i < groupOf.Length; i++)
             groupOf[i] = KeyedHoldout.PartOf((ulong)(hashes[i] >> 64), hashes.Length);
         var order = OrderOf(groupOf, hashes.Length);
-        Comparison<int> byHash = [MethodImpl(MethodImplOptions.AggressiveOptimization)] (one, other) =>
-            hashes[one].CompareTo(hashes[other]);
+        Comparison<int> byHash = [MethodImpl(MethodImplOptions.AggressiveOptimization)] (number, other) =>
+            hashes[number].CompareTo(hashes[other]);
         for (int first = 0, next; first < order.Length; first = next)
         {
             next = first + 1;

@@ -39,36 +39,36 @@ public sealed class Homoglyphs
     /// <param name="mayQuote">Allows one difference in any character outside ASCII. It could reveal a value.</param>
     public static Homoglyphs? Find(string found, IReadOnlyCollection<string> expected, bool mayQuote)
     {
-        var match = expected.Select(one => Align(found, one, allowsOneMismatch: false))
-            .FirstOrDefault(one => one is not null);
+        var match = expected.Select(text => Align(found, text, allowsOneMismatch: false))
+            .FirstOrDefault(homoglyphs => homoglyphs is not null);
         if (match is not null || !mayQuote || found.Length < MinForAnyCharacter)
             return match;
-        return expected.Select(one => Align(found, one, allowsOneMismatch: true))
-            .FirstOrDefault(one => one is not null);
+        return expected.Select(text => Align(found, text, allowsOneMismatch: true))
+            .FirstOrDefault(homoglyphs => homoglyphs is not null);
     }
 
     /// <summary>The text with a plain character for each one that looks like it, and without invisible ones.</summary>
-    public static string Simplify(string text) =>
-        string.Concat(text.EnumerateRunes().Where(one => !IsInvisible(one)).Select(Simplify));
+    public static string Normalize(string text) =>
+        string.Concat(text.EnumerateRunes().Where(rune => !IsInvisible(rune)).Select(Simplify));
 
     /// <summary>For example: U+00A0 (a no-break space) instead of U+0020 (a space).</summary>
     public string Describe() => string.Join(", and ", _differences.Distinct().Select(Describe));
 
     /// <summary>An expression of SQL that repairs the column. Null if it would have to quote the value.</summary>
     /// <param name="allowed">The repair must not change these values.</param>
-    public string? Repair(string column, IEnumerable<string> allowed, bool mayQuote)
+    public string? CreateRepairSql(string column, IEnumerable<string> allowed, bool mayQuote)
     {
-        var changes = _differences.Distinct().Where(one => one.Found is not null).ToList();
+        var changes = _differences.Distinct().Where(difference => difference.Found is not null).ToList();
         if (Apply(_found) == _expected && allowed.All(value => Apply(value) == value))
             return changes.Aggregate(Sql.Name(column),
-                (inner, one) => $"replace({inner}, {ToSqlLiteral($"{one.Found}")}, {ToSqlLiteral($"{one.Expected}")})");
+                (inner, difference) => $"replace({inner}, {ToSqlLiteral($"{difference.Found}")}, {ToSqlLiteral($"{difference.Expected}")})");
         if (!mayQuote)
             return null;
         var name = Sql.Name(column);
         return $"CASE {name} WHEN {ToSqlLiteral(_found)} THEN {ToSqlLiteral(_expected)} ELSE {name} END";
 
         string Apply(string text) => changes.Aggregate(
-            text, (changed, one) => changed.Replace($"{one.Found}", $"{one.Expected}", StringComparison.Ordinal));
+            text, (changed, difference) => changed.Replace($"{difference.Found}", $"{difference.Expected}", StringComparison.Ordinal));
     }
 
     // Compares two texts character by character. Returns null if they are equal, or differ in more than look-alike and
@@ -95,7 +95,7 @@ public sealed class Homoglyphs
             else
                 return null;
         }
-        differences.RemoveAll(one => one.Found == one.Expected);
+        differences.RemoveAll(difference => difference.Found == difference.Expected);
         return differences.Count == 0 ? null : new Homoglyphs(found, expected, differences);
     }
 

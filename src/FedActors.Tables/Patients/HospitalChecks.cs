@@ -35,13 +35,13 @@ public static partial class HospitalChecks
     private static partial Regex PatientIdNamePattern();
 
     /// <summary>Whether a column with this name usually tells whose row it is.</summary>
-    public static bool IsPatientName(string column) => PatientIdNamePattern().IsMatch(column);
+    public static bool IsPatientIdName(string column) => PatientIdNamePattern().IsMatch(column);
 
     /// <summary>One sentence for each column that is named like the id of a patient, and repeats values.</summary>
     /// <param name="table">Without a column that the query calls patient.</param>
-    public static IEnumerable<string> RepeatedIds(Table table) =>
+    public static IEnumerable<string> ListRepeatedIdWarnings(Table table) =>
         from column in table.Columns
-        where IsPatientName(column.Name)
+        where IsPatientIdName(column.Name)
         let ids = Enumerable.Range(0, table.Rows).Select(column.Text).OfType<string>().ToList()
         where ids.Distinct().Count() is >= MinRows and var distinctIds && distinctIds < ids.Count
         select $"'{column.Name}' seems to tell which rows are of one patient. But each row counts as one patient, also "
@@ -50,7 +50,7 @@ public static partial class HospitalChecks
     /// <summary>Why a column seems to tell which rows are of one patient. Null if it does not.</summary>
     /// <param name="table">Without a column that the query calls patient.</param>
     /// <param name="rows">The rows to look at.</param>
-    public static string? TellsPatients(Column column, Table table, int[] rows)
+    public static string? FindHiddenPatientId(Column column, Table table, int[] rows)
     {
         if (rows.Take(SampleSize).Select(row => GetValueKey(column, row)).Distinct().Take(MinRows).Count() < MinRows)
             return null;
@@ -67,7 +67,7 @@ public static partial class HospitalChecks
         var agreeingColumns = others.Count(other => repeatedGroups.Count(group =>
             Array.TrueForAll(group, row => IsSame(other, row, group[0]))) > 0.95 * repeatedGroups.Count);
         var mostColumnsAgree = agreeingColumns > 1 && agreeingColumns > 0.6 * others.Count;
-        return mostColumnsAgree || agreeingColumns > 0 && IsPatientName(column.Name)
+        return mostColumnsAgree || agreeingColumns > 0 && IsPatientIdName(column.Name)
             ? "seems to tell which rows are of one patient. Without this knowledge, a patient can train and test. "
                 + $"Write in the query: {Sql.Name(column.Name)} AS patient"
             : null;
@@ -76,39 +76,39 @@ public static partial class HospitalChecks
     private static uint GetValueKey(Column column, int row) =>
         column.IsText ? (uint)column.Code(row) : (uint)column.Number(row).GetHashCode();
 
-    private static bool IsSame(Column column, int one, int other) => column.IsText
-        ? column.Code(one) == column.Code(other)
-        : column.Number(one).Equals(column.Number(other));
+    private static bool IsSame(Column column, int number, int other) => column.IsText
+        ? column.Code(number) == column.Code(other)
+        : column.Number(number).Equals(column.Number(other));
 
     /// <summary>
     /// Which hospitals fill a column in their own way, and what to do about it. Null if there are none.
     /// </summary>
     /// <param name="hospitals">The rows of each hospital.</param>
-    public static string? OwnWords(Column column, IReadOnlyList<(string Hospital, int[] Rows)> hospitals)
+    public static string? FindInconsistentCoding(Column column, IReadOnlyList<(string Hospital, int[] Rows)> hospitals)
     {
         if (!column.IsText)
             return FindInconsistentNumericCoding(column, hospitals);
         if (column.Words.Length < 2)
             return null;
-        var codes = hospitals.Where(one => one.Rows.Length >= MinRows)
-            .Select(one => (one.Hospital, Codes: one.Rows.Select(column.Code).Where(code => code >= 0).ToHashSet()))
-            .Where(one => one.Codes.Count > 0).ToList();
-        var numericHospitals = codes.FindAll(one => one.Codes.All(code => !double.IsNaN(column.NumbersOfWords[code])));
+        var codes = hospitals.Where(item => item.Rows.Length >= MinRows)
+            .Select(item => (item.Hospital, Codes: item.Rows.Select(column.Code).Where(code => code >= 0).ToHashSet()))
+            .Where(item => item.Codes.Count > 0).ToList();
+        var numericHospitals = codes.FindAll(item => item.Codes.All(code => !double.IsNaN(column.NumbersOfWords[code])));
         // A spreadsheet program turns 7.4 into 07. Apr, but leaves 45.2 alone.
-        var textHospitals = codes.FindAll(one => IsMostlyText(one.Codes));
+        var textHospitals = codes.FindAll(item => IsMostlyText(item.Codes));
         if (numericHospitals.Count > 0 && textHospitals.Count > 0)
             return $"'{column.Name}' has numbers at {FormatNames(numericHospitals)}, "
                 + $"and words at {FormatNames(textHospitals)}. {FormatRecodingAdvice(column)}";
         if (column.Words.Length > MaxLevels)
             return null;
 
-        var disjointHospitals = codes.FindAll(one =>
-            !codes.Exists(other => other.Hospital != one.Hospital && other.Codes.Overlaps(one.Codes)));
+        var disjointHospitals = codes.FindAll(item =>
+            !codes.Exists(other => other.Hospital != item.Hospital && other.Codes.Overlaps(item.Codes)));
         if (disjointHospitals.Count > 0 && codes.Count > 1)
             return $"No other hospital has the values of '{column.Name}' at {FormatNames(disjointHospitals)}. "
                 + FormatRecodingAdvice(column);
         // For example W where all others write F.
-        var deviatingHospitals = codes.FindAll(one => HasUniqueValue(one.Codes) && LacksCommonValue(one.Codes));
+        var deviatingHospitals = codes.FindAll(item => HasUniqueValue(item.Codes) && LacksCommonValue(item.Codes));
         return codes.Count < 3 || deviatingHospitals.Count == 0 ? null
             : $"At {FormatNames(deviatingHospitals)}, '{column.Name}' has a value that no other hospital has, "
                 + $"and lacks a value that all others have. {FormatRecodingAdvice(column)}";
@@ -124,15 +124,15 @@ public static partial class HospitalChecks
         bool LacksCommonValue(HashSet<int> localCodes) => Enumerable.Range(0, column.Words.Length)
             .Any(code => !localCodes.Contains(code) && CountHospitalsWith(code) == codes.Count - 1);
 
-        int CountHospitalsWith(int code) => codes.Count(one => one.Codes.Contains(code));
+        int CountHospitalsWith(int code) => codes.Count(item => item.Codes.Contains(code));
 
         static string FormatNames(List<(string Hospital, HashSet<int> Codes)> some) =>
-            TruncatedList.Of([.. some.Select(one => one.Hospital)], 3);
+            TruncatedList.Of([.. some.Select(item => item.Hospital)], 3);
     }
 
     /// <summary>One note for all hospitals without a training patient.</summary>
     /// <param name="fate">What has become of their patients, such as "held out".</param>
-    public static string ExplainIdle(IReadOnlyList<HospitalId> hospitals, string fate)
+    public static string ExplainNonTrainingHospitals(IReadOnlyList<HospitalId> hospitals, string fate)
     {
         var names = TruncatedList.Of([.. hospitals.Select(hospital => $"{hospital}")]);
         var consequence = hospitals.Count == 1 ? $"{names} does not train" : "these hospitals do not train";
@@ -143,7 +143,7 @@ public static partial class HospitalChecks
     private static string? FindInconsistentNumericCoding(
         Column column, IReadOnlyList<(string Hospital, int[] Rows)> hospitals)
     {
-        var sample = hospitals.SelectMany(one => one.Rows.Take(SampleSize));
+        var sample = hospitals.SelectMany(item => item.Rows.Take(SampleSize));
         var values = sample.Select(column.Number).Where(double.IsFinite).Distinct().Take(MaxNumericCodes + 1).ToList();
         if (values.Count > MaxNumericCodes)
             return null;
@@ -154,7 +154,7 @@ public static partial class HospitalChecks
             rowsByHospital.Add((hospital, [.. Enumerable.Range(codes.Count, Math.Min(SampleSize, rows.Length))]));
             codes.AddRange(rows.Take(SampleSize).Select(row => values.IndexOf(column.Number(row))));
         }
-        return OwnWords(
+        return FindInconsistentCoding(
             new Column(column.Name, [.. codes], [.. values.Select(value => NumberText.Of(value))]), rowsByHospital);
     }
 

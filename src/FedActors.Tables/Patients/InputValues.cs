@@ -21,7 +21,7 @@ public static class InputValues
             double[] levels = [.. column.Words.Select(word => indexByString.GetValueOrDefault(word, NoLevel))];
             return ValueReader.ReadWords(column, levels);
         }
-        var indexByNumber = IndexValues(values.Select(Column.NumberOf));
+        var indexByNumber = IndexValues(values.Select(Column.ParseNumber));
         return ValueReader.Combine(FindLevel, [ValueReader.ReadNumbers(column)]);
 
         double FindLevel(double[] number) =>

@@ -6,7 +6,7 @@ public static class MissingCodes
     /// <summary>Finds the rows that are empty, or have one of these codes.</summary>
     public static Func<int, bool> FindMissingValues(Column column, IReadOnlyList<string> codes)
     {
-        var numbers = codes.Select(Column.NumberOf).Where(double.IsFinite).ToHashSet();
+        var numbers = codes.Select(Column.ParseNumber).Where(double.IsFinite).ToHashSet();
         if (!column.IsText)
             return row => column.IsMissing(row) || numbers.Contains(column.Number(row));
         bool[] isCode = [.. column.Words.Select(word => codes.Contains(word) || numbers.Contains(ReadCode(word)))];
@@ -15,5 +15,5 @@ public static class MissingCodes
 
     /// <summary>The number of a code; NaN if it is none. 1.0 is the code 1, but 01 is another code.</summary>
     public static double ReadCode(string word) =>
-        word is ['0', >= '0' and <= '9', ..] ? double.NaN : Column.NumberOf(word);
+        word is ['0', >= '0' and <= '9', ..] ? double.NaN : Column.ParseNumber(word);
 }

@@ -27,15 +27,15 @@ public static partial class NumberChecks
 
     /// <summary>Returns a warning if a numeric column seems to hold dates, codes, outliers or two units; otherwise
     /// null. A large table is sampled.</summary>
-    public static string? Concern(Column column, int rows)
+    public static string? FindWarning(Column column, int rows)
     {
         if (PatientRoles.IsRole(column.Name) || column.HoldsWords)
             return null;
         var name = Sql.Name(column.Name);
-        var values = column.SortedSample(rows);
+        var values = column.GetSortedSample(rows);
         if (values.Count < MinGroupSize)
             return null;
-        (values[0], values[^1]) = column.Range(rows);
+        (values[0], values[^1]) = column.GetRange(rows);
         var areIntegers = values.Distinct().Count() > 2 && values.TrueForAll(double.IsInteger);
         if (areIntegers && values.TrueForAll(IsDate))
             return $"'{column.Name}' seems to hold dates, but counts as a number. Compute an age or a number of days "
@@ -51,7 +51,7 @@ public static partial class NumberChecks
     }
 
     /// <summary>Whether some of these sorted values lie far from the rest.</summary>
-    public static bool HasFarGroup(List<double> sorted) => HasHighOutliers(sorted) || HasLowOutliers(sorted);
+    public static bool HasOutliers(List<double> sorted) => HasHighOutliers(sorted) || HasLowOutliers(sorted);
 
     private static bool HasLowOutliers(List<double> sorted) =>
         HasLoneNegative(sorted) || HasHighOutliers([.. sorted.Select(value => -value).Reverse()]);

@@ -20,8 +20,8 @@ public readonly record struct OutcomePair(int Higher, int Lower)
         var pairs = new List<OutcomePair>();
         foreach (var pair in candidates)
         {
-            var higher = table.UnitOf(pair.Higher);
-            var lower = table.UnitOf(pair.Lower);
+            var higher = table.GetUnit(pair.Higher);
+            var lower = table.GetUnit(pair.Lower);
             if (higher == lower || isPaired[higher] || isPaired[lower])
                 continue;
             isPaired[higher] = true;
@@ -56,7 +56,7 @@ public readonly record struct OutcomePair(int Higher, int Lower)
             var time = outcomes.Times[row];
             while (waiting.TryPeek(out var lot) && ReadEntry(rows[lot]) < time)
                 entered.Enqueue(rows[lot], waiting.Dequeue());
-            while (!isPaired[table.UnitOf(row)] && entered.TryDequeue(out var other, out _))
+            while (!isPaired[table.GetUnit(row)] && entered.TryDequeue(out var other, out _))
             {
                 if (Outlives(other, time))
                     yield return new OutcomePair(row, other);

@@ -98,7 +98,7 @@ public sealed class Outcomes
     public int Rows => Kind == OutcomeKind.Labels ? _labels.Length / Classes : _labels.Length;
 
     /// <summary>Whether a row belongs to class <paramref name="k"/>, or has that label.</summary>
-    public bool Has(int row, int k) => Kind == OutcomeKind.Labels ? _labels[row * Classes + k] == 1 : _labels[row] == k;
+    public bool HasLabel(int row, int k) => Kind == OutcomeKind.Labels ? _labels[row * Classes + k] == 1 : _labels[row] == k;
 
     /// <summary>The labels: 0 or 1, the index of the class, a number, or 1 for an event. Several labels stand
     /// row after row.</summary>
@@ -132,18 +132,18 @@ public sealed class Outcomes
     public static Outcomes Concat(IReadOnlyList<Outcomes> all)
     {
         if (all.Count == 0
-            || all.Any(one => (one.Kind, one.Classes, one.Unit) != (all[0].Kind, all[0].Classes, all[0].Unit)))
+            || all.Any(outcomes => (outcomes.Kind, outcomes.Classes, outcomes.Unit) != (all[0].Kind, all[0].Classes, all[0].Unit)))
             throw new ArgumentException("Outcomes must be non-empty and of the same kind.", nameof(all));
         var strata = new List<int>();
-        foreach (var one in all)
+        foreach (var outcomes in all)
         {
             var stratumOffset = strata.Count == 0 ? 0 : strata.Max() + 1;
-            var localStrata = one._strata.Distinct().Order().ToList();
-            strata.AddRange(one._strata.Select(stratum => stratumOffset + localStrata.IndexOf(stratum)));
+            var localStrata = outcomes._strata.Distinct().Order().ToList();
+            strata.AddRange(outcomes._strata.Select(stratum => stratumOffset + localStrata.IndexOf(stratum)));
         }
         return new Outcomes(
-            all[0].Kind, all[0].Classes, all[0].Unit, [.. all.SelectMany(one => one._labels)],
-            [.. all.SelectMany(one => one._times)], [.. strata], [.. all.SelectMany(one => one._entries)]);
+            all[0].Kind, all[0].Classes, all[0].Unit, [.. all.SelectMany(outcomes => outcomes._labels)],
+            [.. all.SelectMany(outcomes => outcomes._times)], [.. strata], [.. all.SelectMany(outcomes => outcomes._entries)]);
     }
 
     private static double[] RequireBinary(double[] labels, string name) =>

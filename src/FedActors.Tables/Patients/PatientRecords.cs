@@ -40,15 +40,15 @@ public sealed record PatientRecords(Table Table, int[] Rows, int[] Patients)
     public static PatientRecords All(IEnumerable<PatientRecords> parts)
     {
         var all = parts.ToList();
-        int[] rows = [.. all.SelectMany(one => one.Rows)];
+        int[] rows = [.. all.SelectMany(records => records.Rows)];
         var patients = new int[rows.Length];
         var next = 0;
         var before = 0;
-        foreach (var one in all)
+        foreach (var records in all)
         {
-            foreach (var patient in one.Patients)
+            foreach (var patient in records.Patients)
                 patients[next++] = before + patient;
-            before += one.Count;
+            before += records.Count;
         }
         return new PatientRecords(all[0].Table, rows, patients);
     }

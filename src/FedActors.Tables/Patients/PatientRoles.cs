@@ -36,7 +36,7 @@ public sealed partial class PatientRoles
             (table.Find(Hospital), table.Find(Patient), table.Find(HeldOut));
         if (HeldOutColumn is { IsText: true } text)
             HeldOutColumn = new Column(
-                text.Name, [.. Enumerable.Range(0, table.Rows).Select(row => Table.AnswerOf(text.Text(row) ?? ""))]);
+                text.Name, [.. Enumerable.Range(0, table.Rows).Select(row => Table.ParseBoolean(text.Text(row) ?? ""))]);
         for (var row = 0; HeldOutColumn is not null && row < table.Rows; row++)
         {
             if (HeldOutColumn.Number(row) is not (0 or 1))
@@ -72,7 +72,7 @@ public sealed partial class PatientRoles
 
     public static bool IsName(string column) => Is(column, Hospital) || Is(column, Patient);
 
-    public static bool IsRole(string column) => IsName(column) || Is(column, HeldOut) || EncodedColumns.IsMark(column);
+    public static bool IsRole(string column) => IsName(column) || Is(column, HeldOut) || EncodedColumns.IsMarkerColumn(column);
 
     private static bool Is(string column, string role) =>
         string.Equals(column, role, StringComparison.OrdinalIgnoreCase);

@@ -58,10 +58,10 @@ public sealed class PatientTable
     public ImmutableArray<string> FeatureNames { get; }
 
     /// <summary>The features that are 0 or 1, each with its share of 1 at all hospitals together.</summary>
-    public ImmutableArray<(int Feature, double Share)> Shares { get; init; } = [];
+    public ImmutableArray<(int Feature, double Share)> BinaryFeatureProportions { get; init; } = [];
 
     /// <summary>The share of positive records at all hospitals together; null if no statistics gave it.</summary>
-    public double? OutcomeShare { get; init; }
+    public double? OutcomePrevalence { get; init; }
 
     public Outcomes Outcomes { get; }
 
@@ -132,7 +132,7 @@ public sealed class PatientTable
 
     /// <summary>The linear predictor of a row, with its offset.</summary>
     /// <param name="parameters">One for each feature, and then perhaps a bias.</param>
-    public double Score(int row, ReadOnlySpan<double> parameters)
+    public double ComputeLinearPredictor(int row, ReadOnlySpan<double> parameters)
     {
         var bias = parameters.Length > Features ? parameters[Features] : 0;
         return DeterministicSum.Dot(parameters[..Features], Row(row)) + bias + (Offsets?[row] ?? 0);
@@ -148,10 +148,10 @@ public sealed class PatientTable
     public ReadOnlyMemory<int> UnitOfRow => _unitOfRow;
 
     /// <summary>The patient of a row.</summary>
-    public int UnitOf(int row) => _unitOfRow is null ? row : _unitOfRow[row];
+    public int GetUnit(int row) => _unitOfRow is null ? row : _unitOfRow[row];
 
     /// <summary>The rows of a patient: the index of the first, and their number.</summary>
-    public (int First, int Count) RowsOf(int unit) =>
+    public (int First, int Count) GetRowRange(int unit) =>
         _unitStarts is null ? (unit, 1) : (_unitStarts[unit], _unitStarts[unit + 1] - _unitStarts[unit]);
 
     /// <summary>The largest eigenvalue of X'X / rows, where X has a last column of ones. A gradient step of a linear
@@ -176,15 +176,15 @@ public sealed class PatientTable
     private static ArraySegment<double> ConcatValues(List<ArraySegment<double>> parts)
     {
         var length = parts.Sum(part => part.Count);
-        if (parts.Zip(parts.Skip(1), (one, next) => one.Array == next.Array && one.Offset + one.Count == next.Offset)
+        if (parts.Zip(parts.Skip(1), (segment, next) => segment.Array == next.Array && segment.Offset + segment.Count == next.Offset)
             .All(isAdjacent => isAdjacent))
             return new(parts[0].Array!, parts[0].Offset, length);
         var values = new double[length];
-        var at = 0;
+        var index = 0;
         foreach (var part in parts)
         {
-            part.CopyTo(values, at);
-            at += part.Count;
+            part.CopyTo(values, index);
+            index += part.Count;
         }
         return values;
     }
@@ -196,7 +196,7 @@ public sealed class PatientTable
         foreach (var table in tables)
         {
             for (var row = 0; row < table.Rows; row++)
-                units.Add(unitOffset + table.UnitOf(row));
+                units.Add(unitOffset + table.GetUnit(row));
             unitOffset += table.Units;
         }
         return [.. units];

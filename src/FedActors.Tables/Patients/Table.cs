@@ -58,11 +58,11 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
     };
 
     /// <summary>Parses a boolean: 1 for true, yes or 1; 0 for false, no or 0; otherwise NaN.</summary>
-    public static double AnswerOf(string word) => word.ToUpperInvariant() switch
+    public static double ParseBoolean(string word) => word.ToUpperInvariant() switch
     {
         "TRUE" or "YES" => 1,
         "FALSE" or "NO" => 0,
-        _ => Column.NumberOf(word) is var number and (0 or 1) ? number : double.NaN,
+        _ => Column.ParseNumber(word) is var number and (0 or 1) ? number : double.NaN,
     };
 }
 
@@ -70,7 +70,7 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
 public sealed partial class Column
 {
     // Codes with so few values can contain a letter.
-    private const int FewWords = 20;
+    private const int MaxCodeLevels = 20;
 
     private const int ShortScale = 6;
 
@@ -158,38 +158,38 @@ public sealed partial class Column
                 return false;
             if (Declared is not null)
                 return true;
-            var nonNumericCount = Words.Where((word, k) => double.IsNaN(NumbersOfWords[k]) && !HasUnclearComma(word))
+            var nonNumericCount = Words.Where((word, k) => double.IsNaN(NumbersOfWords[k]) && !HasAmbiguousComma(word))
                 .Count();
             if (_isGuessedText && (nonNumericCount > 0 || PaddedRows.Count > 0) && nonNumericCount < Words.Length
                 && HasOnlyNumbersOrMissing)
                 return false;
             return nonNumericCount > 0
-                ? nonNumericCount > Words.Length / 10 || Words.Length <= FewWords
+                ? nonNumericCount > Words.Length / 10 || Words.Length <= MaxCodeLevels
                 : !Words.Any(word => word.Contains(',', StringComparison.Ordinal) || HasOtherThousands(word));
         }
     }
 
     // Beside a short scale, a dash can mean no. Zeros at the front, or a few large numbers, suggest codes.
-    private bool HasOnlyNumbersOrMissing => Words.Zip(NumbersOfWords).All(one => double.IsNaN(one.Second)
-        ? ColumnChecks.IsMissingMark(one.First)
-            || ColumnChecks.IsMissingAmongNumbers(one.First) && Words.Length > ShortScale
-        : !HasZeroInFront(one.First) && (Words.Length > FewWords || Math.Abs(one.Second) <= 100));
+    private bool HasOnlyNumbersOrMissing => Words.Zip(NumbersOfWords).All(item => double.IsNaN(item.Second)
+        ? ColumnChecks.IsMissingMark(item.First)
+            || ColumnChecks.IsMissingAmongNumbers(item.First) && Words.Length > ShortScale
+        : !HasLeadingZero(item.First) && (Words.Length > MaxCodeLevels || Math.Abs(item.Second) <= 100));
 
     /// <summary>Whether each word spells another number, and none has a zero at the front.</summary>
     public bool HasOnlyPlainNumbers =>
-        NumbersOfWords.Where(double.IsFinite).Distinct().Count() == Words.Length && !Words.Any(HasZeroInFront);
+        NumbersOfWords.Where(double.IsFinite).Distinct().Count() == Words.Length && !Words.Any(HasLeadingZero);
 
-    private static bool HasZeroInFront(string word) => word is ['0', >= '0' and <= '9', ..];
+    private static bool HasLeadingZero(string word) => word is ['0', >= '0' and <= '9', ..];
 
     /// <summary>The different words of a text column.</summary>
     public ImmutableArray<string> Words { get; }
 
     /// <summary>The number that each of <see cref="Words"/> spells; NaN if it spells none.</summary>
-    public IReadOnlyList<double> NumbersOfWords => _numbersOfWords ??= NumbersOf(Words);
+    public IReadOnlyList<double> NumbersOfWords => _numbersOfWords ??= ParseNumbers(Words);
 
     /// <summary>Returns a copy that records that the database inferred the type text, and the query did not request
     /// it.</summary>
-    public Column AsGuessedText() =>
+    public Column AsInferredText() =>
         new(Name, _codes, Words) { _isGuessedText = true, HoldsDates = HoldsDates, PaddedRows = PaddedRows };
 
     /// <summary>The index of a row's word in <see cref="Words"/>; -1 if it is missing. Only for text.</summary>
@@ -198,14 +198,14 @@ public sealed partial class Column
     /// <summary>The number in a row; NaN if it is missing. A word counts as the number that it spells.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public double Number(int row) =>
-        _numbers is not null ? _numbers[row >> BlockBits][row & (RowsInBlock - 1)] : NumberOfWord(row);
+        _numbers is not null ? _numbers[row >> BlockBits][row & (RowsInBlock - 1)] : GetParsedValue(row);
 
-    private double NumberOfWord(int row) => _codes[row] < 0 ? double.NaN : NumbersOfWords[_codes[row]];
+    private double GetParsedValue(int row) => _codes[row] < 0 ? double.NaN : NumbersOfWords[_codes[row]];
 
     /// <summary>The numbers in some rows, as <see cref="Number"/> gives them.</summary>
     /// <param name="destination">As long as <paramref name="rows"/>; overwritten.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public void Numbers(ReadOnlySpan<int> rows, Span<double> destination)
+    public void CopyNumbers(ReadOnlySpan<int> rows, Span<double> destination)
     {
         for (var i = 0; i < rows.Length; i++)
             destination[i] = Number(rows[i]);
@@ -213,7 +213,7 @@ public sealed partial class Column
 
     /// <summary>The smallest and the largest number; NaN if there is none.</summary>
     /// <param name="rowCount">The number of rows in the table.</param>
-    public Tuple<double, double> Range(int rowCount)
+    public Tuple<double, double> GetRange(int rowCount)
     {
         if (_range is not null)
             return _range;
@@ -234,7 +234,7 @@ public sealed partial class Column
 
     /// <summary>The numbers of some thousand rows from all over the table, the smallest first.</summary>
     /// <param name="rowCount">The number of rows in the table.</param>
-    internal List<double> SortedSample(int rowCount)
+    internal List<double> GetSortedSample(int rowCount)
     {
         var values = new List<double>();
         for (var row = 0; row < rowCount; row += 1 + rowCount / RowsInSample)
@@ -280,7 +280,7 @@ public sealed partial class Column
     }
 
     /// <summary>The same column, in which these words are missing.</summary>
-    public Column Without(IReadOnlySet<string> words)
+    public Column WithMissingValues(IReadOnlySet<string> words)
     {
         var codes = Array.ConvertAll(_codes, code => code < 0 || words.Contains(Words[code]) ? -1 : code);
         return new Column(Name, codes, Words) { Declared = Declared };
@@ -288,7 +288,7 @@ public sealed partial class Column
 
     /// <summary>The same column with other words.</summary>
     /// <param name="map">Two words can become one. Null stands for a missing value.</param>
-    public Column With(Func<string, string?> map)
+    public Column MapValues(Func<string, string?> map)
     {
         var newCodes = new OrderedDictionary<string, int>();
         int[] codes = [.. Words.Select(map).Select(Number)];
@@ -307,39 +307,39 @@ public sealed partial class Column
     /// The number that a word spells, with a decimal point or a decimal comma; else NaN. A comma before exactly three
     /// digits may separate thousands, so such a word alone is not a number. The rest of its column decides.
     /// </summary>
-    public static double NumberOf(string word)
+    public static double ParseNumber(string word)
     {
         if (double.TryParse(word, NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
             return double.IsFinite(number) ? number : double.NaN;
         if (word is ['\u2212', .. var rest])                                     // the minus sign of typesetters
-            return -NumberOf(rest);
+            return -ParseNumber(rest);
         if (HasOtherThousands(word))
-            return NumberOf(OtherThousands().Replace(word, "").Replace(',', '.'));
+            return ParseNumber(OtherThousands().Replace(word, "").Replace(',', '.'));
         if (!word.Contains(',', StringComparison.Ordinal))
             return double.NaN;
         if (GermanThousands().IsMatch(word))
-            return NumberOf(word.Replace(".", "", StringComparison.Ordinal).Replace(',', '.'));
+            return ParseNumber(word.Replace(".", "", StringComparison.Ordinal).Replace(',', '.'));
         return !EnglishThousands().IsMatch(word) && !word.Contains('.', StringComparison.Ordinal)
-            ? NumberOf(word.Replace(',', '.'))
+            ? ParseNumber(word.Replace(',', '.'))
             : double.NaN;
     }
 
     /// <summary>Whether a comma can mean decimals or thousands, as in 7,411.</summary>
-    public static bool HasUnclearComma(string word) => EnglishThousands().IsMatch(word);
+    public static bool HasAmbiguousComma(string word) => EnglishThousands().IsMatch(word);
 
     /// <summary>Whether a word is a number as <see cref="Text"/> spells it: 1, but not 1.0 or 01.</summary>
     public static bool IsShortestNumber(string word) =>
-        NumberOf(word) is var number && !double.IsNaN(number)
+        ParseNumber(word) is var number && !double.IsNaN(number)
         && number.ToString("R", CultureInfo.InvariantCulture) == word;
 
     private static bool HasOtherThousands(string word) =>
         word is [>= '+' and <= '9', ..] && OtherThousands().IsMatch(word);
 
     // Commas mean the same in all words of a column: 2,125 beside 2,5 has a decimal comma. Nothing else is guessed.
-    private static double[] NumbersOf(ImmutableArray<string> words)
+    private static double[] ParseNumbers(ImmutableArray<string> words)
     {
-        var hasDecimalCommas = words.Any(word => word.Contains(',') && !double.IsNaN(NumberOf(word)));
+        var hasDecimalCommas = words.Any(word => word.Contains(',') && !double.IsNaN(ParseNumber(word)));
         return [.. words.Select(
-            word => NumberOf(hasDecimalCommas && HasUnclearComma(word) ? word.Replace(',', '.') : word))];
+            word => ParseNumber(hasDecimalCommas && HasAmbiguousComma(word) ? word.Replace(',', '.') : word))];
     }
 }

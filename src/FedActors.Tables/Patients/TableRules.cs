@@ -15,17 +15,17 @@ public static class TableRules
     {
         var names = columns.Distinct().ToList();
         if (names.FindAll(name => table.Find(name) is null) is not [var missing, .. var others])
-            return ColumnChecks.DateFault(names.Select(name => table.Find(name)!), "job.inputs");
+            return ColumnChecks.FindDateFault(names.Select(name => table.Find(name)!), "job.inputs");
 
         var what = $"The job needs a column '{missing}', which the query does not return.";
         var fix = "Add the column to the query.";
         if (others.Count > 0)
         {
-            what += $" Also missing: {TruncatedList.Of([.. others.Select(one => $"'{one}'")])}.";
+            what += $" Also missing: {TruncatedList.Of([.. others.Select(other => $"'{other}'")])}.";
             fix = "Add the columns to the query.";
         }
         var unused = table.Columns.Select(column => column.Name).Except(names, StringComparer.OrdinalIgnoreCase);
-        if (SpellingSuggestion.Of(missing, unused) is { } nearest)
+        if (SpellingSuggestion.FindClosest(missing, unused) is { } nearest)
             fix = $"Did you mean '{nearest}'?";
         return Refuse(what, fix);
     }
@@ -47,7 +47,7 @@ public static class TableRules
             return null;
 
         var asText = $"read_csv('FILE', types = {{'{input.Name}': 'VARCHAR'}})";
-        var numbers = input.Values.Select(Column.NumberOf).Where(number => !double.IsNaN(number)).ToList();
+        var numbers = input.Values.Select(Column.ParseNumber).Where(number => !double.IsNaN(number)).ToList();
         if (numbers.Distinct().Count() < numbers.Count)
             return Refuse($"'{input.Name}' is read as numbers here, so two of the job's values would be one.",
                 $"Read it as text: {asText}.");

@@ -80,7 +80,7 @@ public abstract class ValueReader
         public override void Read(ReadOnlySpan<int> rows, Span<double> into)
         {
             _counter?.AddValues(rows.Length);
-            column.Numbers(rows, into);
+            column.CopyNumbers(rows, into);
         }
     }
 

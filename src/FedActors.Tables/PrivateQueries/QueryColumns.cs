@@ -40,7 +40,7 @@ public sealed record QueryColumns(JobContext Job)
     /// <summary>What the job's model costs for one row, as <see cref="MaxOperations"/> counts it.</summary>
     public long ModelOperations { get; init; }
 
-    internal Expression Filter { get; } = RowFilter.Parse(Job).Condition ?? Expression.Zero.Test(_ => true);
+    internal Expression Filter { get; } = RowFilter.Parse(Job).Condition ?? Expression.Zero.ToCondition(_ => true);
 
     private IEnumerable<DesignFactor> Factors => (Design?.Columns ?? []).SelectMany(column => column.Factors);
 
@@ -65,7 +65,7 @@ public sealed record QueryColumns(JobContext Job)
 
     /// <summary>Why a hospital cannot compute these columns; null if it can. This reads no row.</summary>
     internal Fault? Check(Table table) =>
-        FindFaults().FirstOrDefault() ?? TableRules.FindMissing(Expressions.SelectMany(one => one.Columns), table);
+        FindFaults().FirstOrDefault() ?? TableRules.FindMissing(Expressions.SelectMany(expression => expression.Columns), table);
 
     internal QueryTable Compute(PatientRecords records)
     {

@@ -66,7 +66,7 @@ public sealed class QueryTable
         Enumerable.Range(_starts[patient], _starts[patient + 1] - _starts[patient]);
 
     /// <summary>Whether zeros have replaced this row.</summary>
-    public bool IsStandIn(int row) => _weights[row] == 0 || _statuses[Records.Patients[row]] != PatientStatus.Used;
+    public bool IsDummyRow(int row) => _weights[row] == 0 || _statuses[Records.Patients[row]] != PatientStatus.Used;
 
     public PatientRow GetRow(int row) => new()
     {

@@ -35,10 +35,10 @@ public sealed partial class ConsoleRequest(HttpContext context)
     public static ValueTask<ConsoleRequest?> BindAsync(HttpContext context) => new(new ConsoleRequest(context));
 
     /// <summary>A field of the form; empty if it is not there.</summary>
-    public string Read(string field) => $"{context.Request.Form[field]}".Trim();
+    public string ReadField(string field) => $"{context.Request.Form[field]}".Trim();
 
     /// <exception cref="FaultException">The form gives no reason, or a very long one.</exception>
-    public string ReadReason() => Read("reason") is { Length: > 0 and <= MaxReasonLength } reason
+    public string ReadReason() => ReadField("reason") is { Length: > 0 and <= MaxReasonLength } reason
         ? reason
         : throw new FaultException(new Fault(InputFaults.Usage, "The reason is empty or too long.", "",
             $"Go back, and write 1 to {MaxReasonLength:#,0} characters."));
@@ -73,9 +73,9 @@ public sealed partial class ConsoleRequest(HttpContext context)
 
     /// <summary>Redirects after a form post, so that reloading the next page does not post the form again.</summary>
     /// <param name="path">Relative to the console's root, and already escaped.</param>
-    public IResult GoTo(string path) => Results.LocalRedirect($"{context.Request.PathBase}/{path}");
+    public IResult RedirectTo(string path) => Results.LocalRedirect($"{context.Request.PathBase}/{path}");
 
-    internal Task ExplainAsync(FaultException refused)
+    internal Task WriteErrorPageAsync(FaultException refused)
     {
         var number = refused.Faults[0].Number;
         var (title, status) = refused switch
@@ -93,7 +93,7 @@ public sealed partial class ConsoleRequest(HttpContext context)
 
     // Razor escapes all text. But invisible characters in a peer's text could still hide or reorder words.
     private static IResult SendHtml(string html, int status) =>
-        Results.Text(Suspect().Replace(html, KeepIfVisible), "text/html; charset=utf-8", statusCode: status);
+        Results.Text(PossiblyInvisibleCharacterRegex().Replace(html, KeepIfVisible), "text/html; charset=utf-8", statusCode: status);
 
     private static string KeepIfVisible(Match match)
     {
@@ -103,5 +103,5 @@ public sealed partial class ConsoleRequest(HttpContext context)
 
     // Matches a Unicode format character, or a numeric character reference that Razor has written, such as "&#x202E;".
     [GeneratedRegex(@"\p{Cf}|&#x([0-9A-F]+);")]
-    private static partial Regex Suspect();
+    private static partial Regex PossiblyInvisibleCharacterRegex();
 }

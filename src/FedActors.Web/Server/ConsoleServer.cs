@@ -22,7 +22,7 @@ namespace FedActors.Web.Server;
 /// </summary>
 public sealed class ConsoleServer : IAsyncDisposable
 {
-    private const string Policy = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; "
+    private const string ContentSecurityPolicy = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; "
         + "form-action 'self'; base-uri 'self'; frame-ancestors 'none'";
 
     private const int MaxFormLength = 16 << 10;
@@ -112,7 +112,7 @@ public sealed class ConsoleServer : IAsyncDisposable
     private async Task GuardAsync(HttpContext context, RequestDelegate next)
     {
         var headers = context.Response.Headers;
-        headers.ContentSecurityPolicy = Policy;
+        headers.ContentSecurityPolicy = ContentSecurityPolicy;
         headers.XContentTypeOptions = "nosniff";
         headers.CacheControl = "no-store";
         headers["Referrer-Policy"] = "no-referrer";
@@ -131,12 +131,12 @@ public sealed class ConsoleServer : IAsyncDisposable
         }
         catch (FaultException refused)
         {
-            await new ConsoleRequest(context).ExplainAsync(refused);
+            await new ConsoleRequest(context).WriteErrorPageAsync(refused);
         }
         catch (Exception e) when (!context.RequestAborted.IsCancellationRequested)
         {
             // The exception's message could quote data.
-            await new ConsoleRequest(context).ExplainAsync(new FaultException(new Fault(InternalFaults.Unexpected,
+            await new ConsoleRequest(context).WriteErrorPageAsync(new FaultException(new Fault(InternalFaults.Unexpected,
                 $"An unexpected error occurred: {UnexpectedError.Locate(e)}.", "",
                 "Try again. If the error comes back, please report it.")));
         }

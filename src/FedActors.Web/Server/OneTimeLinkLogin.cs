@@ -38,7 +38,7 @@ public sealed class OneTimeLinkLogin(int port, Func<string, string?> redeem, Tim
         // Whoever has a session may click her link again.
         else if (context.User.Identity?.IsAuthenticated != true)
             throw Refuse("This link was used already, or it has expired.");
-        return request.GoTo("");
+        return request.RedirectTo("");
     }
 
     private static FaultException Refuse(string what) =>

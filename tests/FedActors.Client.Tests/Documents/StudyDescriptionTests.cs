@@ -154,7 +154,7 @@ public sealed class StudyDescriptionTests
     }
 
     private static JobContext Read(string keys) =>
-        JobContext.Read(JobFile.Of($"job {{\n{Common}\n{keys}\n}}", "job.conf", []).Compile());
+        JobContext.Read(JobFile.FromText($"job {{\n{Common}\n{keys}\n}}", "job.conf", []).Compile());
 
     private static IEnumerable<string> ListWithoutCaption(Type record)
     {
@@ -191,7 +191,7 @@ public sealed class StudyDescriptionTests
               dictionary { x { type = number, minimum = 0, maximum = 9, step = 1 }, y.type = boolean }
             }
             """;
-        var run = JobFile.Of(text, "job.conf", []).CheckWithoutTable()!;
+        var run = JobFile.FromText(text, "job.conf", []).CheckWithoutTable()!;
         return CreateWords(StudyJob.Of(run, MadeUpStudy.NameHospitals(4)));
     }
 

@@ -74,7 +74,7 @@ public sealed class CheckedPlanTests
     private static AnalysisRun Check(string keys, int hospitals)
     {
         var text = $"job {{ name = x, patients = 100, training.algorithm = fedavg\n{keys}\n{Columns} }}";
-        var run = JobFile.Of(text, "job.conf", []).CheckWithoutTable()!;
+        var run = JobFile.FromText(text, "job.conf", []).CheckWithoutTable()!;
         var faults = run.FindFaults(MadeUpStudy.NameHospitals(hospitals), "job.conf");
         return faults.IsEmpty ? run : throw new FaultException(faults);
     }

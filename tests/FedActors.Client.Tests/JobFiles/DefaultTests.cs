@@ -83,7 +83,7 @@ public sealed class DefaultTests
     }
 
     private static JobContext Read(string keys) =>
-        JobFile.Of($"job {{ name = test\n{Dictionary}\n{keys} }}", "job.conf", []).Read();
+        JobFile.FromText($"job {{ name = test\n{Dictionary}\n{keys} }}", "job.conf", []).Read();
 
     private static string Hash(string keys) => $"{Read(keys).Compile().Hash}";
 

@@ -25,7 +25,7 @@ public sealed class HugeJobTests
         var text = $"job {{ name = j, dataset = ward, analysis = describe, inputs = [{input}]\n"
             + $"dictionary {{ {columns} }} }}";
 
-        var refused = Assert.Throws<FaultException>(() => JobFile.Of(text, "job", []).Compile())!;
+        var refused = Assert.Throws<FaultException>(() => JobFile.FromText(text, "job", []).Compile())!;
 
         Assert.That(refused.Faults[0].Code, Is.EqualTo(expected));
     }
@@ -39,7 +39,7 @@ public sealed class HugeJobTests
               dictionary { "c*" { type = category, values = [{{names}}] } } }
             """;
 
-        Assert.That(() => JobFile.Of(text, "job", []).Compile(),
+        Assert.That(() => JobFile.FromText(text, "job", []).Compile(),
             Throws.Exception.Message.Contain("FA-8134"));
     }
 

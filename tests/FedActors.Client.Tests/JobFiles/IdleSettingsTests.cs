@@ -87,11 +87,11 @@ public sealed class IdleSettingsTests
     {
         var file = Open("training { algorithm = fedavg, learning-rate = 0.1 }", KeyValuePair.Create(key, value));
 
-        var again = JobFile.Of(HoconWriter.Write(new JsonObject { ["job"] = file.ListSettings() }), "job.conf", []);
+        var again = JobFile.FromText(HoconWriter.Write(new JsonObject { ["job"] = file.ListSettings() }), "job.conf", []);
 
         Assert.That(again.Compile().Hash, Is.EqualTo(file.Compile().Hash));
     }
 
     private static JobFile Open(string keys, params KeyValuePair<string, string>[] overrides) =>
-        JobFile.Of($"job {{ name = small, target = y\n{keys}\n}}", "job.conf", overrides);
+        JobFile.FromText($"job {{ name = small, target = y\n{keys}\n}}", "job.conf", overrides);
 }

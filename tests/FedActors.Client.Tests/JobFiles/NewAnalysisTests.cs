@@ -82,11 +82,11 @@ public sealed class NewAnalysisTests
     }
 
     private static Digest Identify(string keys, AnalysisKind added) =>
-        JobFile.Of($"job {{ name = j, {Columns}\n{keys} }}", "job.conf", [], AnalysisCatalog.BuiltIn.With(added))
+        JobFile.FromText($"job {{ name = j, {Columns}\n{keys} }}", "job.conf", [], AnalysisCatalog.BuiltIn.With(added))
             .Compile().Hash;
 
     private static JobFile Open(string keys) =>
-        JobFile.Of($"job {{ name = j, analysis = histogram, {Columns}\n{keys} }}", "job.conf", [],
+        JobFile.FromText($"job {{ name = j, analysis = histogram, {Columns}\n{keys} }}", "job.conf", [],
             AnalysisCatalog.BuiltIn.With(new HistogramKind<Histogram>()));
 
     private static Histogram Read(string keys) =>

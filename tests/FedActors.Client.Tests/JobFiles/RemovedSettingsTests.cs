@@ -25,7 +25,7 @@ public sealed class RemovedSettingsTests
     [TestCase("training.algorithm", "norm-bound", "always secure")]
     public void A_removed_setting_is_an_error_that_names_its_successor(string key, string value, string successor)
     {
-        var faults = JobFile.Of($"job {{ name = old, target = sick, {key} = {value} }}", "job.conf", []).Faults;
+        var faults = JobFile.FromText($"job {{ name = old, target = sick, {key} = {value} }}", "job.conf", []).Faults;
 
         var fault = faults.Single(fault => fault.Where == $"job.conf: job.{key}");
         Assert.That(fault.What, Does.Contain("was removed"));

@@ -15,7 +15,7 @@ namespace FedActors.Client.Tests.JobFiles;
 public sealed class ScriptJobTests : IDisposable
 {
     private static readonly ModelLayout Layout =
-        ModelLayout.Of(["conv.weight 2x1x3x3", "conv.bias 2", "scale 1"], OutcomeKind.Binary, 1) with
+        ModelLayout.Parse(["conv.weight 2x1x3x3", "conv.bias 2", "scale 1"], OutcomeKind.Binary, 1) with
         {
             Element = ElementType.Float32,
         };
@@ -209,7 +209,7 @@ public sealed class ScriptJobTests : IDisposable
     {
         File.WriteAllText(PathOf("train.py"), source);
 
-        Assert.That(JobFile.Of(JobText(), PathOf("job.conf"), []).Faults.Count == 0, Is.EqualTo(isAccepted));
+        Assert.That(JobFile.FromText(JobText(), PathOf("job.conf"), []).Faults.Count == 0, Is.EqualTo(isAccepted));
     }
 
     [Test]
@@ -246,8 +246,8 @@ public sealed class ScriptJobTests : IDisposable
         """;
 
     private TrainingJob Read(string text, params KeyValuePair<string, string>[] overrides) =>
-        TrainKind.Bind(JobContext.Read(JobFile.Of(text, PathOf("job.conf"), overrides).Compile()));
+        TrainKind.Bind(JobContext.Read(JobFile.FromText(text, PathOf("job.conf"), overrides).Compile()));
 
     private JobSubmission Submit(string text) =>
-        JobSubmission.Prepare(JobFile.Of(text, PathOf("job.conf"), []), MadeUpStudy.Plan([]));
+        JobSubmission.Prepare(JobFile.FromText(text, PathOf("job.conf"), []), MadeUpStudy.Plan([]));
 }

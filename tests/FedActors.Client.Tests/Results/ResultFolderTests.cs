@@ -220,14 +220,14 @@ public sealed class ResultFolderTests
     [Test]
     public void A_model_that_could_not_be_made_for_comparison_says_why_and_reads_back()
     {
-        var none = ComparedMetrics.Fail(369, "FA-4060: why");
+        var none = ComparedMetrics.CreateFailed(369, "FA-4060: why");
         Write(MadeUpRun.Summary with { Ensemble = none, Pooled = none with { MaxWeightDifference = double.NaN } });
 
         Assert.That(Json("summary.json")["ensemble"]!.ToJsonString(),
             Is.EqualTo("""{"n":369,"failed":"FA-4060: why"}"""));
         Assert.That((string?)Json("summary.json")["pooled"]!["failed"], Is.EqualTo("FA-4060: why"));
         Assert.That(File.ReadAllText(PathOf("report.html")), Does.Contain("FA-4060: why"));
-        Assert.That(new ResultFolder(_folder).Read()!.Value.Summary.NotCompared(), Is.EqualTo((string[])
+        Assert.That(new ResultFolder(_folder).Read()!.Value.Summary.ExplainMissingComparisons(), Is.EqualTo((string[])
             ["No figures for the mean of the hospitals' predictions, all data pooled: FA-4060: why"]));
     }
 

@@ -20,7 +20,7 @@ public sealed class StudyPaperTests
     private static readonly SignedStudy Second =
         Sign(2, "A reviewer asked.", Plan("kept"), Plan("changed", settings: "{ }"), Plan("added"));
 
-    private static readonly Chapter[] Chapters = [Finish("kept.run2"), Finish("changed.run2"), Finish("added")];
+    private static readonly ReportedJob[] Chapters = [Finish("kept.run2"), Finish("changed.run2"), Finish("added")];
 
     [Test]
     public void Each_result_is_marked_by_the_version_that_has_last_changed_its_job() =>
@@ -70,7 +70,7 @@ public sealed class StudyPaperTests
         var diary =
             new StudyTimeline(March, [.. versions.Select(one => new ReceivedVersion(one.Hash, January))], [], []);
 
-        Assert.That(Tell(versions, new() { [Hospitals[0]] = diary }).Judge("heir"), Is.EqualTo(status));
+        Assert.That(Tell(versions, new() { [Hospitals[0]] = diary }).GetPrespecification("heir"), Is.EqualTo(status));
     }
 
     [Test]
@@ -86,7 +86,7 @@ public sealed class StudyPaperTests
 
         var history = Tell([First, wider], new() { [Hospitals[0]] = diary });
 
-        Assert.That(history.Judge("kept"), Is.EqualTo(Prespecification.Amended));
+        Assert.That(history.GetPrespecification("kept"), Is.EqualTo(Prespecification.Amended));
     }
 
     [Test]
@@ -94,9 +94,9 @@ public sealed class StudyPaperTests
     {
         var swapped = Second with { Plan = Second.Plan with { Version = 1 } };
 
-        Assert.That(Tell([Second]).Judge("added"), Is.EqualTo(Prespecification.Unconfirmed));
-        Assert.That(Tell([swapped, Second]).Judge("added"), Is.EqualTo(Prespecification.Unconfirmed));
-        Assert.That(Tell([swapped, Second], []).Judge("added"), Is.EqualTo(Prespecification.Unconfirmed));
+        Assert.That(Tell([Second]).GetPrespecification("added"), Is.EqualTo(Prespecification.Unconfirmed));
+        Assert.That(Tell([swapped, Second]).GetPrespecification("added"), Is.EqualTo(Prespecification.Unconfirmed));
+        Assert.That(Tell([swapped, Second], []).GetPrespecification("added"), Is.EqualTo(Prespecification.Unconfirmed));
     }
 
     [Test]
@@ -113,7 +113,7 @@ public sealed class StudyPaperTests
     [Test]
     public void Each_table_has_the_whole_methods_of_its_job()
     {
-        Chapter[] chapters = [Chapters[0], Chapters[1] with { ShowsHospitals = true }, Chapters[2]];
+        ReportedJob[] chapters = [Chapters[0], Chapters[1] with { ShowsHospitals = true }, Chapters[2]];
 
         var methods = new StudyPaper(Second.Plan, chapters, history: null).Results.Select(one => one.Methods).ToList();
 
@@ -152,7 +152,7 @@ public sealed class StudyPaperTests
         default, MadeUpStudy.Plan([.. Hospitals]) with { Version = version, Reason = reason, Jobs = [.. jobs] }, "ada",
         default);
 
-    private static Chapter Finish(string run)
+    private static ReportedJob Finish(string run)
     {
         var job = JobRun.Parse(run).Job;
         var result = new JobResult(run, "regression", ["berlin", "paris"])
@@ -163,7 +163,7 @@ public sealed class StudyPaperTests
             Methods = [$"We fitted a logistic regression, {job} ~ age + sex, by maximum likelihood."],
             Warnings = [new("FA-4102", "The rows are not independent. Set errors = cluster.")],
         };
-        return new Chapter(job, result) { Run = $"heparin.{run}" };
+        return new ReportedJob(job, result) { Run = $"heparin.{run}" };
     }
 
     private static StudyTimeline WriteTimeline(int snapshot) => new(

@@ -106,9 +106,9 @@ public sealed class VerifiedStudyTests
         var memory = new LocalStudyStore(Path.Combine(_folder, "studies"), Assert.Fail);
         var drug = new DeclaredColumn("drug", ColumnType.Boolean) { Label = "Heparin" };
         var age = new DeclaredColumn("age", ColumnType.Number) { Label = "Age" };
-        memory.KeepLabels("one", [drug]);
+        memory.GetOrStoreLabels("one", [drug]);
 
-        var columns = memory.KeepLabels("one", [age, drug with { Label = "Aspirin" }]);
+        var columns = memory.GetOrStoreLabels("one", [age, drug with { Label = "Aspirin" }]);
 
         Assert.That(columns.Select(column => column.Label), Is.EqualTo(["Heparin", "Age"]));
     }

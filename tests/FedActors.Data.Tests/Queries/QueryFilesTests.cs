@@ -535,7 +535,7 @@ public sealed class QueryFilesTests
         _files.Write(
             "even.csv", string.Concat(Enumerable.Range(0, 30_000).Select(i => $"\"a,{i}\",{i}.05,{i},0{i}\r\n")));
         using var file = File.OpenRead(Path.Combine(_files.Folder, "even.csv"));
-        Assert.That(CsvScan.Of(file, (byte)','), Has.Property("IsRegular").True);
+        Assert.That(CsvScan.TryScan(file, (byte)','), Has.Property("IsRegular").True);
     }
 
     [Test]

@@ -192,7 +192,7 @@ public sealed class QueryReaderTests
     [TestCase("<5", double.NaN)]
     [TestCase("Infinity", double.NaN)]
     public void A_word_spells_a_number_only_if_it_has_one_meaning(string word, double number) =>
-        Assert.That(Column.NumberOf(word), Is.EqualTo(number));
+        Assert.That(Column.ParseNumber(word), Is.EqualTo(number));
 
     [TestCase("2,125", 2.125, new[] { "2,5", "0,75" })]
     [TestCase("9,420", double.NaN, new string[0])]

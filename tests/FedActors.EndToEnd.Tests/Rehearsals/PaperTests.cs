@@ -109,7 +109,7 @@ public sealed class PaperTests
                 fa.send({"w": task.weights["w"] + (task.round > 0)}, 20, 1.0, {{sent}})
             """);
         using (var start = File.Create(job.PathOf("start.safetensors")))
-            Safetensors.Write(start, ModelLayout.Of(["w 1"], OutcomeKind.Binary, 1), new byte[sizeof(double)]);
+            Safetensors.Write(start, ModelLayout.Parse(["w 1"], OutcomeKind.Binary, 1), new byte[sizeof(double)]);
         var common = $$"""
             {{keys}}
             data.query = "SELECT hospital, age, sick FROM 'patients.csv'"

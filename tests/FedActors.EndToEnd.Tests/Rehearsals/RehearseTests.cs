@@ -132,7 +132,7 @@ public sealed class RehearseTests
             while fa.is_running():
                 fa.send({"w": fa.receive().weights["w"] + 0.25}, patients=10, loss=1.0)
             """);
-        var layout = ModelLayout.Of([$"w {Weights}"], OutcomeKind.Binary, 1) with { Element = ElementType.Float32 };
+        var layout = ModelLayout.Parse([$"w {Weights}"], OutcomeKind.Binary, 1) with { Element = ElementType.Float32 };
         using (var start = File.Create(job.PathOf("start.safetensors")))
             Safetensors.Write(start, layout, new byte[sizeof(float) * Weights]);
 
@@ -314,7 +314,7 @@ public sealed class RehearseTests
         File.Copy(Path.Combine(Checkout.Root, "tests", "FedActors.Runners.Tests", "Scripts", "trainer.py"),
             job.PathOf($"{manner}.py"));
         using var start = File.Create(job.PathOf("start.safetensors"));
-        Safetensors.Write(start, ModelLayout.Of(["weight 3", "bias 1"], OutcomeKind.Binary, 1),
+        Safetensors.Write(start, ModelLayout.Parse(["weight 3", "bias 1"], OutcomeKind.Binary, 1),
             MemoryMarshal.AsBytes<double>([1, 2, 3, 4]));
         return job;
     }

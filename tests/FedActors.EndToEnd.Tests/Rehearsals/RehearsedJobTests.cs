@@ -49,7 +49,7 @@ public sealed class RehearsedJobTests
     {
         var dictionary = DictionaryFile.Write([new DeclaredColumn(name, ColumnType.Category) { Values = [name, "b"] }]);
 
-        var file = JobFile.Of($"job {{ name = a, analysis = describe, dataset = b\n{dictionary} }}", "job.conf", []);
+        var file = JobFile.FromText($"job {{ name = a, analysis = describe, dataset = b\n{dictionary} }}", "job.conf", []);
 
         var column = JobContext.Read(file.Compile()).Dictionary.Single();
         Assert.That((column.Name, column.Values[0]), Is.EqualTo((name, name)));
@@ -140,7 +140,7 @@ public sealed class RehearsedJobTests
     private static TrainingJob ReadAtHub(SimulationOptions options)
     {
         var text = RehearsedJob.Load(options, long.MaxValue, CancellationToken.None).Text;
-        return TrainKind.Bind(JobContext.Read(JobFile.Of(text, "job.conf", []).Compile()));
+        return TrainKind.Bind(JobContext.Read(JobFile.FromText(text, "job.conf", []).Compile()));
     }
 
     private static Fault Refusal(Action action) => Assert.Throws<FaultException>(() => action())!.Faults.Single();

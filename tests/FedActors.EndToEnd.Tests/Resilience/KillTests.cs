@@ -121,7 +121,7 @@ public sealed class KillTests : SharedNodes
         {
             File.Copy(script, federation.Office.PathOf(site, "trains.py"));
             using var file = File.Create(federation.Office.PathOf(site, "start.safetensors"));
-            Safetensors.Write(file, ModelLayout.Of(["weight 3", "bias 1"], OutcomeKind.Binary, 1),
+            Safetensors.Write(file, ModelLayout.Parse(["weight 3", "bias 1"], OutcomeKind.Binary, 1),
                 MemoryMarshal.AsBytes(StartWeights.AsSpan()));
         }
         return federation;

@@ -68,15 +68,15 @@ public sealed class IncidentTests : IDisposable
     [Test]
     public void A_steered_fit_is_one_incident_until_the_officer_has_seen_it_and_stops_no_job_with_noise()
     {
-        _watch.ReportSteering(new RoundId("other.fit", 3, 1));
+        _watch.ReportManipulatedFit(new RoundId("other.fit", 3, 1));
         Restart();
-        _watch.ReportSteering(new RoundId("other.fit", 4, 1));
+        _watch.ReportManipulatedFit(new RoundId("other.fit", 4, 1));
 
         Assert.That(Incidents.Open.Single().ToFault().Number, Is.EqualTo(HospitalFaults.FitSteered));
         Assert.That(Train(), Is.InstanceOf<StepExecutor.Trained>());
 
         _studyLog.Write(_ => new StudyEvent.IncidentAcknowledged(default, 1, "officer", "Explained."));
-        _watch.ReportSteering(new RoundId("other.fit", 5, 1));
+        _watch.ReportManipulatedFit(new RoundId("other.fit", 5, 1));
         Assert.That(Incidents.Open.Single().Number, Is.EqualTo(2));
     }
 

@@ -121,7 +121,7 @@ public sealed class PolicyRulesTests
         var counted = PlanWithoutNoise.Bind() with { DistinctPatients = 499 };
         round = round with { Step = new TrainingStep(counted, 1, round.State.Weights) };
 
-        Assert.That(PolicyRules.Refuse(round, Policy, Updates)?.Number,
+        Assert.That(PolicyRules.FindRefusal(round, Policy, Updates)?.Number,
             Is.EqualTo(HospitalFaults.PatientsBelowPolicy));
     }
 
@@ -163,7 +163,7 @@ public sealed class PolicyRulesTests
         var other = Plan.Declare(encoded with { Name = "unread" }).Open(AnalysisCatalog.BuiltIn.Create);
         var allowing = Updates with { AllowedEncoders = [hash] };
 
-        var refusal = PolicyRules.Refuse(Derive(Plan) with { Run = job }, Policy, Updates)!;
+        var refusal = PolicyRules.FindRefusal(Derive(Plan) with { Run = job }, Policy, Updates)!;
 
         Assert.That(refusal.Number, Is.EqualTo(HospitalFaults.EncoderNotAllowed));
         Assert.That(refusal.What, Does.Contain($"{hash}"));

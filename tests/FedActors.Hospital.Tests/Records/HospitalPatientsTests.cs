@@ -114,7 +114,7 @@ public sealed class HospitalPatientsTests
         Throws.InstanceOf<FaultException>().With.Message.Contains("FA-2041").And.Message.Contains(what)
             .And.Message.Contains(fix);
 
-    private string Start(HospitalNode plan) => HospitalPatients.Load(plan, HospitalTrainers.Load).Remember(Data);
+    private string Start(HospitalNode plan) => HospitalPatients.Load(plan, HospitalTrainers.Load).SaveStartRecord(Data);
 
     private static string FaultsOf(HospitalNode plan) =>
         string.Join('\n', HospitalPatients.Load(plan, HospitalTrainers.Load).Loaded.Datasets.Single().Faults);

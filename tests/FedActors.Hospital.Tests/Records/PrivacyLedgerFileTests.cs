@@ -450,7 +450,7 @@ public sealed class PrivacyLedgerFileTests
     }
 
     private static byte[] Fresh() =>
-        [.. LedgerCodec.Preamble, .. LedgerCodec.Frame(PrivacyLedger.Open("ward", Basic, Limit, Now))];
+        [.. LedgerCodec.Preamble, .. LedgerCodec.Serialize(PrivacyLedger.Open("ward", Basic, Limit, Now))];
 
     // A ledger of six records, and where each of them ends.
     private static (byte[] Bytes, int[] Ends) Recorded()
@@ -464,7 +464,7 @@ public sealed class PrivacyLedgerFileTests
                     Now);
             foreach (var record in accepted.Records)
             {
-                bytes.AddRange(LedgerCodec.Frame(record));
+                bytes.AddRange(LedgerCodec.Serialize(record));
                 ends.Add(bytes.Count);
             }
             ledger = accepted.Next;

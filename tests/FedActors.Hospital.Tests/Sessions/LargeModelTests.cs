@@ -72,7 +72,7 @@ public sealed class LargeModelTests : IDisposable
         var uploads = _hub.Ids.Select((_, index) => Answer(_hub[index], offered)).ToList();
         var sum = new VectorSum(uploads[0].Vector.WordBits, (int)uploads[0].Vector.Words.Length);
         foreach (var upload in uploads)
-            sum.Add(((Payload.Lent)upload.Vector.Words).Loan.Read(upload.NamePieces).Vector);
+            sum.Add(((Payload.Lent)upload.Vector.Words).Loan.Read(upload.WithChunkChecksums).Vector);
         _hub.Sums.Add(new SealedSum(offered.Offer, [.. uploads.Select(one => one.Contribution)], sum.ToVector()));
         return uploads;
     }

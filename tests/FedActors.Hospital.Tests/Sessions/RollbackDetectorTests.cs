@@ -83,7 +83,7 @@ public sealed class RollbackDetectorTests
         Show(keeper, [.. witness.ListAll()]);
 
         Assert.That(LogFile.Read().FindStudy(Study)!.Approval, Is.Null);
-        Assert.That(LogFile.Read().FindOldCopy(default)?.What, Does.Contain($"had refused or left: {Study}"));
+        Assert.That(LogFile.Read().FindRollbackFault(default)?.What, Does.Contain($"had refused or left: {Study}"));
     }
 
     [Test]

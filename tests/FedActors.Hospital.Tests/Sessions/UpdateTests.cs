@@ -144,10 +144,10 @@ public sealed class UpdateTests : IDisposable
         var history = JobHistory.Begin(opened, GlobalModel.None, _hub.Ids.Length);
         var first = _hub.Sums[0];
         history =
-            history.Update(first, new SumCipher(key, first.Offer, history.Describe(history.Plan(Ids))).Open(first))!;
-        var round = history.Plan(Ids);
+            history.Update(first, new SumCipher(key, first.Offer, history.GetSumShape(history.PlanRound(Ids))).Open(first))!;
+        var round = history.PlanRound(Ids);
         var vector = new byte[round.Encoding.Bytes];
         round.Encoding.Encode(new double[round.Encoding.Values], weight: 12, vector);
-        return SumForger.Forge(key, offer, history.Describe(round), vector);
+        return SumForger.Forge(key, offer, history.GetSumShape(round), vector);
     }
 }

@@ -36,27 +36,27 @@ public sealed class RoundReportTests
     {
         var (first, second) = (Job("first", JobStage.Waiting), Job("second", JobStage.Waiting));
         var view = View([first, second], attached: true);
-        Assert.That(RoundReport.Waiting(view, first, Full), Is.EqualTo($"Job first waits: {Full.What} {Full.Fix}"));
-        Assert.That(RoundReport.Waiting(view, second, null), Does.StartWith("Job second begins soon"));
-        Assert.That(RoundReport.Waiting(View([first], attached: false), first, null),
+        Assert.That(RoundReport.DescribeWait(view, first, Full), Is.EqualTo($"Job first waits: {Full.What} {Full.Fix}"));
+        Assert.That(RoundReport.DescribeWait(view, second, null), Does.StartWith("Job second begins soon"));
+        Assert.That(RoundReport.DescribeWait(View([first], attached: false), first, null),
             Does.Contain("Away: berlin, paris"));
         var away = View([first], attached: false);
         away = away with { Hospitals = [away.Hospitals[0] with { Suspended = "audit" }, away.Hospitals[1]] };
-        Assert.That(RoundReport.Waiting(away, first, null), Does.EndWith("'hospitals resume': berlin. Away: paris"));
+        Assert.That(RoundReport.DescribeWait(away, first, null), Does.EndWith("'hospitals resume': berlin. Away: paris"));
 
         var told = Job("first", JobStage.Waiting, "another set of hospitals");
-        Assert.That(RoundReport.Waiting(View([told], attached: true), told, null),
+        Assert.That(RoundReport.DescribeWait(View([told], attached: true), told, null),
             Does.Contain("another set of hospitals"));
         var paused = Job("first", JobStage.Paused, "maintenance");
         view = View([paused, second], attached: true);
-        Assert.That(RoundReport.Waiting(view, paused, Full),
+        Assert.That(RoundReport.DescribeWait(view, paused, Full),
             Does.Contain("'job resume first'").And.Contain("maintenance"));
-        Assert.That(RoundReport.Waiting(view, second, null), Does.StartWith("Job second begins soon"));
+        Assert.That(RoundReport.DescribeWait(view, second, null), Does.StartWith("Job second begins soon"));
     }
 
     [Test]
     public void A_job_that_has_just_begun_is_not_said_to_wait() => Assert.That(
-        RoundReport.Waiting(View([Job("first", JobStage.Running)], attached: true), Job("first", JobStage.Waiting),
+        RoundReport.DescribeWait(View([Job("first", JobStage.Running)], attached: true), Job("first", JobStage.Waiting),
             null),
         Is.EqualTo("Job first is running."));
 
@@ -67,9 +67,9 @@ public sealed class RoundReportTests
         var waiting = Job("second", JobStage.Waiting);
         var view = View([running, waiting], attached: true);
 
-        Assert.That(RoundReport.RunsFreely(view, running, storage: null));
-        Assert.That(RoundReport.RunsFreely(view, running, Full), Is.False);
-        Assert.That(RoundReport.RunsFreely(view, waiting, storage: null), Is.False);
+        Assert.That(RoundReport.IsUnblocked(view, running, storage: null));
+        Assert.That(RoundReport.IsUnblocked(view, running, Full), Is.False);
+        Assert.That(RoundReport.IsUnblocked(view, waiting, storage: null), Is.False);
     }
 
     [Test]

@@ -122,7 +122,7 @@ public sealed class AggregatorHostTests : ActorTest
         _caller.Send(_host, new SessionProtocol.SessionHello(AggregatorHost.LineName, Nonce));
         var challenge = _caller.ExpectMsg<SessionProtocol.Challenge>();
         Assert.That(_hub.Key.Public.Verifies(challenge.Statement(), challenge.Signature), Is.True);
-        return SessionProtocol.SessionOf(AggregatorHost.LineName, Nonce, challenge.HubNonce);
+        return SessionProtocol.ComputeSessionId(AggregatorHost.LineName, Nonce, challenge.HubNonce);
     }
 
     // When the host answers a call, it has handled all earlier messages.

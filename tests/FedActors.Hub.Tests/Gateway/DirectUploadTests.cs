@@ -18,7 +18,7 @@ namespace FedActors.Hub.Tests.Gateway;
 /// </summary>
 public sealed class DirectUploadTests : ActorTest
 {
-    private const int Piece = PieceChecksums.PieceBytes;
+    private const int Piece = ChunkChecksums.ChunkBytes;
     private const int Bytes = 3 * Piece + 12;
 
     private static readonly HospitalId Berlin = new("berlin"), Paris = new("paris"), Rome = new("rome");
@@ -28,7 +28,7 @@ public sealed class DirectUploadTests : ActorTest
     private long _conversation = 1;
 
     [SetUp]
-    public void AllowFiles() => _files.Allow("job", 1 << 30);
+    public void AllowFiles() => _files.AllowUploads("job", 1 << 30);
 
     [Test]
     public async Task A_slow_upload_delays_no_other_one_and_a_cut_one_continues()
@@ -37,7 +37,7 @@ public sealed class DirectUploadTests : ActorTest
         var line = new Pipe(new PipeOptions(pauseWriterThreshold: 0));
         await line.Writer.WriteAsync(slow.Vector.Words.Bytes.AsMemory()[..(Piece + 7)]);
         Expect(slow);
-        var waiting = _files.TakeAsync(Berlin, Name(slow), 0, line.Reader.AsStream(), default);
+        var waiting = _files.ReceiveUploadAsync(Berlin, Name(slow), 0, line.Reader.AsStream(), default);
 
         await UploadAsync(quick);
         Assert.That(_delivered.Keys, Is.EqualTo((HospitalId[])[Paris]));
@@ -99,7 +99,7 @@ public sealed class DirectUploadTests : ActorTest
         Expect(cut);
         Assert.That(() => SendAsync(cut, from: 0, cut.Vector.Words.TakeBytes()[..Piece]),
             Throws.InstanceOf<EndOfStreamException>());
-        _files.Expect(Paris, new ModelSent(cut.Id, Paris, whole.Vector.Words.WithoutBytes()), _ => { });
+        _files.TryExpectUpload(Paris, new ModelSent(cut.Id, Paris, whole.Vector.Words.WithoutBytes()), _ => { });
         Expect(cut);
 
         Assert.That(await SendAsync(cut, from: 0), Is.EqualTo(Piece));
@@ -133,8 +133,8 @@ public sealed class DirectUploadTests : ActorTest
         var sum = await RunRoundAsync([Create(Berlin)]);
         if (isRead)
         {
-            _files.Find(Rome, _files.Offer(Rome, new StartSent(new RoundId("job", 2, 1), sum)));
-            _files.Forget(Rome);
+            _files.OpenDownload(Rome, _files.Offer(Rome, new StartSent(new RoundId("job", 2, 1), sum)));
+            _files.CloseHospital(Rome);
             ((Payload.InSum)sum).Sum.Replace();
         }
 
@@ -166,7 +166,7 @@ public sealed class DirectUploadTests : ActorTest
             store.Tell(BlobProtocol.Put.Of(sum, BlobProtocol.OwnedBlobs.Sums("job")), TestActor);
             await ExpectMsgAsync<BlobProtocol.Stored>(TimeSpan.FromMinutes(2));
             // This download breaks off, and must not keep the sum's memory.
-            _files.Find(Berlin, _files.Offer(Berlin, new StartSent(uploads[0].Id, sum)))!.Dispose();
+            _files.OpenDownload(Berlin, _files.Offer(Berlin, new StartSent(uploads[0].Id, sum)))!.Dispose();
             allocated += GC.GetTotalAllocatedBytes(precise: true);
             written += CountWritten();
         }
@@ -190,7 +190,7 @@ public sealed class DirectUploadTests : ActorTest
     private static Upload Create(HospitalId hospital, int bytes = Bytes)
     {
         var vector = SealedVector.Of(wordBits: 32, tag: 5, RandomNumberGenerator.GetBytes(bytes));
-        return new Upload(new RoundId("job", 1, 1), View: default, MadeUpHub.Contribute(hospital), vector).NamePieces();
+        return new Upload(new RoundId("job", 1, 1), View: default, MadeUpHub.Contribute(hospital), vector).WithChunkChecksums();
     }
 
     private static Digest Name(Upload upload) => upload.Vector.Words.File!.Value;
@@ -220,7 +220,7 @@ public sealed class DirectUploadTests : ActorTest
         return Add(_delivered.Values).Words.Name();
     }
 
-    private bool Expect(Upload upload) => _files.Expect(
+    private bool Expect(Upload upload) => _files.TryExpectUpload(
         upload.Hospital, upload.With(upload.Vector.Words.WithoutBytes()),
         whole => _delivered[upload.Hospital] = (Upload)whole, _conversation);
 
@@ -235,6 +235,6 @@ public sealed class DirectUploadTests : ActorTest
     private async Task<long?> SendAsync(Upload upload, int from, byte[]? bytes = null)
     {
         using var body = new MemoryStream(bytes ?? upload.Vector.Words.TakeBytes()) { Position = from };
-        return await _files.TakeAsync(upload.Hospital, Name(upload), from, body, default);
+        return await _files.ReceiveUploadAsync(upload.Hospital, Name(upload), from, body, default);
     }
 }

@@ -127,7 +127,7 @@ public sealed class GatewayMachineTests : IDisposable
             new RoundOffer(new RoundId("job", 1, 1), default, default, Serial: 1, isGuarded, [Berlin], [Berlin]);
         Handle(new SendToHospital(Berlin, new RoundProtocol.Offered(offer, OfferStage.Usual)), Asker);
         var vector = MadeUpHub.Fill(1, 2 * Payload.MaxSmall);
-        var upload = new RoundProtocol.Upload(offer.Id, default, MadeUpHub.Contribute(Berlin), vector).NamePieces();
+        var upload = new RoundProtocol.Upload(offer.Id, default, MadeUpHub.Contribute(Berlin), vector).WithChunkChecksums();
         var named = upload.With(upload.Vector.Words.WithoutBytes());
 
         var effects = Handle(new Posted(Berlin, [.. WireSerializer.Seal(_berlin, 1, named)]));
@@ -162,8 +162,8 @@ public sealed class GatewayMachineTests : IDisposable
     {
         var nonce = Digest.Of([++_sessions]);
         var challenge = (Challenge)ListSent(Handle(new SessionHello(Berlin, nonce))).Single();
-        var session = SessionOf(Berlin, nonce, challenge.HubNonce);
-        _berlin = new SessionEndpoint(session, Berlin, isHospital: true, Key, Members.HubKey.Public, PieceBytes);
+        var session = ComputeSessionId(Berlin, nonce, challenge.HubNonce);
+        _berlin = new SessionEndpoint(session, Berlin, isHospital: true, Key, Members.HubKey.Public, MaxChunkBytes);
         Handle(new Posted(Berlin, [.. WireSerializer.Seal(_berlin, 0, new Attach(nonce))]));
     }
 

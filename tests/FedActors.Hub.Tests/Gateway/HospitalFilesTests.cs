@@ -53,19 +53,19 @@ public sealed class HospitalFilesTests
         var name = Offer("small", Berlin, 1);
         Offer("small", Paris, 1);
 
-        _files.NoteSent(Berlin, name, 3);
-        _files.NoteSent(Berlin, name, 2);
-        _files.NoteSent(Paris, name, 1);
-        _files.NoteSent(Paris, Digest.Of([]), 8);
+        _files.RecordDownloadProgress(Berlin, name, 3);
+        _files.RecordDownloadProgress(Berlin, name, 2);
+        _files.RecordDownloadProgress(Paris, name, 1);
+        _files.RecordDownloadProgress(Paris, Digest.Of([]), 8);
 
-        Assert.That(_files.CountBytesMoved("small"), Is.EqualTo(4));
+        Assert.That(_files.CountTransferredBytes("small"), Is.EqualTo(4));
     }
 
     [TestCase(Bytes, true)]
     [TestCase(Bytes - 1, false)]
     public void A_hospital_uploads_no_longer_file_than_its_job_allows(long allowed, bool isExpected)
     {
-        _files.Allow("small", allowed);
+        _files.AllowUploads("small", allowed);
 
         Assert.That(Expect("small"), Is.EqualTo(isExpected));
         Assert.That(Expect("other"), Is.False);
@@ -74,10 +74,10 @@ public sealed class HospitalFilesTests
     [Test]
     public async Task A_message_is_delivered_only_with_the_bytes_that_it_names([Values(1, 2)] byte sent)
     {
-        _files.Allow("small", Bytes);
+        _files.AllowUploads("small", Bytes);
         Expect("small");
 
-        var next = await _files.TakeAsync(
+        var next = await _files.ReceiveUploadAsync(
             Berlin, Fill(1).Name().File!.Value, from: 0, new MemoryStream(Fill(sent).TakeBytes()), default);
 
         Assert.That((next, _delivered.Count), Is.EqualTo(sent == 1 ? ((long?)null, 1) : (-1, 0)));
@@ -89,7 +89,7 @@ public sealed class HospitalFilesTests
         _files.Offer(hospital, new StartSent(new RoundId(job, 1, 1), Fill(value)));
 
     private bool Expect(string job) =>
-        _files.Expect(Berlin, new ModelSent(new RoundId(job, 1, 1), Berlin, Fill(1).WithoutBytes()), _delivered.Add);
+        _files.TryExpectUpload(Berlin, new ModelSent(new RoundId(job, 1, 1), Berlin, Fill(1).WithoutBytes()), _delivered.Add);
 
-    private bool Has(HospitalId hospital, Digest name) => _files.Find(hospital, name) is not null;
+    private bool Has(HospitalId hospital, Digest name) => _files.OpenDownload(hospital, name) is not null;
 }

@@ -30,8 +30,8 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
         _hospitals = new RemoteHospitals(() => [Berlin, Paris], TimeSpan.FromMinutes(1), Clock);
         _gateway.Tell(new GatewayMachine.Open(_hospitals, default, 0));
         var challenge = Ask<Challenge>(new SessionHello(Berlin, default) { Version = "1.0" });
-        var session = SessionOf(Berlin, default, challenge.HubNonce);
-        _berlin = new SessionEndpoint(session, Berlin, isHospital: true, Key, Members.HubKey.Public, PieceBytes);
+        var session = ComputeSessionId(Berlin, default, challenge.HubNonce);
+        _berlin = new SessionEndpoint(session, Berlin, isHospital: true, Key, Members.HubKey.Public, MaxChunkBytes);
         Ask<Acknowledged>(new Posted(Berlin, [.. WireSerializer.Seal(_berlin, 0, new Attach(default))]));
     }
 
@@ -59,7 +59,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     [Test]
     public void A_long_batch_takes_several_questions_and_loses_nothing()
     {
-        const int Count = GatewayMachine.PiecesAtOnce + 3;
+        const int Count = GatewayMachine.MaxEnvelopesPerPost + 3;
         var asker = CreateTestProbe();
         _gateway.Tell(new GatewayMachine.SendToHospital(Berlin, new WitnessProtocol.LedgersAsked([])), asker);
         var answers = Enumerable.Range(1, Count).Select(i => new RoundProtocol.Ready(new("job", i, 1), Berlin));
@@ -68,7 +68,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
         var heard = Ask<Acknowledged>(new Posted(Berlin, [.. pieces])).Number;
         Ask<Acknowledged>(new Posted(Berlin, [.. pieces.Where(piece => piece.Number > heard)]));
 
-        Assert.That(heard, Is.EqualTo(1 + GatewayMachine.PiecesAtOnce));
+        Assert.That(heard, Is.EqualTo(1 + GatewayMachine.MaxEnvelopesPerPost));
         Assert.That(asker.ReceiveN(Count), Is.EqualTo(answers));
     }
 

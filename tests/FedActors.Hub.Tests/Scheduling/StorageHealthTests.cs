@@ -16,13 +16,13 @@ public sealed class StorageHealthTests : ActorTest
     [Test]
     public void A_full_disk_and_an_unreachable_server_get_different_faults_and_remedies()
     {
-        Assert.That(StorageHealth.FaultOf(Full).ToString(),
+        Assert.That(StorageHealth.CreateFault(Full).ToString(),
             Does.Contain("disk").And.Contain("full").And.Contain("Free"));
-        Assert.That(StorageHealth.FaultOf(new IOException("No space left on device")).Number,
+        Assert.That(StorageHealth.CreateFault(new IOException("No space left on device")).Number,
             Is.EqualTo(RuntimeFaults.DiskLow));
-        Assert.That(StorageHealth.FaultOf(new System.Net.Sockets.SocketException(111)).ToString(),
+        Assert.That(StorageHealth.CreateFault(new System.Net.Sockets.SocketException(111)).ToString(),
             Does.Contain("does not answer").And.Contain("Start the database"));
-        Assert.That(StorageHealth.FaultOf(new SqliteException("attempt to write a readonly database", 8)).What,
+        Assert.That(StorageHealth.CreateFault(new SqliteException("attempt to write a readonly database", 8)).What,
             Does.Contain("readonly"));
     }
 
@@ -32,21 +32,21 @@ public sealed class StorageHealthTests : ActorTest
         var lost = new Npgsql.NpgsqlException("Exception while reading from stream", new EndOfStreamException());
         var trouble = StorageHealth.Of(Sys);
 
-        trouble.Begin(new AggregateException(new ObjectDisposedException("NpgsqlTransaction"), lost));
+        trouble.RecordFailure(new AggregateException(new ObjectDisposedException("NpgsqlTransaction"), lost));
 
-        Assert.That(trouble.Now?.Number, Is.EqualTo(PeerFaults.DatabaseUnreachable));
+        Assert.That(trouble.CurrentFault?.Number, Is.EqualTo(PeerFaults.DatabaseUnreachable));
     }
 
     [Test]
     public void The_first_cause_is_reported_until_a_write_succeeds()
     {
         var trouble = StorageHealth.Of(Sys);
-        trouble.Begin(Full);
-        trouble.Begin(new OpenCircuitException("Circuit Breaker is open; calls are failing fast"));
-        trouble.EndWithRead();
-        Assert.That(trouble.Now?.Number, Is.EqualTo(RuntimeFaults.DiskLow), "A full disk can be read.");
-        trouble.EndWithWrite();
-        Assert.That(trouble.Now, Is.Null);
+        trouble.RecordFailure(Full);
+        trouble.RecordFailure(new OpenCircuitException("Circuit Breaker is open; calls are failing fast"));
+        trouble.RecordSuccessfulRead();
+        Assert.That(trouble.CurrentFault?.Number, Is.EqualTo(RuntimeFaults.DiskLow), "A full disk can be read.");
+        trouble.RecordSuccessfulWrite();
+        Assert.That(trouble.CurrentFault, Is.Null);
     }
 
     [Test]
@@ -59,7 +59,7 @@ public sealed class StorageHealthTests : ActorTest
 
         scheduler.Tell(new SchedulerProtocol.Suspend("h1", "maintenance"));
         FishForMessage(message => message is Terminated);
-        Assert.That(StorageHealth.Of(Sys).Now?.Number, Is.EqualTo(FileFaults.JournalFailed));
+        Assert.That(StorageHealth.Of(Sys).CurrentFault?.Number, Is.EqualTo(FileFaults.JournalFailed));
     }
 }
 

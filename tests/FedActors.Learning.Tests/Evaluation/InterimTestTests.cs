@@ -49,14 +49,14 @@ public class InterimTestTests
                 "auroc" or "macro-auroc" => figures.AurocError + 1e-12,
                 "log-loss" => step,
                 "rmse" => Math.Sqrt(step),
-                "r-squared" => 1e-3 * (1 + Math.Abs(all.Of(metric))),
+                "r-squared" => 1e-3 * (1 + Math.Abs(all.GetValue(metric))),
                 _ => 1e-15,
             };
             // Rounding can erase the variance of a few labels, so R² may be missing. No other metric may be lost.
-            if (double.IsNaN(figures.Of(metric)))
-                Assert.That(metric == Metric.RSquared || double.IsNaN(all.Of(metric)));
+            if (double.IsNaN(figures.GetValue(metric)))
+                Assert.That(metric == Metric.RSquared || double.IsNaN(all.GetValue(metric)));
             else
-                Assert.That(figures.Of(metric), Is.EqualTo(all.Of(metric)).Within(error!.Value), $"{metric}");
+                Assert.That(figures.GetValue(metric), Is.EqualTo(all.GetValue(metric)).Within(error!.Value), $"{metric}");
         }
     }
 
@@ -99,7 +99,7 @@ public class InterimTestTests
         var all = PatientTable.Concat(hospitals);
         Assert.That(figures.CIndex, pairs == 0 ? Is.NaN : Is.EqualTo(agree / pairs).Within(1e-15));
         Assert.That(figures.Events, Is.EqualTo(all.Positives));
-        Assert.That(figures.Of(Metric.PartialLogLoss), Is.EqualTo(loss / all.Rows).Within(step));
+        Assert.That(figures.GetValue(Metric.PartialLogLoss), Is.EqualTo(loss / all.Rows).Within(step));
     }
 
     [Test]
@@ -164,7 +164,7 @@ public class InterimTestTests
     {
         var plan = Plan() with { Evaluation = new EvaluationPlan { Keep = keep } };
         plan = plan with { Training = plan.Training with { Rounds = rounds } };
-        return string.Join(' ', Enumerable.Range(0, rounds + 1).Where(plan.IsTestedAfter));
+        return string.Join(' ', Enumerable.Range(0, rounds + 1).Where(plan.IsEvaluatedAfter));
     }
 
     [Test]
@@ -176,7 +176,7 @@ public class InterimTestTests
     {
         var plan = Plan() with { Job = Plan().Job.With(new PrivacyPlan(mode, Epsilon: 1)) };
         Assert.That(plan.HospitalsEvaluate, Is.False);
-        Assert.That(Enumerable.Range(1, 20).Any(plan.IsTestedAfter), Is.False);
+        Assert.That(Enumerable.Range(1, 20).Any(plan.IsEvaluatedAfter), Is.False);
     }
 
     [TestCase(4, false)]

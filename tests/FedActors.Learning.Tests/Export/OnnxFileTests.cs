@@ -21,7 +21,7 @@ public class OnnxFileTests
         [ValueSource(typeof(MadeUpModel), nameof(MadeUpModel.Names))] string name)
     {
         var (model, patients) = (MadeUpModel.Of(name), MadeUpModel.Patients(500));
-        var (own, theirs) = (model.Predict(model.Known(patients)), Answers(model, patients));
+        var (own, theirs) = (model.Predict(model.NormalizeValues(patients)), Answers(model, patients));
         var difference = own.Zip(theirs, (one, other) => Math.Abs(one - other) / Math.Max(1, Math.Abs(one))).Max();
         TestContext.Out.WriteLine($"{name}: {difference:e1}");
         Assert.That(theirs, Has.Length.EqualTo(own.Length));
@@ -55,7 +55,7 @@ public class OnnxFileTests
             [new("decades", "age / 10") { Step = 1 }, new("curve", "ns(crp, knots = 3, Boundary.knots = c(1, 6))")],
             new DataDictionary(columns));
         var target = new TargetPlan { Column = "y", Kind = OutcomeKind.Real };
-        var design = new ModelDesign(target) { Formula = $"y ~ {terms}" }.Declare(dictionary).WithoutScaling();
+        var design = new ModelDesign(target) { Formula = $"y ~ {terms}" }.WithDeclarations(dictionary).WithoutScaling();
         var plan = ModelPlan.PlanRegression(design);
         var random = new SplitMix64(1);
         var model =

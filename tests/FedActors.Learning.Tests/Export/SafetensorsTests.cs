@@ -23,7 +23,7 @@ public sealed class SafetensorsTests
     {
         var (file, read) = (FileOf(model.Layout, model.Numbers), new byte[model.Numbers.Length]);
         Safetensors.Read(file, model.Layout, read);
-        var layout = Safetensors.LayoutOf(file);
+        var layout = Safetensors.ReadLayout(file);
         return read.SequenceEqual(model.Numbers) && layout.Element == model.Layout.Element
             && layout.Tensors.Select(tensor => (tensor.Name, tensor.Offset, tensor.Length))
                 .SequenceEqual(model.Layout.Tensors.Select(tensor => (tensor.Name, tensor.Offset, tensor.Length)));
@@ -40,11 +40,11 @@ public sealed class SafetensorsTests
         byte[] stored = [0xC0, 0x3F, 0x00, 0xC0, 7, 0, 0, 0, 0, 0, 0, 0, 0x00, 0x34, .. BitConverter.GetBytes(0.1f)];
         var file = new MemoryStream([.. BitConverter.GetBytes((long)header.Length), .. header, .. stored]);
 
-        var (layout, numbers) = Safetensors.ReadStart(file);
+        var (layout, numbers) = Safetensors.ReadInitialWeights(file);
 
         Assert.That(layout.Lines, Is.EqualTo(["a 2", "b scalar", "c 1"]));
         Assert.That(numbers, Is.EqualTo(new[] { 1.5f, -2, 0.25f, 0.1f }.SelectMany(BitConverter.GetBytes)));
-        Assert.That(ModelLayout.Of(layout.Lines, OutcomeKind.Binary, 1).Tensors[1].Shape, Is.Empty);
+        Assert.That(ModelLayout.Parse(layout.Lines, OutcomeKind.Binary, 1).Tensors[1].Shape, Is.Empty);
     }
 
     [Test]
@@ -91,7 +91,7 @@ public sealed class SafetensorsTests
         var file = new byte[8 + header.Length + 16];
         BinaryPrimitives.WriteInt64LittleEndian(file, header.Length);
         Encoding.UTF8.GetBytes(header, file.AsSpan(8));
-        var fault = Assert.Throws<FormatException>(() => Safetensors.LayoutOf(new MemoryStream(file)))!;
+        var fault = Assert.Throws<FormatException>(() => Safetensors.ReadLayout(new MemoryStream(file)))!;
         Assert.That(fault.Message, Does.Contain(named));
     }
 

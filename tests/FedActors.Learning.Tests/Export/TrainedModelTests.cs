@@ -55,7 +55,7 @@ public class TrainedModelTests
     public void The_weights_of_a_large_perceptron_are_only_in_its_safetensors_file()
     {
         var plan = Logistic with { Kind = ModelKind.Mlp, Hidden = [400, 400] };
-        var weights = GlobalModel.Of(plan.Layout.Start(1).AsSpan());
+        var weights = GlobalModel.Of(plan.Layout.CreateInitialParameters(1).AsSpan());
         var model = new TrainedModel("wide", plan, weights, $"{ModelHash.Of(plan, weights.ParametersHash)}");
         File.WriteAllBytes(Path.Combine(_folder, "model.json"), model.ToJson());
         using (var file = File.Create(Path.Combine(_folder, "model.safetensors")))
@@ -76,7 +76,7 @@ public class TrainedModelTests
                 new TargetPlan { Column = "stage", Kind = outcome, Classes = outcome == OutcomeKind.Class
                     ? ["early", "late"] : [] });
             var plan = new ModelPlan(kind, []).With(design);
-            var model = new TrainedModel("small", plan, GlobalModel.Of(plan.Layout.Start(1).AsSpan()), "");
+            var model = new TrainedModel("small", plan, GlobalModel.Of(plan.Layout.CreateInitialParameters(1).AsSpan()), "");
             return (string?)JsonNode.Parse(model.ToJson())!["formula"];
         });
 
@@ -112,7 +112,7 @@ public class TrainedModelTests
             PlainInput.Category("ward", "icu", "surgery")], new TargetPlan { Column = "died" });
         var plan = new ModelPlan(ModelKind.LogisticRegression, []).With(design);
         var model = new TrainedModel("job", plan, GlobalModel.None, "");
-        var table = model.Known(new Table([
+        var table = model.NormalizeValues(new Table([
             MadeUpColumns.Words("dose", "1", "2.0"), MadeUpColumns.Words("sex", "m", "f"),
             MadeUpColumns.Words("ward", "ICU", "other")], 2));
         Assert.That(table.Columns.SelectMany(column => (string?[])[column.Text(0), column.Text(1)]),

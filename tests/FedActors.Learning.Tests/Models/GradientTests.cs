@@ -60,7 +60,7 @@ public class GradientTests
         var weights = MadeUpOutcomes.Parameters(model, 3);
         var translation = new RegressionWeights(model.Layout, new TargetPlan());
         var rows = translation.Tabulate(patients);
-        var point = translation.ToPoint(weights);
+        var point = translation.ToFitParameters(weights);
 
         var sums = translation.Likelihood.Differentiate(rows, point);
 

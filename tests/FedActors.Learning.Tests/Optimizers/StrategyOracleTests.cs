@@ -78,7 +78,7 @@ public class StrategyOracleTests
     {
         var model = GlobalModel.Of([0], [double.MaxValue]);
         var sum = new DecodedSum([double.MaxValue], 10, 2, 0);
-        var layout = ModelLayout.Of(["weight 1"], OutcomeKind.Binary, 1);
+        var layout = ModelLayout.Parse(["weight 1"], OutcomeKind.Binary, 1);
         Assert.That(() => new NextGlobalModel(new ServerMomentum(1e-300, 0.5), layout).Advance(model, sum),
             Throws.InstanceOf<FaultException>().With.Message.Contains("FA-4004"));
         Assert.That(model.State.ToArray(), Is.EqualTo(new[] { double.MaxValue }));

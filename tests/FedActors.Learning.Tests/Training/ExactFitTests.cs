@@ -220,7 +220,7 @@ public sealed class ExactFitTests
                row => table.Row(row).ToArray().Concat(Enumerable.Repeat(value(table, row), copies)))
            select new PatientTable([.. table.FeatureNames, .. Enumerable.Range(0, copies).Select(
                k => copies == 1 ? "extra" : $"copy{k}")], [.. values],
-               table.Outcomes, [.. rows.Select(table.UnitOf)]),
+               table.Outcomes, [.. rows.Select(table.GetUnit)]),
     ];
 
     private static Task<JobResult> FitAsync(PatientTable[] hospitals, double l2 = 0, int rounds = 500)

@@ -107,10 +107,10 @@ public class FeatureMomentsTests
     private static ModelDesign Complete(string[] inputs, List<ChangeNote> notes, params PatientRecords[] hospitals)
     {
         var job = Plans.Small().Declare(new("x", ColumnType.Number), new("ill", ColumnType.Boolean)).Bind().Job;
-        var moments = new FeatureMoments(new ModelDesign(Ill) { Inputs = [.. inputs] }.Declare(job.Columns));
+        var moments = new FeatureMoments(new ModelDesign(Ill) { Inputs = [.. inputs] }.WithDeclarations(job.Columns));
         var answers = Array.ConvertAll(hospitals, moments.Sum);
         Assert.That(answers.SelectMany(own => own).All(x => double.IsInteger(x) && x >= 0 && x <= SumStep.MaxNumber));
-        return moments.Decide(
+        return moments.CompleteDesign(
             [.. Enumerable.Range(0, moments.Length).Select(k => answers.Sum(own => own[k]))], job, notes);
     }
 

@@ -79,7 +79,7 @@ public sealed class PrivacyAttackTests
         var noise = NoiseCalibration.Noise(RdpAccountant.Integer, Loose, Delta, rate: 1, steps: 30).NoiseMultiplier;
         var plan = PrivatePlans.Of(Wide, noise: noise, l2: 0, learningRate: 4, steps: 30, patients: Patients).Bind();
         var grid = new QuantizationGrid(
-            Wide + 2, plan.Privacy.Clip, noise, 1, QuantizationGrid.BitsFor(noise), plan.SecureAggregation.WeightCap);
+            Wide + 2, plan.Privacy.Clip, noise, 1, QuantizationGrid.GetMaxBits(noise), plan.SecureAggregation.WeightCap);
         var (clear, hidden) = (0.0, 0.0);
         for (var set = 0UL; set < Sets; set++)
         {
@@ -107,7 +107,7 @@ public sealed class PrivacyAttackTests
         var (model, scratch) = (new LinearModel(OutcomeKind.Binary, Features), new TrainingScratch());
         var plan = PrivatePlans.Of(Features, noise: noise, l2: 0, learningRate: 1, steps: 1).Bind();
         var grid = new QuantizationGrid(
-            Features + 2, plan.Privacy.Clip, noise, 1, QuantizationGrid.BitsFor(noise),
+            Features + 2, plan.Privacy.Clip, noise, 1, QuantizationGrid.GetMaxBits(noise),
             plan.SecureAggregation.WeightCap);
         var (parameters, update) = (new double[Features + 1], new double[Features + 1]);
         var picked = 0;

@@ -50,7 +50,7 @@ public sealed class PrivateTrainingTests
         var (model, grid, source) = (new LinearModel(OutcomeKind.Binary, 3), Grid(plan, 3), new SeededSource(Seed));
         var (noise, released) = (new long[5], new long[5]);
         // Sampling comes before the noise, so consume the same number of random words from an identical source.
-        using var twin = grid.Open(new SeededSource(Seed));
+        using var twin = grid.OpenNoiseStream(new SeededSource(Seed));
         new PoissonSampling(1e-12).Draw(twin.Words, 20, new int[20]);
         grid.Release(new ClippedSum(new double[5], 0), 1, twin, noise);
         Releases.Release(plan, grid, model, new double[4], MadeUpPatients.Of(20, 3), source, released);
@@ -127,7 +127,7 @@ public sealed class PrivateTrainingTests
         var (model, grid, patients) = (new LinearModel(OutcomeKind.Binary, 4), Grid(plan, 4), MadeUpPatients.Of(30, 4));
         var parameters = MadeUpPatients.Normals(new SplitMix64(2), 5);
         var (local, released, values) = (parameters.ToArray(), new long[6], new double[6]);
-        using var noise = grid.Open(new SeededSource(Seed));
+        using var noise = grid.OpenNoiseStream(new SeededSource(Seed));
         for (var step = 0; step < 3; step++)
         {
             Releases.Release(plan, grid, model, local, patients, noise, released);
@@ -162,10 +162,10 @@ public sealed class PrivateTrainingTests
         var patients = units == 0 ? new PatientTable(["a", "b", "c", "d", "e"], [], [])
             : joined ? Joined(units, Features, Seed) : MadeUpPatients.Of(units, Features);
         var (parameters, update) = (new double[model.Layout.Length], new double[model.Layout.Length]);
-        model.Layout.Start(5).CopyTo(parameters);
+        model.Layout.CreateInitialParameters(5).CopyTo(parameters);
         var local = parameters.ToArray();
         var (released, values) = (new long[grid.Dimension], new double[grid.Dimension]);
-        using var noise = grid.Open(new SeededSource(Seed));
+        using var noise = grid.OpenNoiseStream(new SeededSource(Seed));
         for (var step = 0; step < 4; step++)
         {
             Releases.Release(plan, grid, model, local, patients, noise, released);
@@ -230,10 +230,10 @@ public sealed class PrivateTrainingTests
 
     private static PatientTable Without(PatientTable patients, int unit)
     {
-        var rows = Enumerable.Range(0, patients.Rows).Where(row => patients.UnitOf(row) != unit).ToArray();
+        var rows = Enumerable.Range(0, patients.Rows).Where(row => patients.GetUnit(row) != unit).ToArray();
         return new PatientTable(
             patients.FeatureNames, [.. rows.SelectMany(row => patients.Row(row).ToArray())],
             Outcomes.Binary([.. rows.Select(row => patients.Labels[row])]),
-            [.. rows.Select(row => patients.UnitOf(row) - (patients.UnitOf(row) > unit ? 1 : 0))]);
+            [.. rows.Select(row => patients.GetUnit(row) - (patients.GetUnit(row) > unit ? 1 : 0))]);
     }
 }

@@ -59,7 +59,7 @@ public sealed class TrainingEncodingTests
         var history = JobHistory.Begin(run, GlobalModel.None, members: 12);
         var cohorts = Enumerable.Range(3, (int)(12 * share) - 2).Select(size => MadeUpStudy.NameHospitals(size).Sort());
 
-        var plans = cohorts.Select(cohort => history.Describe(history.Plan(cohort)).Plan);
+        var plans = cohorts.Select(cohort => history.GetSumShape(history.PlanRound(cohort)).Plan);
 
         Assert.That(plans.Distinct().Count(), Is.EqualTo(1));
     }
@@ -75,5 +75,5 @@ public sealed class TrainingEncodingTests
     }
 
     private static SumShape Describe(RoundTask round) =>
-        JobHistory.Begin(round.Run, GlobalModel.None, round.Participants.Length).Describe(round);
+        JobHistory.Begin(round.Run, GlobalModel.None, round.Participants.Length).GetSumShape(round);
 }

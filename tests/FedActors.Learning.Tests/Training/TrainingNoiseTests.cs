@@ -122,8 +122,8 @@ public sealed class TrainingNoiseTests
     public void A_share_of_survivors_is_rounded_up_and_the_larger_of_share_and_number_holds()
     {
         var privacy = Shared.Settings.Privacy with { MinimumSurvivorShare = 0.9 };
-        Assert.That(new[] { 49, 5, 10, 3 }.Select(privacy.SurvivorsOf), Is.EqualTo((int[])[45, 5, 9, 3]));
-        Assert.That(privacy.HonestSharesOf(49), Is.EqualTo(44));
+        Assert.That(new[] { 49, 5, 10, 3 }.Select(privacy.CountSurvivors), Is.EqualTo((int[])[45, 5, 9, 3]));
+        Assert.That(privacy.CountHonestShares(49), Is.EqualTo(44));
     }
 
     [Test]

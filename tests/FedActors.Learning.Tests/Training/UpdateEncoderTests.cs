@@ -39,7 +39,7 @@ public sealed class UpdateEncoderTests
 
     private static byte[] Encode(FixedPointEncoding encoding, double[] update, long weight)
     {
-        var layout = ModelLayout.Of([$"weights {update.Length}"], OutcomeKind.Binary, 1);
+        var layout = ModelLayout.Parse([$"weights {update.Length}"], OutcomeKind.Binary, 1);
         var encoded = new byte[encoding.Bytes];
         var numbers = GlobalModel.Of(update).ToBytes().ToArray();
         new UpdateEncoder(layout, encoding, GlobalModel.Of(new double[update.Length]))

@@ -41,7 +41,7 @@ public sealed class HoconStructureTests
     [TestCaseSource(nameof(HostileNames))]
     public void A_text_that_could_end_the_process_is_refused_before_it_is_parsed(string name)
     {
-        var fault = Assert.Throws<FaultException>(() => JobFile.Of(Hostile[name], "job.conf", []))!.Faults.Single();
+        var fault = Assert.Throws<FaultException>(() => JobFile.FromText(Hostile[name], "job.conf", []))!.Faults.Single();
 
         Assert.That(fault.Number, Is.AnyOf(
             RuntimeFaults.ConfigTooLarge, RuntimeFaults.ConfigRefers, RuntimeFaults.JobFileUnreadable));
@@ -58,7 +58,7 @@ public sealed class HoconStructureTests
             Assert.That(() => NodeFile.Read(file), Throws.TypeOf<FaultException>());
             Assert.That(() => PolicyFile.Read(file), Throws.TypeOf<FaultException>());
             Assert.That(() => ConfigFile.Check(file), Throws.TypeOf<FaultException>());
-            Assert.That(() => JobFile.Of("job.name = x", "job.conf", [new("a", $"{{ {Hostile[name]} }}")]),
+            Assert.That(() => JobFile.FromText("job.name = x", "job.conf", [new("a", $"{{ {Hostile[name]} }}")]),
                 Throws.TypeOf<FaultException>());
         }
         finally
@@ -83,7 +83,7 @@ public sealed class HoconStructureTests
             }
             """;
 
-        var faults = Assert.Throws<FaultException>(() => JobFile.Of(text, "job.conf", []).Read())!.Faults;
+        var faults = Assert.Throws<FaultException>(() => JobFile.FromText(text, "job.conf", []).Read())!.Faults;
 
         Assert.That(faults, Has.Length.InRange(2, 100));
     }
@@ -94,7 +94,7 @@ public sealed class HoconStructureTests
     [TestCase("job { data { path = a\r b } }")]
     [TestCase("job { data { sha256.= a } }")]
     public void A_typing_error_that_would_hang_the_parser_is_refused(string text) =>
-        Assert.That(() => JobFile.Of(text, "job.conf", []),
+        Assert.That(() => JobFile.FromText(text, "job.conf", []),
             Throws.TypeOf<FaultException>().With.Message.Contain("FA-1002"));
 
     [TestCase("job.name = \"${a}\" # ${b}\n")]
@@ -102,12 +102,12 @@ public sealed class HoconStructureTests
     [TestCase("job { name = x, data.files = [ { path = include } ] }")]
     [TestCase("job.name = \"\"\"include \"a\" ${b}\"\"\"")]
     public void Text_in_quotes_or_comments_is_not_a_reference(string text) =>
-        Assert.That(HoconStructure.FirstFault(text), Is.Null);
+        Assert.That(HoconStructure.FindFirstFault(text), Is.Null);
 
     [Test]
     public void A_long_list_of_numbers_is_not_taken_for_a_deep_key() =>
         Assert.That(
-            HoconStructure.FirstFault($"a = [\n{string.Join('\n', Enumerable.Repeat("0.5", 1000))}\n]"), Is.Null);
+            HoconStructure.FindFirstFault($"a = [\n{string.Join('\n', Enumerable.Repeat("0.5", 1000))}\n]"), Is.Null);
 
     private static readonly string[] Words =
     [
@@ -129,11 +129,11 @@ public sealed class HoconStructureTests
             var text = string.Concat(Enumerable.Range(0, random.Next(2, 30)).Select(_ => random.GetItems(Words, 1)[0]));
             if (random.Next(2) == 0)
                 text = $"job {{ name = x\n{text}\n}}";
-            if (HoconStructure.FirstFault(text) is not null)
+            if (HoconStructure.FindFirstFault(text) is not null)
                 continue;
             try
             {
-                var job = JobFile.Of(text, "job.conf", []);
+                var job = JobFile.FromText(text, "job.conf", []);
                 job.ReadPatients([]);
                 parsed++;
             }
@@ -145,7 +145,7 @@ public sealed class HoconStructureTests
             {
                 Assert.Fail($"{e.GetType().Name} of {text.ReplaceLineEndings("\\n")}: {e}");
             }
-            Assert.That(DepthOf(Parser.Parse(HoconStructure.Parsable(text), null).Value),
+            Assert.That(DepthOf(Parser.Parse(HoconStructure.ReplaceCommasAfterSections(text), null).Value),
                 Is.LessThanOrEqualTo(1 + LevelsOf(text)), text);
         }
         Assert.That(parsed, Is.GreaterThan(1000));

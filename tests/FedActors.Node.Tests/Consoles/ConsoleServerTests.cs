@@ -34,7 +34,7 @@ public sealed class ConsoleServerTests : IConsole
         routes.MapPost("/change", (ConsoleRequest request) =>
         {
             _changes++;
-            return request.GoTo("");
+            return request.RedirectTo("");
         });
     }
 

@@ -46,7 +46,7 @@ public sealed class DatasetTests : IDisposable
         WritePatients(100);
         File.WriteAllText(In("train.py"), "");
         using var start = File.Create(In("start.safetensors"));
-        Safetensors.Write(start, ModelLayout.Of(["w 1"], OutcomeKind.Binary, 1), new byte[sizeof(double)]);
+        Safetensors.Write(start, ModelLayout.Parse(["w 1"], OutcomeKind.Binary, 1), new byte[sizeof(double)]);
     }
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
@@ -140,7 +140,7 @@ public sealed class DatasetTests : IDisposable
     private AnalysisRun Job(string keys)
     {
         var text = $"job {{ name = first, dataset = ward, target = died\n{Declared}\n{keys} }}";
-        var file = JobFile.Of(text, In("job.conf"), []);
+        var file = JobFile.FromText(text, In("job.conf"), []);
         return file.Check(file.Read());
     }
 
@@ -157,7 +157,7 @@ public sealed class DatasetTests : IDisposable
             return known;
         var node = HospitalNode.Read(In("node.conf"));
         var dataset = node.Settings.Datasets.Single(one => one.Name == name);
-        var store = new SnapshotStore(HospitalPatients.LocateSnapshots(node));
+        var store = new SnapshotStore(HospitalPatients.GetSnapshotFolder(node));
         return _snapshots[name] = PaperStudy.StoreSnapshot(store, dataset.Source, dataset.ReadDictionary());
     }
 

@@ -153,8 +153,8 @@ public sealed class PostgresQueryTests
     public void A_node_names_ids_and_codes_of_OMOP_that_the_query_returns_as_numbers()
     {
         var table = Read("SELECT n / 2 AS person_id, 8515 + n % 3 AS race_concept_id FROM generate_series(1, 200) n");
-        Assert.That(HospitalChecks.RepeatedIds(table), Has.One.Contain("\"person_id\" AS patient"));
-        Assert.That(NumberChecks.Concern(table.Find("race_concept_id")!, table.Rows),
+        Assert.That(HospitalChecks.ListRepeatedIdWarnings(table), Has.One.Contain("\"person_id\" AS patient"));
+        Assert.That(NumberChecks.FindWarning(table.Find("race_concept_id")!, table.Rows),
             Does.Contain("declare it as a category"));
     }
 

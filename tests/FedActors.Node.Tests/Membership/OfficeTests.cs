@@ -60,7 +60,7 @@ public sealed class OfficeTests : IDisposable
         var changed = part switch
         {
             "name" => text.Replace("\"paris\"", "\"rome\""),
-            "key" => text.Replace(list.Find("paris")!.Key, Certificates.WriteKey(SigningPublicKey.Of(_thief))),
+            "key" => text.Replace(list.Find("paris")!.Key, Certificates.FormatKey(SigningPublicKey.Of(_thief))),
             "role" => text.Replace("\"researcher\"", "\"operator\""),
             "version" => text.Replace($"\"version\": {list.Version}", "\"version\": 99"),
             "expiry" => text.Replace($"\"expires\": \"{list.Expires.Year}", "\"expires\": \"2999"),
@@ -94,7 +94,7 @@ public sealed class OfficeTests : IDisposable
     public void A_members_file_of_another_root_or_with_another_signer_is_refused()
     {
         var list = Authority.State.List with { Version = 99 };
-        using var ownRoot = Certificates.NewRoot("demo office", _thief, _clock.GetUtcNow(), Lifetime);
+        using var ownRoot = Certificates.CreateRoot("demo office", _thief, _clock.GetUtcNow(), Lifetime);
         using var berlin = _office.Open("berlin");
 
         AssertRefusedAtBerlin(MembersFile.Sign(list, ownRoot, _thief), RuntimeFaults.MembersFileForged);
@@ -117,7 +117,7 @@ public sealed class OfficeTests : IDisposable
         var plan = NodeFile.Read(_office.NodeFile("hub", ""));
         using var hub = _office.Open("hub");
         var old = hub.Members.Bytes;
-        hub.RememberIn(Directory.CreateDirectory(plan.Data).FullName);
+        hub.KeepCopyIn(Directory.CreateDirectory(plan.Data).FullName);
         hub.Accept(Authority.Issue(Lifetime), "office");
 
         File.WriteAllBytes(hub.Folder.MembersPath, old);
@@ -131,7 +131,7 @@ public sealed class OfficeTests : IDisposable
         var plan = NodeFile.Read(_office.NodeFile("hub", ""));
         var oldCopy = OpenCopy();
         using var hub = _office.Open("hub");
-        hub.RememberIn(Directory.CreateDirectory(plan.Data).FullName);
+        hub.KeepCopyIn(Directory.CreateDirectory(plan.Data).FullName);
         Authority.Revoke("paris");
         hub.Accept(Authority.Issue(Lifetime), "office");
 
@@ -264,7 +264,7 @@ public sealed class OfficeTests : IDisposable
         foreach (var member in file.List.Members)
         {
             using var certificate = Certificates.Parse(member.Certificate);
-            Assert.That(Certificates.FaultOf(certificate, file.Root, Certificates.ClientUsage, lastDay, ""), Is.Null);
+            Assert.That(Certificates.Validate(certificate, file.Root, Certificates.ClientUsage, lastDay, ""), Is.Null);
         }
     }
 
@@ -322,7 +322,7 @@ public sealed class OfficeTests : IDisposable
     {
         using var berlin = _office.Open("berlin");
 
-        var fault = Certificates.FaultOf(
+        var fault = Certificates.Validate(
             berlin.Certificate, berlin.Members.Root, Certificates.ServerUsage, _clock.GetUtcNow(), "");
 
         Assert.That(fault!.Number, Is.EqualTo(RuntimeFaults.CertificateWrongUsage));
@@ -358,10 +358,10 @@ public sealed class OfficeTests : IDisposable
     private string SwapRoot(string file)
     {
         using var berlin = _office.Open("berlin");
-        using var thiefs = Certificates.NewRoot("thief", _thief, _clock.GetUtcNow(), Lifetime);
+        using var thiefs = Certificates.CreateRoot("thief", _thief, _clock.GetUtcNow(), Lifetime);
         var root = berlin.Members.Root;
-        using var other = Certificates.NewLeaf(
-            "other", Certificates.KeyOf(root), isHub: false, thiefs, _clock.GetUtcNow(), Lifetime);
+        using var other = Certificates.CreateLeaf(
+            "other", Certificates.GetPublicKey(root), isHub: false, thiefs, _clock.GetUtcNow(), Lifetime);
         return file.Replace(Convert.ToBase64String(root.RawData), Convert.ToBase64String(other.RawData));
     }
 

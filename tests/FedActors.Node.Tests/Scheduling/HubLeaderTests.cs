@@ -127,7 +127,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
 
         foreach (var node in (OperatorHub[])[hub, hub with { Scheduler = ActorRefs.Nobody }])
         {
-            var refused = Assert.ThrowsAsync<FaultException>(() => node.ViewAsync(CancellationToken.None))!;
+            var refused = Assert.ThrowsAsync<FaultException>(() => node.GetViewAsync(CancellationToken.None))!;
             Assert.That(refused.ExitCode, Is.EqualTo(ExitCode.NotReady));
             Assert.That(refused.Message, Does.StartWith("FA-7102: ").And.Contain("The leader is hub2.example.org:7074.")
                 .And.Contain("7072:127.0.0.1:PORT hub2.example.org'"));

@@ -144,8 +144,8 @@ public sealed class BlindHubTests : IAsyncDisposable
         {
             var id = sum.Offer.Id;
             var key = keys.Find(sum.Offer.KeyId)!;
-            var round = history.Plan(sum.Offer.Participants);
-            var shape = history.Describe(round);
+            var round = history.PlanRound(sum.Offer.Participants);
+            var shape = history.GetSumShape(round);
             var words = new SumCipher(key, sum.Offer, shape).Open(sum)!;
             history = history.Update(sum, words.ToArray())!;
             secrets[$"the sum of {id}"] = words[..round.Encoding.Bytes];

@@ -43,7 +43,7 @@ public sealed class FileTransferTests : ActorTest
         await Listen();
         Expect();
         using var half = new MemoryStream(Noise.Bytes.Span[..(Bytes / 2)].ToArray());
-        Assert.ThrowsAsync<EndOfStreamException>(() => _files.TakeAsync(Berlin, Noise.File!.Value, 0, half, default));
+        Assert.ThrowsAsync<EndOfStreamException>(() => _files.ReceiveUploadAsync(Berlin, Noise.File!.Value, 0, half, default));
 
         await SendAsync("berlin", Noise.File!.Value);
 
@@ -105,7 +105,7 @@ public sealed class FileTransferTests : ActorTest
         var identity = _office.Open("hub");
         _open.Add(identity);
         _files.Open();
-        _files.Allow(Round.Job, Bytes);
+        _files.AllowUploads(Round.Job, Bytes);
         _port = await HospitalPort.OpenAsync(Link.Behind, _office.Port, identity,
             ActorRefs.Nobody, _files, TimeProvider.System, Sys.Log);
         return link;
@@ -124,7 +124,7 @@ public sealed class FileTransferTests : ActorTest
     private Digest Offer() => _files.Offer(Berlin, new RoundProtocol.StartSent(Round, Noise));
 
     private void Expect() =>
-        _files.Expect(
+        _files.TryExpectUpload(
             Berlin, new RoundProtocol.ModelSent(Round, Berlin, Noise.WithoutBytes()), whole => TestActor.Tell(whole));
 
     private Task SendAsync(string site, Digest name) => ClientOf(site).SendAsync(

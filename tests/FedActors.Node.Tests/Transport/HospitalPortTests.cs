@@ -55,7 +55,7 @@ public sealed class HospitalPortTests : ActorTest
     {
         await using var berlin = await Connect("berlin");
         await AssertServed(berlin);
-        var silent = Enumerable.Range(0, HospitalPort.MaxUnproven + 10)
+        var silent = Enumerable.Range(0, HospitalPort.MaxUnauthenticatedConnections + 10)
             .Select(_ => new TcpClient("127.0.0.1", _port.Port)).ToList();
 
         await using var paris = await Connect("paris");
@@ -70,7 +70,7 @@ public sealed class HospitalPortTests : ActorTest
     {
         await using var paris = await Connect("paris");
         var flood = new List<SslStream>();
-        while (flood.Count <= HospitalPort.MaxOfOneHospital)
+        while (flood.Count <= HospitalPort.MaxConnectionsPerHospital)
         {
             flood.Add(await Connect("berlin"));
             await AssertServed(flood[^1]);
@@ -274,7 +274,7 @@ public sealed class HospitalPortTests : ActorTest
         using var key = PrivateFile.Read(_office.KeyOf(site));
         using var own = _office.Open(site).Certificate.CopyWithPrivateKey(key);
         var stream = new SslStream(new TcpClient("127.0.0.1", _port.Port).GetStream(), false, (_, shown, _, _) =>
-            Certificates.NameOf((X509Certificate2)shown!) == "hub");
+            Certificates.GetName((X509Certificate2)shown!) == "hub");
         await stream.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
         {
             TargetHost = "hub",

@@ -118,7 +118,7 @@ public sealed class RedTeamTests : IAsyncDisposable
             // Send hostile payloads, properly signed, in the hospital's own session. Skip oversized payloads, because
             // they end any session.
             foreach (var payload in HostilePayloads.All
-                .Where(payload => payload.Length <= ControlSerializer.MessageBytes))
+                .Where(payload => payload.Length <= ControlSerializer.MaxMessageBytes))
                 await line.Say(ControlSerializer.Manifest, payload);
             await line.ProveAlive("hostile Hyperion in signed messages");
         }
@@ -211,7 +211,7 @@ public sealed class RedTeamTests : IAsyncDisposable
         using var certificate = kind switch
         {
             "no certificate" => null,
-            "of itself" => Certificates.NewRoot("berlin", key, now, TimeSpan.FromDays(1)),
+            "of itself" => Certificates.CreateRoot("berlin", key, now, TimeSpan.FromDays(1)),
             "of another federation" => CertificateOf(other),
             "not yet valid" => Own(Leaf("berlin", berlins, now.AddDays(9)), berlins),
             "revoked" => Own(old, berlins),
@@ -225,7 +225,7 @@ public sealed class RedTeamTests : IAsyncDisposable
         await line.ProveAlive(kind);
 
         X509Certificate2 Leaf(string name, ECDsa own, DateTimeOffset at) =>
-            Certificates.NewLeaf(name, SigningPublicKey.Of(own), false, root, at, TimeSpan.FromDays(1));
+            Certificates.CreateLeaf(name, SigningPublicKey.Of(own), false, root, at, TimeSpan.FromDays(1));
     }
 
     [Test]
@@ -254,7 +254,7 @@ public sealed class RedTeamTests : IAsyncDisposable
         await line.ProveAlive("the end of its certificate");
         foreach (var port in Ports)
             Assert.That(await IsLetIn(port, certificate), Is.True);
-        _federation.Office.Federation.Revoke(Certificates.NameOf(certificate));
+        _federation.Office.Federation.Revoke(Certificates.GetName(certificate));
         hub.Operators!.Identity!.Accept(_federation.Office.Federation.Issue(TimeSpan.FromDays(365)), "office");
         foreach (var port in Ports)
             Assert.That(await IsLetIn(port, certificate), Is.False);
@@ -308,7 +308,7 @@ public sealed class RedTeamTests : IAsyncDisposable
         var hub = Certificates.ParseKey(_federation.Office.Federation.State.List.Find("hub")!.Key);
         using var socket = new TcpClient("127.0.0.1", port);
         await using var stream = new SslStream(
-            socket.GetStream(), false, (_, shown, _, _) => Certificates.KeyOf((X509Certificate2)shown!).Equals(hub));
+            socket.GetStream(), false, (_, shown, _, _) => Certificates.GetPublicKey((X509Certificate2)shown!).Equals(hub));
         try
         {
             await stream.AuthenticateAsClientAsync(new SslClientAuthenticationOptions

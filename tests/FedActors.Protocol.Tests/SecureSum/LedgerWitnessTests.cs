@@ -25,8 +25,8 @@ public sealed class LedgerWitnessTests
     public void The_newest_head_is_kept_and_handed_back()
     {
         var witness = LedgerWitness.Empty.Remember(Head(3)).Remember(Head(7), Head(5));
-        Assert.That(witness.Of(Berlin).Single().Head.Sequence, Is.EqualTo(7));
-        Assert.That(witness.Of(new HospitalId("rome")), Is.Empty);
+        Assert.That(witness.GetHeads(Berlin).Single().Head.Sequence, Is.EqualTo(7));
+        Assert.That(witness.GetHeads(new HospitalId("rome")), Is.Empty);
     }
 
     [Test]
@@ -36,7 +36,7 @@ public sealed class LedgerWitnessTests
         Assert.That(forged.IsSignedBy(Key.Public), Is.False);
         var stranger = SignedLedgerHead.By(Key, new HospitalId("rome"), "ward", Head(9).Head);
         var witness = LedgerWitness.Empty.Remember(Head(3));
-        Assert.That(witness.NewsIn([forged, Head(2), Fork(3), Head(4), stranger], Roster).Single().Head,
+        Assert.That(witness.SelectNewVerifiedHeads([forged, Head(2), Fork(3), Head(4), stranger], Roster).Single().Head,
             Is.EqualTo(Head(4).Head));
         Assert.That((Head(3) with { Scope = "other" }).IsSignedBy(Key.Public), Is.False);
         Assert.That((Head(3) with { Hospital = new HospitalId("rome") }).IsSignedBy(Key.Public), Is.False);
@@ -45,7 +45,7 @@ public sealed class LedgerWitnessTests
     [TestCase(SignedLedgerHead.MaxScopeLength, ExpectedResult = 1)]
     [TestCase(SignedLedgerHead.MaxScopeLength + 1, ExpectedResult = 0)]
     public int A_head_counts_only_if_a_ledger_can_have_its_scope(int letters) => LedgerWitness.Empty
-        .NewsIn([SignedLedgerHead.By(Key, Berlin, new string('a', letters), Head(1).Head)], Roster).Length;
+        .SelectNewVerifiedHeads([SignedLedgerHead.By(Key, Berlin, new string('a', letters), Head(1).Head)], Roster).Length;
 
     [Test]
     public void A_hospital_with_ever_new_scopes_neither_fills_a_witness_nor_pushes_out_its_known_ledger()
@@ -53,14 +53,14 @@ public sealed class LedgerWitnessTests
         var witness = LedgerWitness.Empty.Remember(Head(3))
             .Remember(Enumerable.Range(0, 100).Select(i => Head(1) with { Scope = $"{i}" })).Remember(Head(7));
 
-        Assert.That(witness.Of(Berlin), Has.Count.EqualTo(LedgerWitness.MaxScopes));
-        Assert.That(witness.Against(Berlin, Head(5))?.Head, Is.EqualTo(Head(7).Head));
+        Assert.That(witness.GetHeads(Berlin), Has.Count.EqualTo(LedgerWitness.MaxScopes));
+        Assert.That(witness.FindConflictingHead(Berlin, Head(5))?.Head, Is.EqualTo(Head(7).Head));
     }
 
     [Test]
     public void Each_patient_population_has_a_head_of_its_own() =>
         Assert.That(
-            LedgerWitness.Empty.Remember(Head(3), Head(1, "cardiology")).Of(Berlin), Has.Count.EqualTo(2));
+            LedgerWitness.Empty.Remember(Head(3), Head(1, "cardiology")).GetHeads(Berlin), Has.Count.EqualTo(2));
 
     [Test]
     public void Every_ledger_has_the_same_number_of_witnesses_up_to_the_maximum(
@@ -68,7 +68,7 @@ public sealed class LedgerWitnessTests
     {
         ImmutableArray<HospitalId> roster =
             [.. Enumerable.Range(0, hospitals).Select(number => new HospitalId($"h{number}")).Order()];
-        var watched = roster.ToDictionary(by => by, by => LedgerWitness.Watched(by, roster).ToArray());
+        var watched = roster.ToDictionary(by => by, by => LedgerWitness.ListWatchedHospitals(by, roster).ToArray());
 
         var most = Math.Min(hospitals - 1, LedgerWitness.MaxWatched);
         foreach (var (by, others) in watched)
@@ -76,7 +76,7 @@ public sealed class LedgerWitnessTests
             Assert.That(others.Distinct().Except([by]).Count(), Is.EqualTo(most).And.EqualTo(others.Length));
             Assert.That(watched.Values.Count(some => some.Contains(by)), Is.EqualTo(most));
         }
-        Assert.That(LedgerWitness.Watched(Berlin, roster), Is.Empty, "a hospital outside the roster watches no ledger");
+        Assert.That(LedgerWitness.ListWatchedHospitals(Berlin, roster), Is.Empty, "a hospital outside the roster watches no ledger");
     }
 
     [Test]
@@ -84,11 +84,11 @@ public sealed class LedgerWitnessTests
     {
         var witness = LedgerWitness.Empty.Remember(Head(7));
         foreach (var behind in new[] { Head(3), Fork(7), null })
-            Assert.That(witness.Against(Berlin, behind),
+            Assert.That(witness.FindConflictingHead(Berlin, behind),
                 Is.EqualTo(Head(7)).Using<SignedLedgerHead>((a, b) => a.Head == b.Head));
         foreach (var fine in new[] { Head(7), Head(8), Fork(8), Head(1, "cardiology") })
-            Assert.That(witness.Against(Berlin, fine), Is.Null);
-        Assert.That(witness.Against(new HospitalId("rome"), null), Is.Null,
+            Assert.That(witness.FindConflictingHead(Berlin, fine), Is.Null);
+        Assert.That(witness.FindConflictingHead(new HospitalId("rome"), null), Is.Null,
             "a hospital without a known head needs none");
     }
 

@@ -112,7 +112,7 @@ public sealed class OutboxTests
     public void Pieces_have_numbers_without_a_gap_although_their_message_was_dropped()
     {
         Resend(_hub);
-        _hub.Add(1, CreateMessage(2 * SessionProtocol.PieceBytes));
+        _hub.Add(1, CreateMessage(2 * SessionProtocol.MaxChunkBytes));
         _hub.Batch();
         for (var i = 1; i <= 7; i++)
             _hub.Add(1, Say(i));

@@ -14,7 +14,7 @@ public sealed class SessionEndpointTests
     private static readonly HospitalId Berlin = new("berlin"), Paris = new("paris");
     private static readonly SigningKey[] Keys =
         [.. Enumerable.Range(0, 3).Select(_ => SigningKey.Create(SecureRandomSource.Instance))];
-    private static readonly Digest Session = SessionProtocol.SessionOf(Berlin, Digest.Of("a"u8), Digest.Of("b"u8));
+    private static readonly Digest Session = SessionProtocol.ComputeSessionId(Berlin, Digest.Of("a"u8), Digest.Of("b"u8));
 
     private readonly SessionEndpoint _hospital = new(Session, Berlin, isHospital: true, Keys[0], Keys[2].Public, Cap);
     private readonly SessionEndpoint _hub = new(Session, Berlin, isHospital: false, Keys[2], Keys[0].Public, Cap);
@@ -28,7 +28,7 @@ public sealed class SessionEndpointTests
 
     [Test]
     public void Messages_of_any_length_arrive_whole_and_in_order() =>
-        Gen.Int[0, 3 * SessionProtocol.PieceBytes].Array[1, 6].Sample(lengths =>
+        Gen.Int[0, 3 * SessionProtocol.MaxChunkBytes].Array[1, 6].Sample(lengths =>
         {
             var from = new SessionEndpoint(Session, Berlin, true, Keys[0], Keys[2].Public, Cap);
             var to = new SessionEndpoint(Session, Berlin, false, Keys[2], Keys[0].Public, Cap);
@@ -103,7 +103,7 @@ public sealed class SessionEndpointTests
     public void A_piece_of_an_earlier_session_is_refused_in_the_next()
     {
         var old = _hospital.Seal(1, "kind", [1]).Single();
-        var next = SessionProtocol.SessionOf(Berlin, Digest.Of("c"u8), Digest.Of("b"u8));
+        var next = SessionProtocol.ComputeSessionId(Berlin, Digest.Of("c"u8), Digest.Of("b"u8));
 
         Assert.That(new SessionEndpoint(next, Berlin, false, Keys[2], Keys[0].Public, Cap).Open(old),
             Is.InstanceOf<SessionStep.SessionRefused>());
@@ -117,8 +117,8 @@ public sealed class SessionEndpointTests
     {
         var small =
             new SessionEndpoint(Session, Berlin, isHospital: false, Keys[2], Keys[0].Public,
-                cap: SessionProtocol.PieceBytes);
-        var steps = _hospital.Seal(1, "kind", Message(SessionProtocol.PieceBytes + 1)).Select(small.Open).ToArray();
+                cap: SessionProtocol.MaxChunkBytes);
+        var steps = _hospital.Seal(1, "kind", Message(SessionProtocol.MaxChunkBytes + 1)).Select(small.Open).ToArray();
 
         Assert.That(steps[1], Is.InstanceOf<SessionStep.SessionBroken>());
     }

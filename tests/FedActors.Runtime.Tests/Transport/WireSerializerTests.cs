@@ -227,7 +227,7 @@ public sealed class WireSerializerTests : ActorTest
 
         Assert.That(() => serializer.ToBinary(sum),
             Throws.InstanceOf<SerializationException>().With.Message.Contains("in pieces"));
-        Assert.That(serializer.ToBinary(sum.With(Fill(SessionProtocol.PieceBytes))), Has.Length.LessThan(128_000));
+        Assert.That(serializer.ToBinary(sum.With(Fill(SessionProtocol.MaxChunkBytes))), Has.Length.LessThan(128_000));
 
         static Payload Fill(int bytes) => Payload.Of(new(new byte[bytes]));
     }

@@ -41,9 +41,9 @@ public sealed class AccuracyPlots
             var runs = await federation.TrainManyAsync(runs: 5);
             if (others is null || across != Epsilon)
                 others = await federation.CompareAsync();
-            withNoise.Add(new PlotPoint(place, runs.Average(run => run.Metrics.Of(metric))));
-            withoutNoise.Add(new PlotPoint(place, others.WithoutNoise!.Of(metric)));
-            alone.Add(new PlotPoint(place, others.Alone.Mean.Of(metric)));
+            withNoise.Add(new PlotPoint(place, runs.Average(run => run.Metrics.GetValue(metric))));
+            withoutNoise.Add(new PlotPoint(place, others.WithoutNoise!.GetValue(metric)));
+            alone.Add(new PlotPoint(place, others.Alone.Mean.GetValue(metric)));
             await TestContext.Out.WriteLineAsync($"{name} {place}: with noise {withNoise[^1].Y:0.000}, without "
                 + $"{withoutNoise[^1].Y:0.000}, alone {alone[^1].Y:0.000}, {runs[0].Rounds.Max(round => round.Iteration)} steps");
         }

@@ -205,7 +205,7 @@ public sealed class DpAutoAccuracyTests
         double FindChanceOfOutcome(int row)
         {
             var outcome = (int)rows.Truth.Labels[row];
-            return isBinary ? Math.Abs(1 - outcome - rows.GetAnswer(row, 0)) : rows.GetAnswer(row, outcome);
+            return isBinary ? Math.Abs(1 - outcome - rows.GetValue(row, 0)) : rows.GetValue(row, outcome);
         }
     }
 

@@ -83,7 +83,7 @@ public sealed class DpAutoTests
         var trained = await federation.TrainAsync(seed: 1);
 
         var pooled = Evaluator.Score(federation.PredictPooled());
-        Assert.That(trained.Metrics.Of(metric), Is.EqualTo(pooled.Of(metric)).Within(gap));
+        Assert.That(trained.Metrics.GetValue(metric), Is.EqualTo(pooled.GetValue(metric)).Within(gap));
         Assert.That(trained.Result.Warnings, Is.Empty);
         var noisy = trained.Result.Metrics!;
         var (low, high) = (noisy.AurocInterval ?? noisy.AccuracyInterval ?? noisy.RmseInterval)!.Value;
@@ -208,7 +208,7 @@ public sealed class DpAutoTests
         Assert.That(MeasureBias(corrected.Tested), Is.LessThan(MeasureBias(plain.Tested) / 3));
 
         static double MeasureBias(Predictions rows) => Math.Abs(Enumerable.Range(0, rows.Truth.Rows)
-            .Average(row => rows.GetAnswer(row, 0) - (rows.IsPositive(row, 0) ? 1 : 0)));
+            .Average(row => rows.GetValue(row, 0) - (rows.IsPositive(row, 0) ? 1 : 0)));
     }
 
     [TestCase(3, SampleSizeVerdict.Enough)]

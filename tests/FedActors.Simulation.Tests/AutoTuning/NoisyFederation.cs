@@ -34,7 +34,7 @@ internal sealed class NoisyFederation : NoisyRun
     public Predictions PredictPooled()
     {
         var baselines = new BaselineRuns(_job.Data, _job.Training!.Model);
-        return InMemoryRun.Wait(baselines.TryRunAsync([baselines.Pool()], default)).Rows!;
+        return InMemoryRun.Wait(baselines.TryRunAsync([baselines.PoolHospitals()], default)).Rows!;
     }
 
     public async Task<Outcome> TrainAsync(ulong seed)

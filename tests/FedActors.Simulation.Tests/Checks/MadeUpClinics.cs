@@ -65,7 +65,7 @@ internal sealed class MadeUpClinics
             ? new Column("stage", Array.ConvertAll(column.Value, level => (int)level), ["I", "II", "III"])
             : new Column(column.Key, column.Value));
         var text = $"job {{\nname = clinics\ndictionary {{\n{Dictionary}\n}}\n{keys}\n}}";
-        var job = JobFile.Of(text, "job.conf", []).Compile();
+        var job = JobFile.FromText(text, "job.conf", []).Compile();
         ulong[] patientHashes = [.. Enumerable.Range(0, Patients).Select(row => (ulong)row)];
         var table = new Table([.. columns], Patients) { PatientHashes = new Lazy<ulong[]>(patientHashes) };
         Dealt = new DealtPatients(job, table) { HasChecked = HasChecked };

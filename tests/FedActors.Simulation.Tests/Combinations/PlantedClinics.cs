@@ -89,7 +89,7 @@ internal sealed class PlantedClinics
     /// <exception cref="FaultException">The job is refused.</exception>
     public static AnalysisRun Check(string keys)
     {
-        var file = JobFile.Of(WriteJob(keys), "job.conf", []);
+        var file = JobFile.FromText(WriteJob(keys), "job.conf", []);
         return file.Check(file.Read(), Names);
     }
 

@@ -45,7 +45,7 @@ internal sealed class ReadingHospital : IDisposable
     }
 
     public static CompiledJob Honest =>
-        field ??= JobFile.Of(SmallFederation.JobText("honest", "analysis = describe"), "job.conf", []).Compile();
+        field ??= JobFile.FromText(SmallFederation.JobText("honest", "analysis = describe"), "job.conf", []).Compile();
 
     public SignedStudy Approved { get; }
 

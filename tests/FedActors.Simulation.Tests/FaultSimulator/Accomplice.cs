@@ -64,11 +64,11 @@ internal sealed class Accomplice(FaultSimulator world)
 
         Forgeries++;
         var history = _histories[(job, offer.Id.Round)];
-        var round = history.Plan(offer.Participants);
+        var round = history.PlanRound(offer.Participants);
         var vector = new byte[round.Encoding.Bytes];
         round.Encoding.Encode(new double[round.Encoding.Values], weight: MadeUpData.PatientsEach, vector);
         using var key = SecretKey.Copy(loot.Key);
-        var forged = SumForger.Forge(key, offer with { KeyId = key.Identify() }, history.Describe(round), vector);
+        var forged = SumForger.Forge(key, offer with { KeyId = key.Identify() }, history.GetSumShape(round), vector);
         return offered with { Previous = forged };
     }
 

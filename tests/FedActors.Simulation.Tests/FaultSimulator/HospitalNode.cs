@@ -52,8 +52,8 @@ internal sealed class HospitalNode : Node, IJobHistoryCache
         {
             Releases = Releases,
             Store = Store,
-            Folds = this,
-            KeepResult = (job, outcome) => world.Invariants.CheckResult(job, [.. outcome.Result ?? []]),
+            SharedHistory = this,
+            StoreResult = (job, outcome) => world.Invariants.CheckResult(job, [.. outcome.Result ?? []]),
             Studies = new HospitalStudies(Officer, new StudyReader(Scenario.Analyse), world.Time),
             ReadPrivacy = () => _site!.Privacy!,
             Privacy = new HospitalPrivacyOptions(ChoosePolicy(scenario), Ledger, null, random, world.Time),

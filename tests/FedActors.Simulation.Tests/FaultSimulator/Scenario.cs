@@ -194,7 +194,7 @@ internal sealed record Scenario(
     }
 
     /// <summary>A regression with noise, whose sums have different prices. It has the default reserve.</summary>
-    public static CompiledJob Paper(string name) => JobFile.Of($$"""
+    public static CompiledJob Paper(string name) => JobFile.FromText($$"""
         job {
           name = {{name}}, analysis = regression, family = binomial, formula = "y ~ x"
           dataset = {{Dataset}}, dictionary { x { type = number, minimum = 0, maximum = 9 }, y.type = boolean }

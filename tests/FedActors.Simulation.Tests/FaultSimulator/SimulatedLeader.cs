@@ -60,7 +60,7 @@ internal sealed class SimulatedLeader(HubNode hub)
     private void Serve(long term)
     {
         Invariants.Require(hub.HasTurn, $"{hub} begins to lead after it has resigned.");
-        var nonce = SessionProtocol.NewNonce(new SeededSource(Time.DrawSeed()));
+        var nonce = SessionProtocol.GenerateNonce(new SeededSource(Time.DrawSeed()));
         var lead = new Lead(hub, term);
         hub.Gateway.Post(new GatewayMachine.Open(lead, nonce, term), this);
         hub.Begin(lead);

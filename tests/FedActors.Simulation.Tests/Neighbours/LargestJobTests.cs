@@ -52,7 +52,7 @@ public sealed class LargestJobTests
               {{keys}}
             }
             """;
-        return NeighbourJob.Open(JobFile.Of(text, "job.conf", []).Read(), weights: null, earlier: null);
+        return NeighbourJob.Open(JobFile.FromText(text, "job.conf", []).Read(), weights: null, earlier: null);
     }
 
     private static string WritePerceptron(IEnumerable<int> hidden) => $$"""

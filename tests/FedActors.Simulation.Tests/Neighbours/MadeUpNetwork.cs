@@ -48,7 +48,7 @@ internal sealed class MadeUpNetwork(NetworkDescription network, float drift) : I
         };
         // The last weights are true intercepts only if there is one output and no term.
         var others = outputs * (Pixels + terms.Length - 1);
-        var layout = ModelLayout.Of([$"w 1x{others}", $"b {outputs}"], OutcomeKind.Binary, 1);
+        var layout = ModelLayout.Parse([$"w 1x{others}", $"b {outputs}"], OutcomeKind.Binary, 1);
         var path = Path.Combine(folder, $"{outcome}.safetensors");
         using var file = File.Create(path);
         Safetensors.Write(file, layout with { Element = ElementType.Float32 }, new byte[sizeof(float) * layout.Length],

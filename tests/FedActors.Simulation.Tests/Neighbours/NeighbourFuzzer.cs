@@ -70,7 +70,7 @@ internal sealed class NeighbourFuzzer(string? networks = null)
         if (own.Model.Description is { } description)
         {
             var model = ModelJson.Parse(description);
-            var outline = ModelJson.Describe(model.With(model.Design.Reopen()));
+            var outline = ModelJson.Describe(model.With(model.Design.WithoutEstimatedValues()));
             own = own with { Model = own.Model with { Description = outline.ToJsonString() } };
         }
         var terms = job.Terms.WithoutStart() with { StartFrom = Earlier };
@@ -81,9 +81,9 @@ internal sealed class NeighbourFuzzer(string? networks = null)
     {
         try
         {
-            var file = JobFile.Of($"{job}", "job.conf", []);
+            var file = JobFile.FromText($"{job}", "job.conf", []);
             var context = conceals ? Conceal(file) : file.Read();
-            return context.HasNoise ? NeighbourJob.Open(context, file.Start, earlier) : null;
+            return context.HasNoise ? NeighbourJob.Open(context, file.InitialWeights, earlier) : null;
         }
         catch (FaultException)
         {

@@ -43,7 +43,7 @@ public sealed class PrivateNetworkTests : IDisposable
     {
         var (result, _, _) = await Open("mask", "", isLost: _ => false).RunAsync(seed: 1);
 
-        Assert.That(result.Metrics!.Of(Metric.Dice), Is.EqualTo(2 * 2 / 5.0).Within(0.02));
+        Assert.That(result.Metrics!.GetValue(Metric.Dice), Is.EqualTo(2 * 2 / 5.0).Within(0.02));
     }
 
     [Test]
@@ -95,7 +95,7 @@ public sealed class PrivateNetworkTests : IDisposable
 
     private NoisyRun Open(string outcome, string keys, Func<int, bool> isLost)
     {
-        var job = JobFile.Of($$""""
+        var job = JobFile.FromText($$""""
             job {
               name = network, patients = 1500, inputs = [scan], target = {{(outcome == "mask" ? "outline" : "sick")}}
               model { kind = torch, file = """{{MadeUpNetwork.Write(_folder, outcome)}}""" }

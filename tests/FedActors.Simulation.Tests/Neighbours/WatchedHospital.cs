@@ -105,7 +105,7 @@ internal sealed class WatchedHospital : IHospitalData
     public async Task<List<double[]>> ListContributionsAsync(Step step)
     {
         var question = step is TrainingStep training
-            ? training.AskForGradients(training.Weights.Parameters.ToArray())
+            ? training.CreateGradientQuestion(training.Weights.Parameters.ToArray())
             : ((SumStep)step).Question.For(_site.Hospital);
         var vectors = await _patients!.SplitByPatientAsync(question, default);
         var length = question.Length;

@@ -109,10 +109,10 @@ public sealed class DraftedMeaningTests
         var result = await Paper.RunAsync($"{Regression} = poisson, effects = sex, data.draft.arm.label = eGFR, "
             + "formula = \"visits ~ sex + arm + offset(log(days))\"");
 
-        var tables = PaperTables.List(result).ToDictionary(table => table.Name);
+        var tables = PaperTables.CreateAll(result).ToDictionary(table => table.Name);
         Assert.That(tables["test-table"].Rows.Select(row => row[0]), Has.One.EqualTo("eGFR"));
         Assert.That(tables["effects-table"].Note, Does.Contain("her own log(days)").And.Contain("no rate"));
-        Assert.That(Headline.Write(result), Does.Contain("own offset"));
+        Assert.That(Headline.Create(result), Does.Contain("own offset"));
     }
 
     private static async Task<double?> FitAsync(string keys) => (await Paper.RunAsync(keys, Query)).Terms[0].Estimate;

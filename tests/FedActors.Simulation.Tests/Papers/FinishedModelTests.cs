@@ -288,7 +288,7 @@ public sealed class FinishedModelTests : IDisposable
         string[] files = [Path.Combine(Paper.Folder, "ward.csv")];
         var model = ResultFolder.ReadModel(Path.Combine(_folder.FullName, name));
         return new TablePredictor(model, TableFiles.ChooseSource(files, null), files, readsTarget: true, default)
-            .Numbers;
+            .RawOutputs;
     }
 
     private Task<JobResult> ValidateAsync() => ValidateWithAsync("");

@@ -22,7 +22,7 @@ internal sealed class GammaFamily : GlmFamily
 
         public override double Predict(double score) => Math.Exp(score);
 
-        public override double Slope(double score) => Math.Exp(score);
+        public override double GetMeanDerivative(double score) => Math.Exp(score);
 
         public override double Link(double mean) => PortableMath.Log(mean);
 
@@ -30,7 +30,7 @@ internal sealed class GammaFamily : GlmFamily
         public override RowLoss Evaluate(double outcome, double score)
         {
             var ratio = outcome / Math.Exp(score);
-            return new RowLoss(Loss: ratio - 1 - Math.Log(ratio), Residual: 1 - ratio, Curvature: 1);
+            return new RowLoss(Loss: ratio - 1 - Math.Log(ratio), Gradient: 1 - ratio, Curvature: 1);
         }
     }
 }

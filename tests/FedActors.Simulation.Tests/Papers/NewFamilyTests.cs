@@ -88,16 +88,16 @@ public sealed class NewFamilyTests
     {
         public override double Predict(double score) => 1 - Math.Exp(-Math.Exp(score));
 
-        public override double Slope(double score) => Math.Exp(score - Math.Exp(score));
+        public override double GetMeanDerivative(double score) => Math.Exp(score - Math.Exp(score));
 
         public override double Link(double mean) => PortableMath.Log(-PortableMath.Log(1 - mean));
 
         public override RowLoss Evaluate(double outcome, double score)
         {
             var risk = Predict(score);
-            var factor = Slope(score) / (risk * (1 - risk));
+            var factor = GetMeanDerivative(score) / (risk * (1 - risk));
             return new RowLoss(
-                -Math.Log(outcome == 1 ? risk : 1 - risk), (risk - outcome) * factor, Slope(score) * factor);
+                -Math.Log(outcome == 1 ? risk : 1 - risk), (risk - outcome) * factor, GetMeanDerivative(score) * factor);
         }
     }
 }

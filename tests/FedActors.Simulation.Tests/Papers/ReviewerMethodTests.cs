@@ -121,12 +121,12 @@ public sealed class ReviewerMethodTests
         Assert.That(result.Patients!.LeftOut.Single().Label, Is.EqualTo("Age"));
         Assert.That(result.Methods, Has.One.StartWith("For each value of “Heparin”"));
         var tables =
-            PaperTables.List(result).ToDictionary(table => table.Name, table => table.Rows.Select(row => row[0]));
+            PaperTables.CreateAll(result).ToDictionary(table => table.Name, table => table.Rows.Select(row => row[0]));
         Assert.That(tables["estimates"],
             Is.EqualTo((string[])["Intercept", "Heparin", "Age, per 10 years", "Sex: Male vs Female"]));
         Assert.That(tables["subgroups-table"], Is.EqualTo((string[])["Sex", "  Female", "  Male", "All patients"]));
         Assert.That(Figures.List(result).OfType<Forest>().First().Rows[1].Cells[0], Does.Match(@"^\d+/\d+$"));
-        Assert.That(Headline.Write(result), Does.StartWith("Illness. Risk ").And.Contain("percentage points (95 % CI"));
+        Assert.That(Headline.Create(result), Does.StartWith("Illness. Risk ").And.Contain("percentage points (95 % CI"));
     }
 
     [Test]
@@ -144,13 +144,13 @@ public sealed class ReviewerMethodTests
 
         var result = await Paper.RunAsync(Keys, "SELECT hospital, sick, age, sex FROM 'ward.csv'");
 
-        var tables = PaperTables.List(result).ToDictionary(table => table.Name);
+        var tables = PaperTables.CreateAll(result).ToDictionary(table => table.Name);
         var female = ArmRow.Table.Read(result)[1];
         var fisher = result.Tests!.Value.Single(test => test.Name == ArmRow.Fisher);
         var outcome = tables["outcome-table"];
         Assert.That(outcome.Head[1..3], Is.EqualTo(["Female, n/N (%)", "Male, n/N (%)"]));
         Assert.That(outcome.Rows[0], Has.One.StartsWith($"{female.Events}/{female.Patients} (")
-            .And.One.EqualTo(ResultText.Chance(fisher.P)));
+            .And.One.EqualTo(ResultText.FormatPValue(fisher.P)));
         Assert.That(outcome.Rows[1][1], Does.StartWith(ResultText.Fixed(100 * female.Low, 1)));
         Assert.That(tables["subgroups-table"].Rows.Select(row => row[0].Trim()),
             Is.EqualTo(["Older", "≤65", ">65", "Age < 60", "≥60", "<60", "All patients"]));

@@ -199,7 +199,7 @@ public sealed class SmallGroupTests
         var arms = ArmRow.Table.Read(result);
         Assert.That(arms.Select(arm => arm.Events.Value), Is.EqualTo([20, double.NaN, 15, 10]));
         Assert.That(arms.Select(arm => 40 * arm.Risk), Is.EqualTo([20, 3, 15, 12]).Within(1e-9));
-        Assert.That(PaperTables.List(result).First().Rows[0], Has.Member("≤7/40 (7.5)"));
+        Assert.That(PaperTables.CreateAll(result).First().Rows[0], Has.Member("≤7/40 (7.5)"));
     }
 
     [Test]

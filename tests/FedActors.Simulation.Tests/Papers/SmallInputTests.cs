@@ -29,7 +29,7 @@ public sealed class SmallInputTests
         Assert.That(numbers["patients/age//mean/hospital=b"], Is.Positive);
         Assert.That(PatientsRow.Table.Read(result).Select(row => row.Groups[0].Value), Is.All.AnyOf(double.NaN, 0.0));
         Assert.That(PublishedStatistics.Read(result).Columns[^1].MediansByTarget[0], Is.NaN);
-        Assert.That(PaperTables.List(result).Single().Rows.Single(row => row[0] == "  4")[1], Is.EqualTo("≤7"));
+        Assert.That(PaperTables.CreateAll(result).Single().Rows.Single(row => row[0] == "  4")[1], Is.EqualTo("≤7"));
     }
 
     [Test]

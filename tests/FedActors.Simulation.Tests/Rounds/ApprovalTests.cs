@@ -589,7 +589,7 @@ public sealed class ApprovalTests : IDisposable
         var job = JobContext.Read(Prepare(keys));
 
         var run = AnalysisRun.Open(
-            job.WithHospitals(_study.Plan.NameHospitals()).Compile(), AnalysisCatalog.BuiltIn.Create);
+            job.WithHospitals(_study.Plan.ListHospitalNames()).Compile(), AnalysisCatalog.BuiltIn.Create);
 
         Assert.That(job.Settings.Hospitals, Is.Null);
         Assert.That(run.Limits.ShowsHospitals, Is.False);
@@ -885,7 +885,7 @@ public sealed class ApprovalTests : IDisposable
 
     private static CompiledJob Write(string name, string keys) => Compile(SmallFederation.JobText(name, keys));
 
-    private static CompiledJob Compile(string text) => JobFile.Of(text, "job.conf", []).Compile().Within("trial");
+    private static CompiledJob Compile(string text) => JobFile.FromText(text, "job.conf", []).Compile().Within("trial");
 
     // Returns why the hospital has not kept the request.
     private FaultNumber? Relay(StudyProtocol.IStudyQuestion relayed) =>
@@ -917,7 +917,7 @@ public sealed class ApprovalTests : IDisposable
         return Relay(new StudyRelayed(_study));
     }
 
-    private CompiledJob Regress(string keys, string name = "other") => JobFile.Of($$"""
+    private CompiledJob Regress(string keys, string name = "other") => JobFile.FromText($$"""
         job { name = {{name}}, analysis = regression, family = gaussian, {{keys}}
           dataset = ward, {{SmallFederation.Dictionary}} }
         """, "job.conf", [], study: _study.Plan).Compile().Within("trial");
@@ -926,7 +926,7 @@ public sealed class ApprovalTests : IDisposable
     private CompiledJob Prepare(string keys)
     {
         var text = $"job {{\nname = other, {SmallFederation.Dictionary}\n{keys}\n}}";
-        return JobSubmission.Prepare(JobFile.Of(text, "job.conf", [], study: _study.Plan), _study.Plan).Job;
+        return JobSubmission.Prepare(JobFile.FromText(text, "job.conf", [], study: _study.Plan), _study.Plan).Job;
     }
 
     // Relays a job of the study's researcher, and returns its hash.
@@ -953,5 +953,5 @@ public sealed class ApprovalTests : IDisposable
         Begin(job);
     }
 
-    private void Begin(Digest job) => _studyLog.Add(Judge.Begin(_studyLog.Read().FindJob(job)!, plan: job));
+    private void Begin(Digest job) => _studyLog.Add(Judge.CreateBegunEvent(_studyLog.Read().FindJob(job)!, plan: job));
 }

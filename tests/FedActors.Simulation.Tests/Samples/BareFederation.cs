@@ -62,7 +62,7 @@ internal static class BareFederation
         var planned = plan.CreateStrategy();
         server ??= _ => planned;
         var parameters = new double[model.Layout.Length];
-        model.Layout.Start(seed).CopyTo(parameters);
+        model.Layout.CreateInitialParameters(seed).CopyTo(parameters);
         parameters = start ?? parameters;
         var state = server(1).FirstState(parameters.Length);
         var update = new double[model.Layout.Length];

@@ -44,7 +44,7 @@ public class BreastSurvivalTests
                 .Append(data.Test)
                 .Select(patients => Evaluator.Score(
                     new LinearModel(OutcomeKind.Survival, data.Test.Features).Predict(model, patients))
-                        .Of(Metric.CIndex));
+                        .GetValue(Metric.CIndex));
             // Canada alone has only two events for 39 weights, so rounding can change the order of two patients.
             // The reference uses Breslow's method for ties, which differs a little if all regions are one stratum.
             var isNear = row[1].StartsWith("Cox alone 5", StringComparison.Ordinal)

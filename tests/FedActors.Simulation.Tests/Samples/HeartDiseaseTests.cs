@@ -101,7 +101,7 @@ public class HeartDiseaseTests
         var data = Load();
         var published = SharedFolder.Reference("flamby_published_heart.csv")
             .Single(row => row[0] == "Pooled Training")[1].Split('±');
-        Assert.That(BareFederation.Compare(data).Pooled.Of(Metric.Accuracy),
+        Assert.That(BareFederation.Compare(data).Pooled.GetValue(Metric.Accuracy),
             Is.EqualTo(SharedFolder.Number(published[0])).Within(SharedFolder.Number(published[1])));
         Assert.That(
             BareFederation.Judge(BareFederation.Rounds(data, BareFederation.FedAvg(200)).Last(), data.Test).Accuracy,

@@ -20,8 +20,8 @@ public class PerceptronTests
     {
         var (data, job) = Stroke(1);
         var baselines = BareFederation.Compare(data, job);
-        var pooled = baselines.Pooled.Of(Metric.Auroc);
-        var alone = baselines.Alone.ByHospital.Average(one => one.Of(Metric.Auroc));
+        var pooled = baselines.Pooled.GetValue(Metric.Auroc);
+        var alone = baselines.Alone.ByHospital.Average(one => one.GetValue(Metric.Auroc));
         Assert.Multiple(() =>
         {
             Assert.That(Federated(data, job), Is.GreaterThanOrEqualTo(pooled - .010));
@@ -49,8 +49,8 @@ public class PerceptronTests
         var job = Job(data, 1);
         var baselines = BareFederation.Compare(data, job);
         var federated = Federated(data, job);
-        Assert.That(federated, Is.GreaterThanOrEqualTo(baselines.Pooled.Of(Metric.Auroc) - .010));
-        Assert.That(baselines.Alone.ByHospital.Average(one => one.Of(Metric.Auroc)), Is.LessThan(federated - .02));
+        Assert.That(federated, Is.GreaterThanOrEqualTo(baselines.Pooled.GetValue(Metric.Auroc) - .010));
+        Assert.That(baselines.Alone.ByHospital.Average(one => one.GetValue(Metric.Auroc)), Is.LessThan(federated - .02));
     }
 
     [Test]
@@ -81,7 +81,7 @@ public class PerceptronTests
             model.Predict(fit, data.Test, answers);
             return answers[..10].Select(LogOdds)
                 .Concat(data.Hospitals.Select(one =>
-                    Evaluator.Score(model.Predict(fit, one.Test)).Of(Metric.LogLoss)))
+                    Evaluator.Score(model.Predict(fit, one.Test)).GetValue(Metric.LogLoss)))
                 .ToArray();
         }).ToArray();
         var reference = SharedFolder.Reference("heart_mlp.csv").Where(row => row[1] == "fedavg")
@@ -115,7 +115,7 @@ public class PerceptronTests
         {
             var job = Job(data, seed);
             var fit = BareFederation.FitAlone(train, data, job with { Training = BareFederation.FedAvg(rounds) });
-            return Evaluator.Score(ModelCatalog.Create(job.Model).Predict(fit, data.Test)).Of(Metric.Auroc);
+            return Evaluator.Score(ModelCatalog.Create(job.Model).Predict(fit, data.Test)).GetValue(Metric.Auroc);
         });
         Assert.That(mean, Is.EqualTo(expected).Within(.012));
     }
@@ -126,7 +126,7 @@ public class PerceptronTests
     {
         var model = ModelCatalog.Create(job.Model);
         var fit = BareFederation.Rounds(data, job.Steps, model, job.Job.Terms.Seed).Last();
-        return Evaluator.Score(model.Predict(fit, data.Test)).Of(Metric.Auroc);
+        return Evaluator.Score(model.Predict(fit, data.Test)).GetValue(Metric.Auroc);
     }
 
     private static (FederatedData Data, TrainingJob Job) Stroke(long seed)

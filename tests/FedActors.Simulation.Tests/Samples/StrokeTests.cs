@@ -91,7 +91,7 @@ public class StrokeTests
         var ensemble = BareFederation.Compare(data).Ensemble;
         var row = SharedFolder.Reference("summary_ist5k_d14.csv")
             .Single(row => row[0] == "ist5k-d14-golden" && row[1] == "LR ensemble-of-alone" && row[2] == "POOLED");
-        Assert.That(Math.Round(ensemble.Of(Metric.Auroc), 5), Is.EqualTo(SharedFolder.Number(row[3])));
+        Assert.That(Math.Round(ensemble.GetValue(Metric.Auroc), 5), Is.EqualTo(SharedFolder.Number(row[3])));
     }
 
     [Test, Category("ManyRuns")]
@@ -168,7 +168,7 @@ public class StrokeTests
         data.Hospitals.Single(hospital => hospital.Hospital.ToString() == Networks[network]);
 
     private static double[] Figures(Metrics metrics) =>
-        [metrics.Of(Metric.Auroc), metrics.Of(Metric.Accuracy), metrics.Of(Metric.LogLoss)];
+        [metrics.GetValue(Metric.Auroc), metrics.GetValue(Metric.Accuracy), metrics.GetValue(Metric.LogLoss)];
 
     private static double[] Mean(IEnumerable<double[]> figures)
     {

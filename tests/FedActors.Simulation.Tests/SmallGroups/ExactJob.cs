@@ -100,7 +100,7 @@ internal sealed partial record ExactJob(string Analysis, string? Outcome, string
     public async Task<byte[]> RunAsync(
         PlantedTable table, int minimum, Action<RoundTask, DecodedSum, AnalysisState>? watch = null)
     {
-        var file = JobFile.Of($"job {{ name = attacked, dataset = ward, minimum-count = {minimum}, {this}\n"
+        var file = JobFile.FromText($"job {{ name = attacked, dataset = ward, minimum-count = {minimum}, {this}\n"
             + $"{PlantedTable.Dictionary} }}", "job.conf", []);
         var job = file.Read();
         var run = file.Check(job, table.ListValues("hospital"));

@@ -88,7 +88,7 @@ internal sealed class PlantedTable
     {
         var values = _rows.Select(row => row[declared.Name]);
         if (declared.Type != ColumnType.Category)
-            return new Column(declared.Name, [.. values.Select(Column.NumberOf)]);
+            return new Column(declared.Name, [.. values.Select(Column.ParseNumber)]);
         int[] codes = [.. values.Select(value => declared.Values.IndexOf(value))];
         return new Column(declared.Name, codes, declared.Values) { Declared = declared.Type };
     }

@@ -111,7 +111,7 @@ internal static partial class SmallCountFuzzer
     private static IEnumerable<string> ListWrittenCounts(JobResult result)
     {
         var sentences = result.Warnings.Select(warning => warning.Text).Concat(result.Methods)
-            .Concat(PaperTables.List(result).Select(table => table.Note)).Append(Headline.CountPatients(result));
+            .Concat(PaperTables.CreateAll(result).Select(table => table.Note)).Append(Headline.DescribePatientCount(result));
         return from sentence in sentences
                from Match found in Regex.Matches(sentence, @"(?<!than |≤|\d)(\d+) (patients|rows|events|with)\b")
                let count = double.Parse(found.Groups[1].Value)

@@ -48,11 +48,11 @@ public class BinaryEvaluationTests
         return m.N == scores.Length
             && missed == scores.Zip(labels).Count(row => row is { Second: 1, First: < 0.5 })
             && falseAlarms == scores.Zip(labels).Count(row => row is { Second: 0, First: >= 0.5 })
-            && Math.Abs(m.Of(Metric.Accuracy) - (1 - (missed + falseAlarms) / m.N)) < 1e-12
-            && (positives == 0 ? double.IsNaN(m.Of(Metric.Sensitivity))
-                : Math.Abs(m.Of(Metric.Sensitivity) - (1 - missed / positives)) < 1e-12)
-            && (negatives == 0 ? double.IsNaN(m.Of(Metric.Specificity))
-                : Math.Abs(m.Of(Metric.Specificity) - (1 - falseAlarms / negatives)) < 1e-12);
+            && Math.Abs(m.GetValue(Metric.Accuracy) - (1 - (missed + falseAlarms) / m.N)) < 1e-12
+            && (positives == 0 ? double.IsNaN(m.GetValue(Metric.Sensitivity))
+                : Math.Abs(m.GetValue(Metric.Sensitivity) - (1 - missed / positives)) < 1e-12)
+            && (negatives == 0 ? double.IsNaN(m.GetValue(Metric.Specificity))
+                : Math.Abs(m.GetValue(Metric.Specificity) - (1 - falseAlarms / negatives)) < 1e-12);
     });
 
     [Test]

@@ -152,7 +152,7 @@ public sealed class IntervalTests
     {
         // The interval is symmetric on the logit scale.
         public double StandardError =>
-            (Logit(Interval.High) - Logit(Interval.Low)) / (2 * Interval.Reach) * Value * (1 - Value);
+            (Logit(Interval.High) - Logit(Interval.Low)) / (2 * Interval.Z975) * Value * (1 - Value);
 
         private static double Logit(double share) => Math.Log(share / (1 - share));
     }

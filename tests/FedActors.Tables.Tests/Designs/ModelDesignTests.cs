@@ -66,7 +66,7 @@ public class ModelDesignTests
     {
         var visits = new PatientRecords(Patients.Table, [0, 1, 2, 3], [0, 0, 1, 2]);
         var leftOut = new SortedDictionary<string, int>();
-        var used = visits.Usable(
+        var used = visits.KeepUsable(
             new ModelDesign(Ill) { Formula = "ill ~ log(age)", Columns = [Age.Column] }, leftOut);
         Assert.That((used.Rows, used.Patients), Is.EqualTo((new[] { 0, 2 }, new[] { 0, 1 })));
         Assert.That(leftOut, Is.EqualTo(new Dictionary<string, int> { ["no value in 'log(age)'"] = 1 }),
@@ -151,7 +151,7 @@ public class ModelDesignTests
         var patients = MadeUpColumns.RecordsOf(
             3, MadeUpColumns.Words("sex", "M", "F", null), new Column("age", [1, 70, 0]));
         Assert.That(TableRules.FindMissing(form.ListColumns(), patients.Table), Is.Null);
-        var usable = patients.Usable(form, onlyLearnable: true);
+        var usable = patients.KeepUsable(form, onlyLearnable: true);
         Assert.That(form.Tabulate(usable, "the query").Rows, Is.EqualTo(2), "one patient has another target");
     }
 

@@ -23,7 +23,7 @@ public sealed class CountOnceTests
         };
         var run = Plans.Small(features: 1).Open(job =>
         {
-            selection.Need("inputs", Expression.Read(job.Columns.Find("x0")!));
+            selection.Require("inputs", Expression.FromColumn(job.Columns.Find("x0")!));
             var cohort = new CohortCountStage(job, selection);
             return new AnalysisSequence(cohort, new DataCheckStage(job, cohort));
         });

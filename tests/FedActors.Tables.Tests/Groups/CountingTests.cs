@@ -12,10 +12,10 @@ namespace FedActors.Tables.Tests.Groups;
 public sealed class CountingTests
 {
     private static readonly Expression Stage =
-        Expression.Read(new DeclaredColumn("stage", ColumnType.Category) { Values = ["a", "b", "c"] });
+        Expression.FromColumn(new DeclaredColumn("stage", ColumnType.Category) { Values = ["a", "b", "c"] });
 
-    private static readonly Expression Dose = Expression.Read(new DeclaredColumn("dose", ColumnType.Number));
-    private static readonly Expression Age = Expression.Read(new DeclaredColumn("age", ColumnType.Number));
+    private static readonly Expression Dose = Expression.FromColumn(new DeclaredColumn("dose", ColumnType.Number));
+    private static readonly Expression Age = Expression.FromColumn(new DeclaredColumn("age", ColumnType.Number));
 
     private static readonly Variable[] Variables =
         [new(Stage), new(Dose), new(Age, new NaturalSpline(0, [1, 2], 4))];
@@ -38,7 +38,7 @@ public sealed class CountingTests
     {
         Expression[] needed = [Stage, Dose, Age];
         var selection = new Selection();
-        selection.Need("formula", needed);
+        selection.Require("formula", needed);
         var readers = Array.ConvertAll(needed, value => value.Bind(records.Table));
         var reasons = records.Rows.Select(row => Array.FindIndex(readers, read => double.IsNaN(read(row)))).ToList();
         var patients = records.Patients.Zip(reasons).ToLookup(row => row.First, row => row.Second);
@@ -61,7 +61,7 @@ public sealed class CountingTests
     {
         var records = MakeUp(seed: 2, rows: 1500, maxRowsOfPatient: 3);
         var ratio = Expression.Combine(ValueKind.Number, x => x[0] / x[1], Age, Dose);
-        var choice = Expression.Combine(ValueKind.Number, Binder.Choose, Stage.Test(level => level > 0), ratio, Age);
+        var choice = Expression.Combine(ValueKind.Number, Binder.EvaluateIfElse, Stage.ToCondition(level => level > 0), ratio, Age);
 
         Assert.That(choice.Evaluate(records), Is.EqualTo(records.Rows.Select(choice.Bind(records.Table))));
     }
@@ -73,7 +73,7 @@ public sealed class CountingTests
         var reader = new CountingReader();
         var counted = new Variable(new Expression(ValueKind.Number, _ => reader) { Name = "counted" });
         var selection = new Selection { UsesHeldOut = true };
-        selection.Need("formula", counted.Value);
+        selection.Require("formula", counted.Value);
         selection.Count(new Grouping("formula", counted));
         foreach (var other in Variables)
             selection.Count(new Grouping("formula", counted, other));
@@ -100,7 +100,7 @@ public sealed class CountingTests
         foreach (var (row, patient) in records.Rows.Zip(records.Patients))
         {
             members.UnionWith(terms.SelectMany(
-                term => FindCells(term, records.Table, row).Select(cell => (patient, selection.Locate(term) + cell))));
+                term => FindCells(term, records.Table, row).Select(cell => (patient, selection.GetCellOffset(term) + cell))));
         }
         var alone = new double[selection.Cells];
         foreach (var (_, group) in members)

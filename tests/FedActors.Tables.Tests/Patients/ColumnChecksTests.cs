@@ -15,7 +15,7 @@ public class ColumnChecksTests
     [TestCase("hadm_id", 100_003, double.NaN, ExpectedResult = true)]
     [TestCase("costs", 100_003, double.NaN, ExpectedResult = false)]
     public bool One_missing_or_repeated_number_does_not_hide_an_id(string name, int step, double first) =>
-        ColumnChecks.NumbersPatients(
+        ColumnChecks.FindPatientIdWarning(
             new Column(name, [first, .. Enumerable.Range(1, 199).Select(i => (double)i * step)]),
             [.. Enumerable.Range(0, 200)]) is not null;
 
@@ -26,7 +26,7 @@ public class ColumnChecksTests
     {
         Column[] columns = [.. new[] { ("ill", 0), ("x", errors) }.Select(one => new Column(
             one.Item1, [.. Enumerable.Range(0, 300).Select(i => i % 3 == 0 != i < one.Item2 ? 1.0 : 0)]))];
-        return ColumnChecks.NearCopy(columns[1], new TargetPlan { Column = "ill", Kind = OutcomeKind.Binary },
+        return ColumnChecks.FindNearLeakage(columns[1], new TargetPlan { Column = "ill", Kind = OutcomeKind.Binary },
             new Table([.. columns], 300), [.. Enumerable.Range(0, 300)]) is not null;
     }
 
@@ -39,7 +39,7 @@ public class ColumnChecksTests
     [TestCase("relapse_free", "FROM 't.csv'", ExpectedResult = true)]
     [TestCase("non_survivor", "FROM 't.csv'", ExpectedResult = false)]
     public bool An_event_with_the_name_of_censoring_is_named_unless_the_query_computes_it(string name, string query) =>
-        ColumnChecks.CensoredEvent(new TargetPlan { Time = "AVAL", Event = name }, query) is not null;
+        ColumnChecks.FindInvertedEventWarning(new TargetPlan { Time = "AVAL", Event = name }, query) is not null;
 
     [Test]
     public void Numbers_that_count_the_patients_of_each_hospital_are_no_input()
@@ -47,7 +47,7 @@ public class ColumnChecksTests
         int[][] hospitals = [[.. Enumerable.Range(0, 30)], [.. Enumerable.Range(30, 30)]];
         var table = new Table(
             [new Column("nr", [.. Enumerable.Range(0, Rows).Select(i => i % 30 + 1.0)]), new Column("ill", Ill)], Rows);
-        Assert.That(ColumnChecks.Suspicion(
+        Assert.That(ColumnChecks.FindSuspicion(
             table.Columns[0], new TargetPlan { Column = "ill" }, table, [.. hospitals.SelectMany(own => own)],
             hospitals), Does.Contain("a patient id"));
     }
@@ -55,9 +55,9 @@ public class ColumnChecksTests
     [Test]
     public void Words_that_differ_only_in_upper_and_lower_case_are_reported()
     {
-        Assert.That(ColumnChecks.CaseAdvice("sex", ["F", "M", "m"]),
+        Assert.That(ColumnChecks.GetCaseAdvice("sex", ["F", "M", "m"]),
             Does.StartWith("'M' and 'm'").And.Contain("lower(\"sex\")"));
-        Assert.That(ColumnChecks.CaseAdvice("sex", ["F", "M"]), Is.Null);
+        Assert.That(ColumnChecks.GetCaseAdvice("sex", ["F", "M"]), Is.Null);
     }
 
     private static IEnumerable<TestCaseData> LegitimateNumbers()
@@ -106,7 +106,7 @@ public class ColumnChecksTests
             .Select(i => Math.Round(hours * days.Number(i), 1) + i * 11 % 13 * (hours > 0 ? 0.1 : 1))]);
         foreach (var target in (TargetPlan[])[new TargetPlan { Column = "days" },
             new TargetPlan { Time = "days", Event = "ill", Kind = OutcomeKind.Survival }])
-            Assert.That(ColumnChecks.Suspicion(stay, target, new Table([stay, days, new Column("ill", [.. Ill])], Rows),
+            Assert.That(ColumnChecks.FindSuspicion(stay, target, new Table([stay, days, new Column("ill", [.. Ill])], Rows),
                 [.. Enumerable.Range(0, Rows)]),
                 why is null ? Is.Null : Does.Contain(why));
     }
@@ -155,7 +155,7 @@ public class ColumnChecksTests
     {
         var counts = new Column("leukocytes", numbers);
         var table = new Table([counts, MadeUpColumns.Words("crp", numbers.Select(_ => other))], numbers.Length);
-        Assert.That(ColumnChecks.PointsAdvice(counts, table), isNamed ? Does.Contain("thousands") : Is.Null);
+        Assert.That(ColumnChecks.GetThousandsSeparatorAdvice(counts, table), isNamed ? Does.Contain("thousands") : Is.Null);
     }
 
     [TestCase("words", true)]
@@ -169,7 +169,7 @@ public class ColumnChecksTests
             ? MadeUpColumns.Words("x", rows.Select(i => $"G{i % 3}"))
             : new Column("x", [.. rows.Select(i => kind == "codes" ? 1.0 + i % 3 : i % 4)]);
         var target = new TargetPlan { Column = "grade", Kind = OutcomeKind.Class };
-        Assert.That(ColumnChecks.Suspicion(column, target, new Table([column, grade], Rows), rows),
+        Assert.That(ColumnChecks.FindSuspicion(column, target, new Table([column, grade], Rows), rows),
             isNamed ? Does.Contain("repeats the target") : Is.Null);
     }
 
@@ -181,7 +181,7 @@ public class ColumnChecksTests
         var days = new Column("days", [.. rows.Select(i => 1.0 + i * 7 % 30)]);
         var column = new Column("x", [.. rows.Select(i => Math.Log(days.Number(i)) + i % 2 * error)]);
         var target = new TargetPlan { Column = "days", Kind = OutcomeKind.Real };
-        Assert.That(ColumnChecks.Suspicion(column, target, new Table([column, days], Rows), rows),
+        Assert.That(ColumnChecks.FindSuspicion(column, target, new Table([column, days], Rows), rows),
             isNamed ? Does.Contain("repeats the target") : Is.Null);
     }
 
@@ -192,13 +192,13 @@ public class ColumnChecksTests
         var before = new Column("before", [.. rows.Select(i => i == 0 ? 3200.0 : i % 13)]);
         var after = new Column("after", [.. rows.Select(i => i == 0 ? 4100.0 : i % 13 + i % 7)]);
         Assert.That(
-            ColumnChecks.Suspicion(before, new TargetPlan { Column = "after" }, new Table([before, after], Rows), rows),
+            ColumnChecks.FindSuspicion(before, new TargetPlan { Column = "after" }, new Table([before, after], Rows), rows),
             Is.Null);
     }
 
     private static string? SuspicionOf(Column column, int rows = Rows)
     {
         var table = new Table([column, new Column("ill", [.. Ill])], Rows);
-        return ColumnChecks.Suspicion(column, new TargetPlan { Column = "ill" }, table, [.. Enumerable.Range(0, rows)]);
+        return ColumnChecks.FindSuspicion(column, new TargetPlan { Column = "ill" }, table, [.. Enumerable.Range(0, rows)]);
     }
 }

@@ -14,14 +14,14 @@ public sealed class HospitalChecksTests
         [Values("x", "record_id")] string name)
     {
         var visits = new Column(name, [.. All.Select(i => 1000.0 + i / 4)]);
-        Assert.That(HospitalChecks.TellsPatients(visits, With(visits), All), Does.Contain($"\"{name}\" AS patient"));
+        Assert.That(HospitalChecks.FindHiddenPatientId(visits, With(visits), All), Does.Contain($"\"{name}\" AS patient"));
     }
 
     [Test]
     public void A_measurement_is_not_suggested_as_the_patient_id()
     {
         var crp = new Column("crp", [.. All.Select(i => i * 37 % 50 + 0.5)]);
-        Assert.That(HospitalChecks.TellsPatients(crp, With(crp), All), Is.Null);
+        Assert.That(HospitalChecks.FindHiddenPatientId(crp, With(crp), All), Is.Null);
     }
 
     [TestCase("record_id", true)]
@@ -38,7 +38,7 @@ public sealed class HospitalChecksTests
     [TestCase("albumin", false)]
     [TestCase("nodes_no", false)]
     public void Common_names_of_patient_id_columns_are_recognised(string name, bool isKnown) =>
-        Assert.That(HospitalChecks.IsPatientName(name), Is.EqualTo(isKnown));
+        Assert.That(HospitalChecks.IsPatientIdName(name), Is.EqualTo(isKnown));
 
     [TestCase("1,2,3", "I,II,III", "has numbers at ulm, and words at bern")]
     [TestCase("M,F", "m,w", "No other hospital has the values of 'stage' at ulm, bern")]
@@ -49,7 +49,7 @@ public sealed class HospitalChecksTests
         var (one, other) = (ulm.Split(','), bern.Split(','));
         var stage =
             MadeUpColumns.Words("stage", All.Select(i => i < 100 ? one[i % one.Length] : other[i % other.Length]));
-        var advice = HospitalChecks.OwnWords(stage, [("ulm", All[..100]), ("bern", All[100..])]);
+        var advice = HospitalChecks.FindInconsistentCoding(stage, [("ulm", All[..100]), ("bern", All[100..])]);
         Assert.That(advice, says is null ? Is.Null : Does.Contain(says).And.Contain("CASE \"stage\""));
     }
 

@@ -41,5 +41,5 @@ public class NumberChecksTests
         ConcernOf("age", i => i < count ? age : 18 + i % 72) is not null;
 
     private static string? ConcernOf(string name, Func<int, double> valueAt) =>
-        NumberChecks.Concern(new Column(name, [.. Enumerable.Range(0, Rows).Select(valueAt)]), Rows);
+        NumberChecks.FindWarning(new Column(name, [.. Enumerable.Range(0, Rows).Select(valueAt)]), Rows);
 }

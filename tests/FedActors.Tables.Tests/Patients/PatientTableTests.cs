@@ -36,8 +36,8 @@ public class PatientTableTests
         PatientTable Table(int[] units, int[] strata) =>
             new(["x"], [1, 2, 3], Outcomes.Survival([1, 2, 3], [1, 0, 1], strata), units);
         var joined = PatientTable.Concat(Table([0, 0, 1], [0, 5, 5]), Table([0, 1, 1], [5, 5, 5]));
-        Assert.That(Enumerable.Range(0, 6).Select(joined.UnitOf), Is.EqualTo(new[] { 0, 0, 1, 2, 3, 3 }));
-        Assert.That(Enumerable.Range(0, joined.Units).Select(joined.RowsOf),
+        Assert.That(Enumerable.Range(0, 6).Select(joined.GetUnit), Is.EqualTo(new[] { 0, 0, 1, 2, 3, 3 }));
+        Assert.That(Enumerable.Range(0, joined.Units).Select(joined.GetRowRange),
             Is.EqualTo(new[] { (0, 2), (2, 1), (3, 1), (4, 2) }));
         Assert.That(joined.Outcomes.Strata.ToArray(), Is.EqualTo(new[] { 0, 1, 1, 2, 2, 2 }));
         Assert.That(() => PatientTable.Concat(joined, new PatientTable(["x"], [1], [1])), Throws.ArgumentException);

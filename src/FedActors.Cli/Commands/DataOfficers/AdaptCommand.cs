@@ -17,11 +17,11 @@ internal static class AdaptCommand
 {
     public static Command Create(Terminal terminal, Option<bool> json)
     {
-        var result = DataCommands.Result();
+        var result = DataCommands.CreateResultArgument();
         var data = Optional<string[]>("--data", "FILE",
             "The hospital's patients: CSV, Parquet or JSON, with the model's columns and its target. A column named "
                 + "patient says which rows belong together.");
-        var query = DataCommands.Query();
+        var query = DataCommands.CreateQueryOption();
         var output = Required("--out", "DIR", "The folder for the adapted model. 'fedactors predict DIR' applies it.");
         var command = new CommandWithExample(
             "adapt",

@@ -20,16 +20,16 @@ namespace FedActors.Cli.Commands.DataOfficers;
 /// </summary>
 internal static class LedgerCommands
 {
-    private static Option<string> Ledger =>
+    private static Option<string> LedgerOption =>
         new("--ledger") { Description = "The privacy ledger file.", Required = true, HelpName = "FILE" };
 
-    private static Option<string> Policy =>
+    private static Option<string> PolicyOption =>
         new("--policy") { Description = "The hospital's policy file.", HelpName = "FILE" };
 
     public static Command Create(Terminal terminal, Option<bool> json)
     {
-        var ledger = Ledger;
-        var policy = Policy;
+        var ledger = LedgerOption;
+        var policy = PolicyOption;
         policy.Required = true;
         var command = new CommandWithExample(
             "create",
@@ -45,7 +45,7 @@ internal static class LedgerCommands
         return command;
     }
 
-    public static Command HoldoutKey(Terminal terminal)
+    public static Command CreateHoldoutKey(Terminal terminal)
     {
         var file = Required("--file", "FILE",
             "The file where the node looks for the key. The node's error message names the file.");
@@ -63,10 +63,10 @@ internal static class LedgerCommands
         return command;
     }
 
-    public static Command Status(Terminal terminal, Option<bool> json)
+    public static Command CreateStatus(Terminal terminal, Option<bool> json)
     {
-        var ledger = Ledger;
-        var policy = Policy;
+        var ledger = LedgerOption;
+        var policy = PolicyOption;
         ledger.Required = false;
         var command = new CommandWithExample(
             "status",
@@ -93,9 +93,9 @@ internal static class LedgerCommands
         return command;
     }
 
-    public static Command Reconcile(Terminal terminal, Option<bool> json)
+    public static Command CreateReconcile(Terminal terminal, Option<bool> json)
     {
-        var ledger = Ledger;
+        var ledger = LedgerOption;
         var operatorName = Required("--operator", "NAME", "The name of the person who is responsible.");
         var reason = Required("--reason", "TEXT", "Why the ledger needs this correction.");
         var witness = Optional<string?>("--witness", "HEAD",
@@ -119,7 +119,7 @@ internal static class LedgerCommands
         command.SetAction(parsed =>
         {
             var path = parsed.GetValue(ledger)!;
-            var witnessHead = parsed.GetValue(witness) is { } text ? HeadOf(text) : (LedgerHead?)null;
+            var witnessHead = parsed.GetValue(witness) is { } text ? ParseLedgerHead(text) : (LedgerHead?)null;
             var charge = new PrivacyBudget(parsed.GetValue(epsilon), parsed.GetValue(delta));
             if (!(charge.Epsilon is >= 0 and <= PrivacyRange.MaxEpsilon && charge.Delta is >= 0 and < 1))
                 throw new FaultException(new Fault(InputFaults.Usage, "The extra charge is out of range. Epsilon and "
@@ -138,7 +138,7 @@ internal static class LedgerCommands
         return command;
     }
 
-    private static LedgerHead HeadOf(string text)
+    private static LedgerHead ParseLedgerHead(string text)
     {
         var parts = text.Split(':');
         if (parts.Length == 4
@@ -157,16 +157,16 @@ internal static class LedgerCommands
         Terminal terminal, bool isJson, PrivacyLedger ledger, PrivacyBudget? policy, PrivacyRefusal? refusal = null)
     {
         var cap = policy ?? ledger.Limit;
-        terminal.Answer(isJson, Document(ledger, cap, refusal),
+        terminal.Answer(isJson, ToJson(ledger, cap, refusal),
             () => Print(terminal.OutputText, ledger, cap, policy is null));
     }
 
-    private static JsonObject Document(PrivacyLedger ledger, PrivacyBudget cap, PrivacyRefusal? refusal) => new()
+    private static JsonObject ToJson(PrivacyLedger ledger, PrivacyBudget cap, PrivacyRefusal? refusal) => new()
     {
         ["scope"] = ledger.Scope,
-        ["spent"] = Pair(ledger.SpentUnder(cap)),
-        ["cap"] = Pair(cap),
-        ["left"] = Pair(Left(ledger, cap)),
+        ["spent"] = BudgetToJson(ledger.SpentUnder(cap)),
+        ["cap"] = BudgetToJson(cap),
+        ["left"] = BudgetToJson(GetRemainingBudget(ledger, cap)),
         ["roundsLeft"] = ledger.Grants.Any() ? ledger.Grants.Sum(grant => grant.Left) : null,
         ["headHash"] = ledger.Head.Hash.ToString(),
         ["headSequence"] = ledger.Head.Sequence,
@@ -184,15 +184,15 @@ internal static class LedgerCommands
             ["roundsLeft"] = grant.Left,
             ["lastRound"] = grant.Round,
         })]),
-        ["reconciled"] = new JsonArray([.. ledger.Reconciliations.Select(Pair)]),
+        ["reconciled"] = new JsonArray([.. ledger.Reconciliations.Select(BudgetToJson)]),
         ["refusal"] = refusal?.ToString(),
     };
 
-    private static JsonObject Pair(PrivacyBudget budget) =>
+    private static JsonObject BudgetToJson(PrivacyBudget budget) =>
         new() { ["epsilon"] = budget.Epsilon, ["delta"] = budget.Delta };
 
     // Under Renyi composition all jobs share one delta, so no job uses it up.
-    private static PrivacyBudget Left(PrivacyLedger ledger, PrivacyBudget cap)
+    private static PrivacyBudget GetRemainingBudget(PrivacyLedger ledger, PrivacyBudget cap)
     {
         var spent = ledger.SpentUnder(cap);
         var delta = ledger.Rule.RenyiOrder is null ? Math.Max(0, cap.Delta - spent.Delta) : cap.Delta;
@@ -209,7 +209,7 @@ internal static class LedgerCommands
         if (isCapFromLedger)
             capSource = ledger.Grants.Any() ? "as of the last grant" : "as of the ledger's creation";
         PrintLine("cap", $"{cap}, {capSource}");
-        PrintLine("left", $"{Left(ledger, cap)}");
+        PrintLine("left", $"{GetRemainingBudget(ledger, cap)}");
         if (spent.Epsilon > cap.Epsilon || spent.Delta > cap.Delta)
             PrintLine("above the cap", "No new job with noise runs until the data officer raises epsilon-lifetime or "
                 + "delta-lifetime above the spent amount.");

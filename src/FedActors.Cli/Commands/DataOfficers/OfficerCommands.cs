@@ -54,11 +54,11 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             var officer = new DataOfficer(
                 HospitalNode.Read(parsed.GetValue(_config)!), RequireText(parsed, _officer), terminal.Clock)
             {
-                Log = Note,
+                Log = PrintNote,
                 SeenKeys = parsed.GetValue(keys),
                 SeenVersion = parsed.GetValue(version),
             };
-            Report(parsed, officer.Decisions.Approve(parsed.GetValue(_study)!, parsed.GetValue(_accept)));
+            PrintApproval(parsed, officer.Decisions.Approve(parsed.GetValue(_study)!, parsed.GetValue(_accept)));
         });
         return command;
     }
@@ -72,7 +72,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         command.SetAction(parsed =>
         {
             var (study, name) = (parsed.GetValue(_study)!, parsed.GetValue(job)!);
-            Open(parsed).Decisions.Release(study, name);
+            CreateDataOfficer(parsed).Decisions.Release(study, name);
             terminal.Answer(parsed.GetValue(json), new { Study = study, Job = name, Released = true },
                 $"This hospital signs the result of job {name}. It leaves when all reviewing hospitals have done so.");
         });
@@ -88,9 +88,9 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             "fedactors study renew heparin --config node.conf") { _study, _config, _officer, _accept };
         command.SetAction(parsed =>
         {
-            var review = Open(parsed).Decisions.Renew(parsed.GetValue(_study)!, parsed.GetValue(_accept));
+            var review = CreateDataOfficer(parsed).Decisions.Renew(parsed.GetValue(_study)!, parsed.GetValue(_accept));
             AwaitWitness(parsed);
-            Report(parsed, review);
+            PrintApproval(parsed, review);
         });
         return command;
     }
@@ -105,7 +105,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         command.SetAction(parsed =>
         {
             var study = parsed.GetValue(_study)!;
-            Open(parsed).Retention.Close(study, SnapshotRetention.ReadDate(parsed.GetValue(today)!));
+            CreateDataOfficer(parsed).Retention.Close(study, SnapshotRetention.ReadDate(parsed.GetValue(today)!));
             terminal.Answer(parsed.GetValue(json), new { Study = study, Verdict = EnumText.Of(Verdict.Ended) },
                 $"Study {study} has ended, and has no snapshot here.");
         });
@@ -113,9 +113,9 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     }
 
     public Command CreateRefuse() =>
-        CreateRefusal("refuse", "At a hospital: refuses a study, its amendment, or one of its jobs.");
+        CreateRefusalCommand("refuse", "At a hospital: refuses a study, its amendment, or one of its jobs.");
 
-    public Command CreateWithdraw() => CreateRefusal("withdraw",
+    public Command CreateWithdraw() => CreateRefusalCommand("withdraw",
         "At a hospital: leaves an approved study. It counts before the next release. The snapshot is deleted.");
 
     public Command CreateNewPopulation()
@@ -131,7 +131,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         };
         command.SetAction(parsed =>
         {
-            var population = Open(parsed).RecordScope(RequireText(parsed, reason));
+            var population = CreateDataOfficer(parsed).RecordScope(RequireText(parsed, reason));
             terminal.Answer(parsed.GetValue(json), new { population.Scope },
                 $"It is recorded that '{population.Scope}' is a new population.");
         });
@@ -152,13 +152,13 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             review.Plan.Dataset,
             Snapshot = review.SnapshotState,
             review.Plan.Ends,
-            WaitingJobs = ListWaiting(review),
+            WaitingJobs = ListWaitingJobs(review),
             WaitingResults = review.Held.Select(job => job.Signed.Job.Terms.Name).ToList(),
         }).ToList();
-        var rows = documents.Select(one => (string[])
-            [one.Study, one.Verdict, one.Access, one.Author, PageSection.Clean(one.Dataset), one.Snapshot,
-                $"{one.Ends:yyyy-MM-dd}",
-                string.Join(", ", one.WaitingJobs.Concat(one.WaitingResults.Select(NameResult)))]);
+        var rows = documents.Select(document => (string[])
+            [document.Study, document.Verdict, document.Access, document.Author, PageSection.Clean(document.Dataset), document.Snapshot,
+                $"{document.Ends:yyyy-MM-dd}",
+                string.Join(", ", document.WaitingJobs.Concat(document.WaitingResults.Select(NameResult)))]);
         terminal.Answer(isJson, new { Studies = documents }, studies.IsEmpty
             ? "No study has arrived. Studies arrive while the node runs and reaches the hub."
             : TerminalTable.Of(
@@ -176,12 +176,12 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     {
         if (job is null)
         {
-            var page = ApprovalPage.Write(Open(config, officer: "").Review(study));
+            var page = ApprovalPage.Create(Open(config, officer: "").Review(study));
             terminal.Answer(isJson, page, $"{page}");
             return;
         }
         var review = Open(config, officer: "").Review(study);
-        var text = review.FindText(job);
+        var text = review.GetJobJson(job);
         var resultStore = new ResultStore(review.Node.Data);
         var result = resultStore.Find($"{study}.{job}");
         var failure = resultStore.FindFailure($"{study}.{job}");
@@ -225,7 +225,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         terminal.OutputText.WriteLine($"The researchers get all of {file}. The console shows it as a report.");
     }
 
-    private CommandWithExample CreateRefusal(string verb, string description)
+    private CommandWithExample CreateRefusalCommand(string verb, string description)
     {
         var job = Optional<string?>("--job", "NAME", "Only this job. The study stays approved.");
         var reason = WithDefault("--reason", "TEXT", "The reason. The researchers read it.", "No reason is given.");
@@ -242,7 +242,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
                 DecideJob(parsed, name, isApproved: false, RequireText(parsed, reason));
                 return;
             }
-            if (verb == "refuse" && Open(parsed).Decisions.RefuseAmendment(study, RequireText(parsed, reason)))
+            if (verb == "refuse" && CreateDataOfficer(parsed).Decisions.RefuseAmendment(study, RequireText(parsed, reason)))
             {
                 AwaitWitness(parsed);
                 terminal.Answer(parsed.GetValue(json),
@@ -250,7 +250,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
                     $"The amendment is refused. The earlier version stays approved. To leave study {study}, withdraw.");
                 return;
             }
-            var verdict = Open(parsed).Decisions.Refuse(study, RequireText(parsed, reason));
+            var verdict = CreateDataOfficer(parsed).Decisions.Refuse(study, RequireText(parsed, reason));
             AwaitWitness(parsed);
             terminal.Answer(parsed.GetValue(json), new { Study = study, Verdict = EnumText.Of(verdict) },
                 verdict == Verdict.Withdrawn
@@ -263,9 +263,9 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     private void DecideJob(ParseResult parsed, string job, bool isApproved, string reason)
     {
         var study = parsed.GetValue(_study)!;
-        Open(parsed).Decisions.DecideJob(study, job, isApproved, reason);
+        CreateDataOfficer(parsed).Decisions.DecideJob(study, job, isApproved, reason);
         if (isApproved)
-            Warn(Open(parsed).Review(study));
+            PrintWarnings(CreateDataOfficer(parsed).Review(study));
         else
             AwaitWitness(parsed);
         var verdict = EnumText.Of(isApproved ? Verdict.Approved : Verdict.Refused);
@@ -275,16 +275,16 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
 
     private void AwaitWitness(ParseResult parsed)
     {
-        if (Open(parsed).AwaitWitness() is { } risk)
-            Note(risk);
+        if (CreateDataOfficer(parsed).WaitForHubAcknowledgement() is { } risk)
+            PrintNote(risk);
     }
 
-    private void Report(ParseResult parsed, StudyReview review)
+    private void PrintApproval(ParseResult parsed, StudyReview review)
     {
         var approval = review.Study.Approval!;
         var name = review.Plan.Name;
-        var warnings = Warn(review);
-        var waiting = ListWaiting(review);
+        var warnings = PrintWarnings(review);
+        var waiting = ListWaitingJobs(review);
         terminal.Notes(waiting.Select(job => $"The job {job} still waits. To approve it, add --job {job}."));
         var text = $"Version {review.Plan.Version} of study {name} is approved until {review.Plan.Ends:yyyy-MM-dd}. "
             + $"Its access level is {EnumText.Of(review.Level)}. "
@@ -306,22 +306,22 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         terminal.Answer(parsed.GetValue(json), document, text);
     }
 
-    private List<string> Warn(StudyReview review)
+    private List<string> PrintWarnings(StudyReview review)
     {
         var warnings = review.ListWarnings().Select(PageSection.Clean).ToList();
         terminal.Warn(warnings);
         return warnings;
     }
 
-    private static List<string> ListWaiting(StudyReview review) =>
+    private static List<string> ListWaitingJobs(StudyReview review) =>
         [.. review.Waiting.Select(job => job.Signed.Job.Terms.Name)];
 
-    private DataOfficer Open(ParseResult parsed) => Open(parsed.GetValue(_config)!, RequireText(parsed, _officer));
+    private DataOfficer CreateDataOfficer(ParseResult parsed) => Open(parsed.GetValue(_config)!, RequireText(parsed, _officer));
 
     private DataOfficer Open(string config, string officer) =>
-        new(HospitalNode.Read(config), officer, terminal.Clock) { Log = Note };
+        new(HospitalNode.Read(config), officer, terminal.Clock) { Log = PrintNote };
 
-    private void Note(string text) => terminal.Notes([text]);
+    private void PrintNote(string text) => terminal.Notes([text]);
 
     public static string RequireText(ParseResult parsed, Option<string> option) =>
         parsed.GetValue(option)?.Trim() is { Length: > 0 and <= 1000 } text ? text : throw new FaultException(new Fault(

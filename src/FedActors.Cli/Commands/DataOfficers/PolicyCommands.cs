@@ -17,9 +17,9 @@ namespace FedActors.Cli.Commands.DataOfficers;
 internal static class PolicyCommands
 {
     public static Command Create(Terminal terminal, Option<bool> json) =>
-        new("policy", "Checks studies and jobs against a hospital's policy.") { Test(terminal, json) };
+        new("policy", "Checks studies and jobs against a hospital's policy.") { CreateTest(terminal, json) };
 
-    private static CommandWithExample Test(Terminal terminal, Option<bool> json)
+    private static CommandWithExample CreateTest(Terminal terminal, Option<bool> json)
     {
         var policy = Required("--policy", "FILE", "The hospital's policy file.");
         var study = Optional<string?>("--study", "STUDY.conf", "The study's HOCON file.");
@@ -50,12 +50,12 @@ internal static class PolicyCommands
             {
                 Invited = sizedJob.Size?.Hospitals,
                 Hospitals = sizedJob.Hospitals,
-                Decided = sizedJob.Decided,
+                ResolvedModel = sizedJob.Decided,
                 Ledger = parsed.GetValue(ledger),
             };
             var verdicts = test.Judge(terminal.Clock.GetUtcNow());
             var isAllowed = verdicts.All(verdict => verdict.Refusal is null);
-            terminal.Answer(parsed.GetValue(json), Document(rules, plan, test.Access, isAllowed, verdicts),
+            terminal.Answer(parsed.GetValue(json), ToJson(rules, plan, test.Access, isAllowed, verdicts),
                 () => Print(terminal.OutputText, rules, plan, isAllowed, verdicts));
             return Task.FromResult((int)(isAllowed ? ExitCode.Done : ExitCode.Refused));
         });
@@ -87,7 +87,7 @@ internal static class PolicyCommands
         return refusal is null ? ExitCode.Done : ExitCode.Refused;
     }
 
-    private static JsonObject Document(
+    private static JsonObject ToJson(
         HospitalPolicy rules, AnalysisRun plan, StudyAccess access, bool isAllowed, List<RuleVerdict> verdicts) => new()
         {
             ["allowed"] = isAllowed,

@@ -46,9 +46,9 @@ internal static class PrivacyCommands
         CreateEpsilon(terminal, json),
         PrivacyPlanCommand.Create(terminal, json),
         LedgerCommands.Create(terminal, json),
-        LedgerCommands.HoldoutKey(terminal),
-        LedgerCommands.Status(terminal, json),
-        LedgerCommands.Reconcile(terminal, json),
+        LedgerCommands.CreateHoldoutKey(terminal),
+        LedgerCommands.CreateStatus(terminal, json),
+        LedgerCommands.CreateReconcile(terminal, json),
         new OfficerCommands(terminal, json).CreateNewPopulation(),
     };
 

@@ -18,13 +18,13 @@ internal static class OfficeCommands
     public static Command Create(Terminal terminal, Option<bool> json) =>
         new("office", "At the federation's office, offline: invites, admits and revokes members.")
         {
-            Init(terminal, json), Invite(terminal, json), Admit(terminal, json), Revoke(terminal, json),
-            CatchUp(terminal, json),
+            CreateInit(terminal, json), CreateInvite(terminal, json), CreateAdmit(terminal, json), CreateRevoke(terminal, json),
+            CreateCatchUp(terminal, json),
         };
 
-    private static CommandWithExample Init(Terminal terminal, Option<bool> json)
+    private static CommandWithExample CreateInit(Terminal terminal, Option<bool> json)
     {
-        var office = OfficeFolder();
+        var office = CreateOfficeOption();
         var federation = Required("--federation", "NAME", "The federation's name.");
         var hubs = Optional<string[]>("--hub", "HOST:PORT",
             "The hub's address. Repeat the option for each node of the hub. Many firewalls allow only port 443.");
@@ -32,7 +32,7 @@ internal static class OfficeCommands
         var passphrase = Switch("--passphrase",
             $"Asks for a passphrase that encrypts the office's key. Scripts set {Passphrase.Variable} or "
                 + $"{Passphrase.FileVariable} instead.");
-        var output = InvitationFolder();
+        var output = CreateInvitationOption();
         var command = new CommandWithExample("init", "Creates a federation, and invites its hub.",
             "fedactors office init --federation stroke --hub hub.example.org:443 --passphrase")
         { office, federation, hubs, passphrase, output };
@@ -58,13 +58,13 @@ internal static class OfficeCommands
         return command;
     }
 
-    private static CommandWithExample Invite(Terminal terminal, Option<bool> json)
+    private static CommandWithExample CreateInvite(Terminal terminal, Option<bool> json)
     {
         var names = new Argument<string[]>("NAME") { Description = "Whom to invite.", Arity = ArgumentArity.OneOrMore };
         var role = Required("--role", "ROLE", "hub, hospital, researcher, operator or auditor.");
         role.AcceptOnlyFromAmong([.. Enum.GetValues<Role>().Select(EnumNames.Of)]);
-        var office = OfficeFolder();
-        var output = InvitationFolder();
+        var office = CreateOfficeOption();
+        var output = CreateInvitationOption();
         var days = Count("--days", "N", "Days until the invitation expires.",
             CertificateAuthority.InvitationDays, 1, 90);
         var fullName = WithDefault("--full-name", "TEXT", "The person's name, for the data officers.", "");
@@ -76,7 +76,7 @@ internal static class OfficeCommands
         { names, role, fullName, institution, office, output, days };
         command.SetAction(parsed =>
         {
-            var authority = Open(parsed.GetValue(office)!, terminal);
+            var authority = OpenOffice(parsed.GetValue(office)!, terminal);
             var chosenRole = Enum.Parse<Role>(parsed.GetValue(role)!, ignoreCase: true);
             var identity = new RealIdentity(parsed.GetValue(fullName)!.Trim(), parsed.GetValue(institution)!.Trim());
             var files = authority.Invite(parsed.GetValue(names)!, chosenRole, parsed.GetValue(output)!,
@@ -89,7 +89,7 @@ internal static class OfficeCommands
         return command;
     }
 
-    private static CommandWithExample Admit(Terminal terminal, Option<bool> json)
+    private static CommandWithExample CreateAdmit(Terminal terminal, Option<bool> json)
     {
         var files = new Argument<string[]>("REQUESTS")
         {
@@ -100,7 +100,7 @@ internal static class OfficeCommands
             "Admits only the request with this code, which the member has read out by telephone. May be repeated.");
         var days = Count("--certificate-days", "N",
             "The same as --days, because certificates expire with the file. If you give both, the smaller counts.",
-            CertificateAuthority.FileDays, 1, 3_650);
+            CertificateAuthority.DefaultValidityDays, 1, 3_650);
         var hubs = Optional<string[]>("--hub", "HOST:PORT", "Replaces the hub's addresses. May be repeated.");
         var command = new CommandWithExample("admit",
             "Grants requests to join, and writes the next members file. Each file renews all certificates.",
@@ -109,20 +109,20 @@ internal static class OfficeCommands
         var membersFile = new MembersFileOptions(command, days);
         command.SetAction(parsed =>
         {
-            var authority = Open(membersFile.ReadOffice(parsed), terminal);
+            var authority = OpenOffice(membersFile.ReadOffice(parsed), terminal);
             var verdicts = authority.Admit(
                 parsed.GetValue(files)!, parsed.GetValue(codes) ?? [], parsed.GetValue(hubs) ?? []);
             var refused = verdicts.Where(verdict => verdict.Refusal is not null).ToList();
             foreach (var verdict in refused)
                 terminal.ProgressText.WriteLine($"Refused the request with the code {verdict.Code}. {verdict.Refusal}");
             var path = membersFile.Write(parsed, authority);
-            Show(verdicts, path, authority, terminal, parsed.GetValue(json));
+            PrintAdmissions(verdicts, path, authority, terminal, parsed.GetValue(json));
             return (int)(refused.Count == 0 ? ExitCode.Done : ExitCode.VerificationFailed);
         });
         return command;
     }
 
-    private static CommandWithExample Revoke(Terminal terminal, Option<bool> json)
+    private static CommandWithExample CreateRevoke(Terminal terminal, Option<bool> json)
     {
         var name = new Argument<string>("NAME") { Description = "The member, or the invited name." };
         var command = new CommandWithExample("revoke",
@@ -132,7 +132,7 @@ internal static class OfficeCommands
         var membersFile = new MembersFileOptions(command);
         command.SetAction(parsed =>
         {
-            var authority = Open(membersFile.ReadOffice(parsed), terminal);
+            var authority = OpenOffice(membersFile.ReadOffice(parsed), terminal);
             var revoked = parsed.GetValue(name)!;
             authority.Revoke(revoked);
             var path = membersFile.Write(parsed, authority);
@@ -143,7 +143,7 @@ internal static class OfficeCommands
         return command;
     }
 
-    private static CommandWithExample CatchUp(Terminal terminal, Option<bool> json)
+    private static CommandWithExample CreateCatchUp(Terminal terminal, Option<bool> json)
     {
         var files = new Argument<string[]>("FILE")
         {
@@ -158,7 +158,7 @@ internal static class OfficeCommands
         var membersFile = new MembersFileOptions(command);
         command.SetAction(parsed =>
         {
-            var authority = Open(membersFile.ReadOffice(parsed), terminal);
+            var authority = OpenOffice(membersFile.ReadOffice(parsed), terminal);
             var report = authority.CatchUp(parsed.GetValue(files)!);
             var path = membersFile.Write(parsed, authority);
             var document = new
@@ -190,7 +190,7 @@ internal static class OfficeCommands
                 + "those who should still join.";
     }
 
-    private static void Show(
+    private static void PrintAdmissions(
         ImmutableArray<RequestOutcome> verdicts, string path, FederationOffice authority, Terminal terminal,
         bool isJson)
     {
@@ -207,7 +207,7 @@ internal static class OfficeCommands
             authority.Members.Version,
             Fingerprint = $"{authority.Fingerprint}",
         };
-        var lines = admitted.Select(one => $"Admitted {one.Name} as {one.Role}. Code: {one.Code}").ToList();
+        var lines = admitted.Select(item => $"Admitted {item.Name} as {item.Role}. Code: {item.Code}").ToList();
         if (admitted.Count > 0)
             lines.Add("Compare each code with its member by telephone. If one differs, revoke that member.");
         lines.Add(DescribeFile(path, authority));
@@ -221,23 +221,23 @@ internal static class OfficeCommands
             + "with 'fedactors members push', or with 'fedactors members import' if the hub does not run yet.";
     }
 
-    private static FederationOffice Open(string folder, Terminal terminal) =>
+    private static FederationOffice OpenOffice(string folder, Terminal terminal) =>
         new(CertificateAuthority.Open(folder, () => Passphrase.Read(terminal), terminal.Clock));
 
-    private static Option<string> OfficeFolder() => WithDefault("--office", "DIR", "The office's folder.", "office");
+    private static Option<string> CreateOfficeOption() => WithDefault("--office", "DIR", "The office's folder.", "office");
 
-    private static Option<string> InvitationFolder() => WithDefault("--out", "DIR", "The folder for invitations.", ".");
+    private static Option<string> CreateInvitationOption() => WithDefault("--out", "DIR", "The folder for invitations.", ".");
 
     /// <summary>The options of a command that issues a members file.</summary>
     private sealed class MembersFileOptions
     {
-        private readonly Option<string> _office = OfficeFolder();
+        private readonly Option<string> _office = CreateOfficeOption();
 
         private readonly Option<string> _output =
             WithDefault("--out", "FILE", "The new members file.", MembersFile.DefaultName);
 
         private readonly Option<int> _days = Count("--days", "N",
-            "Days until the members file and its certificates expire.", CertificateAuthority.FileDays, 1, 3_650);
+            "Days until the members file and its certificates expire.", CertificateAuthority.DefaultValidityDays, 1, 3_650);
 
         private readonly Option<int>[] _lifetimes;
 

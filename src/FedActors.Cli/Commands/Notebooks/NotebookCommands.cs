@@ -57,25 +57,25 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
 
     private CommandWithExample CreateRun()
     {
-        var command = Begin("run", "Runs a job on a data frame or in a study. The job gets its name from its content.");
+        var command = CreateCommand("run", "Runs a job on a data frame or in a study. The job gets its name from its content.");
         var hub = new HubOptions(command);
-        return Serve(command, async (request, parsed, cancellationToken) =>
+        return WithHandler(command, async (request, parsed, cancellationToken) =>
         {
             if (request.Study is null)
-                return Describe(await SimulateAsync(request, cancellationToken));
+                return ToDocument(await SimulateAsync(request, cancellationToken));
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             var study = new NotebookStudy(endpoint, Progress);
             var job = await study.SubmitAsync(request, cancellationToken);
-            return Describe(
-                await ResearcherCommands.WaitAsync(job.Job, study.FetchAsync(job, request, cancellationToken)));
+            return ToDocument(
+                await ResearcherCommands.AwaitHubWorkAsync(job.Job, study.FetchAsync(job, request, cancellationToken)));
         });
     }
 
     private CommandWithExample CreatePropose()
     {
-        var command = Begin("propose", "Proposes or amends a study whose jobs need no files.");
+        var command = CreateCommand("propose", "Proposes or amends a study whose jobs need no files.");
         var hub = new HubOptions(command);
-        return Serve(command, async (request, parsed, cancellationToken) =>
+        return WithHandler(command, async (request, parsed, cancellationToken) =>
         {
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             return (await new NotebookStudy(endpoint, Progress).ProposeAsync(request, cancellationToken)).ToJson();
@@ -84,21 +84,21 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
 
     private CommandWithExample CreateWrite()
     {
-        var command = Begin("write", "Writes the files or the dossier of a study. With a dictionary, it needs no hub.");
+        var command = CreateCommand("write", "Writes the files or the dossier of a study. With a dictionary, it needs no hub.");
         var hub = new HubOptions(command);
-        return Serve(command, async (request, parsed, cancellationToken) =>
+        return WithHandler(command, async (request, parsed, cancellationToken) =>
         {
             if (request.Dictionary is not null)
-                return Write(request, new StudyDraft(request.Study, person: null), request.ReadDictionary().Entries);
+                return WriteStudyFiles(request, new StudyDraft(request.Study, person: null), request.ReadDictionary().Entries);
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             var draft = new StudyDraft(request.Study, endpoint.RequirePerson().Name);
             var columns = await new NotebookStudy(endpoint, Progress)
                 .FetchColumnsAsync(draft.WithoutJobs, cancellationToken);
-            return Write(request, draft, columns);
+            return WriteStudyFiles(request, draft, columns);
         });
     }
 
-    private object Write(NotebookRequest request, StudyDraft draft, ImmutableArray<DeclaredColumn> columns)
+    private object WriteStudyFiles(NotebookRequest request, StudyDraft draft, ImmutableArray<DeclaredColumn> columns)
     {
         if (request.Dossier is not { } dossier)
             return new { File = draft.WriteFiles(request.Folder, columns, Progress) };
@@ -109,41 +109,41 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
 
     private CommandWithExample CreateReport()
     {
-        var command = Begin("report", "Runs all planned jobs of a study, and answers with their results and faults.");
+        var command = CreateCommand("report", "Runs all planned jobs of a study, and answers with their results and faults.");
         var hub = new HubOptions(command);
-        return Serve(command, async (request, parsed, cancellationToken) =>
+        return WithHandler(command, async (request, parsed, cancellationToken) =>
         {
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             var name = $"{request.Study}";
-            var folder = new NotebookStudy(endpoint, Progress).Locate(request, name);
+            var folder = new NotebookStudy(endpoint, Progress).GetResultFolder(request, name);
             var run = new StudyRun(endpoint, Progress).RunAsync(name, folder, cancellationToken);
-            var outcomes = await ResearcherCommands.WaitAsync(name, run);
+            var outcomes = await ResearcherCommands.AwaitHubWorkAsync(name, run);
             return new
             {
                 Page = Path.Combine(folder, ResultFolder.StudyPage),
                 Document = Path.Combine(folder, ResultFolder.StudyDocument),
                 Supplement = Path.Combine(folder, ResultFolder.StudySupplement),
-                Results = outcomes.Where(one => one.Result is not null)
-                    .ToDictionary(one => one.Job, one => Describe(new(one.Result!, one.Folder))),
-                Failures = outcomes.Where(one => one.Fault is not null).ToDictionary(one => one.Job, one => new
+                Results = outcomes.Where(outcome => outcome.Result is not null)
+                    .ToDictionary(outcome => outcome.Job, outcome => ToDocument(new(outcome.Result!, outcome.Folder))),
+                Failures = outcomes.Where(outcome => outcome.Fault is not null).ToDictionary(outcome => outcome.Job, outcome => new
                 {
-                    ExitCode = (int)one.Fault!.Number.ExitCode,
-                    Faults = new[] { new { one.Fault.Code, one.Fault.What, one.Fault.Where, one.Fault.Fix } },
+                    ExitCode = (int)outcome.Fault!.Number.ExitCode,
+                    Faults = new[] { new { outcome.Fault.Code, outcome.Fault.What, outcome.Fault.Where, outcome.Fault.Fix } },
                 }),
             };
         });
     }
 
-    private CommandWithExample CreatePredict() => Serve(
-        Begin("predict", "Applies a regression or a trained model to a data frame."),
+    private CommandWithExample CreatePredict() => WithHandler(
+        CreateCommand("predict", "Applies a regression or a trained model to a data frame."),
         async (request, _, cancellationToken) =>
             await NotebookPatients.PredictAsync(request, Progress, cancellationToken));
 
     private CommandWithExample CreateDictionary()
     {
-        var command = Begin("dictionary", "Answers with the dictionary of a dataset, in the form of a request.");
+        var command = CreateCommand("dictionary", "Answers with the dictionary of a dataset, in the form of a request.");
         var hub = new HubOptions(command);
-        return Serve(command, async (request, parsed, cancellationToken) =>
+        return WithHandler(command, async (request, parsed, cancellationToken) =>
         {
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             return await new NotebookStudy(endpoint, Progress).FetchDictionaryAsync(request.Dataset, cancellationToken);
@@ -152,9 +152,9 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
 
     private CommandWithExample CreateTerms()
     {
-        var command = Begin("terms", "Lists the terms that a network gets, from a data frame, dictionary or study.");
+        var command = CreateCommand("terms", "Lists the terms that a network gets, from a data frame, dictionary or study.");
         var hub = new HubOptions(command);
-        return Serve(command, async (request, parsed, cancellationToken) =>
+        return WithHandler(command, async (request, parsed, cancellationToken) =>
         {
             var terms = new NotebookNetworkInputs(request);
             if (request.Frame is not null)
@@ -162,7 +162,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
             if (request.Dictionary is not null)
             {
                 var plan = request.Study is null ? null : new StudyDraft(request.Study, person: null).WithoutJobs;
-                return terms.Describe(plan ?? request.ReadVocabulary(), request.ReadDictionary().Entries);
+                return terms.Describe(plan ?? request.ReadDefinitions(), request.ReadDictionary().Entries);
             }
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             return await new NotebookStudy(endpoint, Progress).DescribeAsync(terms, cancellationToken);
@@ -171,9 +171,9 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
 
     private CommandWithExample CreateMock()
     {
-        var command = Begin("mock", "Makes up a data frame that follows a dictionary.");
+        var command = CreateCommand("mock", "Makes up a data frame that follows a dictionary.");
         var mockOptions = new MockOptions(command);
-        return Serve(command, (request, parsed, _) => Task.FromResult<object>(NotebookPatients.MakeUp(
+        return WithHandler(command, (request, parsed, _) => Task.FromResult<object>(NotebookPatients.CreateMock(
             request.ReadDictionary(), parsed.GetValue(mockOptions.Patients), mockOptions.NameHospitals(parsed))));
     }
 
@@ -183,7 +183,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
                 RoundProgress.WatchAsync(terminal, observer => simulate(file, options, observer, cancellationToken)),
             Progress, cancellationToken);
 
-    private static object Describe(NotebookResult result)
+    private static object ToDocument(NotebookResult result)
     {
         using var text = new StringWriter();
         var console = Terminal.ConsoleOn(text, plain: true, colours: false);
@@ -202,10 +202,10 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
 
     private Stream OpenInput() => (terminal as NotebookTerminal)?.Request ?? Console.OpenStandardInput();
 
-    private CommandWithExample Begin(string name, string description) =>
+    private CommandWithExample CreateCommand(string name, string description) =>
         new(name, description, $"fedactors notebook {name} request.json --json") { _request };
 
-    private CommandWithExample Serve(CommandWithExample command, RequestHandler handler)
+    private CommandWithExample WithHandler(CommandWithExample command, RequestHandler handler)
     {
         command.SetAction(async (parsed, cancellationToken) =>
         {

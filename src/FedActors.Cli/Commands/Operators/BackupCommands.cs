@@ -25,7 +25,7 @@ internal static class BackupCommands
             "fedactors backup --config node.conf --out /mnt/backups") { config, output };
         command.SetAction(parsed =>
         {
-            var node = NodeFile.ReadPlaces(parsed.GetValue(config)!);
+            var node = NodeFile.ReadPaths(parsed.GetValue(config)!);
             var file = parsed.GetValue(output) ?? ".";
             if (Directory.Exists(file))
                 file = Path.Combine(file, NameFile(node, terminal.Clock.GetUtcNow()));
@@ -54,7 +54,7 @@ internal static class BackupCommands
             var passphrase = Passphrase.Read(terminal) ?? throw RefusePassphrase("There is no passphrase.");
             var restore = new NodeRestore(parsed.GetValue(config)!, Environment.UserName, terminal.Clock)
             {
-                Replaces = parsed.GetValue(replace),
+                MayReplaceState = parsed.GetValue(replace),
                 KeepsDatabase = parsed.GetValue(keep),
             };
             Show(terminal, parsed.GetValue(json), restore.Run(parsed.GetValue(file)!, passphrase));

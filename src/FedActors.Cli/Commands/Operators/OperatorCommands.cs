@@ -51,9 +51,9 @@ internal static class OperatorCommands
         {
             await foreach (var reply in OperatorClient.RunAsync(request, hubEndpoint, cancellationToken))
             {
-                if (reply.Mark != lastNotice)
+                if (reply.UnverifiedNotice != lastNotice)
                 {
-                    lastNotice = reply.Mark;
+                    lastNotice = reply.UnverifiedNotice;
                     terminal.Mark(lastNotice);
                 }
                 var line = isJson ? JsonSerializer.Serialize(reply.Document.ToJson(), format) : reply.Text;
@@ -73,7 +73,7 @@ internal static class OperatorCommands
     public static CommandWithExample Create(OperatorCommand command, Terminal terminal, Option<bool> json)
     {
         var cliCommand = new CommandWithExample(command.Name, command.Description, $"fedactors {command.Example}");
-        var readers = command.Arguments.ToDictionary(argument => argument, argument => Declare(cliCommand, argument));
+        var readers = command.Arguments.ToDictionary(argument => argument, argument => AddArgument(cliCommand, argument));
         var hub = new HubOptions(cliCommand);
         var output = Optional<string?>("--out", "DIR",
             "Writes result.json, report.html, the tables, the model and the hospitals' signatures into this folder.");
@@ -92,7 +92,7 @@ internal static class OperatorCommands
     }
 
     // Adds an argument to a command. Returns the function that reads its value.
-    private static Func<ParseResult, string?> Declare(Command command, OperatorArgument argument)
+    private static Func<ParseResult, string?> AddArgument(Command command, OperatorArgument argument)
     {
         var (name, value, description, kind, isRequired) = argument;
         if (kind is ArgumentKind.Word or ArgumentKind.Number or ArgumentKind.File)

@@ -15,7 +15,7 @@ internal sealed class JobFileOptions
     /// <inheritdoc cref="SizedJob.Read"/>
     public SizedJob Read(ParseResult parsed, string job, CancellationToken cancellationToken)
     {
-        var overrides = SimulateCommand.Overrides(parsed.GetValue(Set) ?? [], seed: null, rounds: null);
+        var overrides = SimulateCommand.ParseOverrides(parsed.GetValue(Set) ?? [], seed: null, rounds: null);
         return SizedJob.Read(
             new SimulationOptions(job, parsed.GetValue(Data), null, overrides, Fresh: false), cancellationToken);
     }

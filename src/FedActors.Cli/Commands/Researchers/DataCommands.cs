@@ -19,20 +19,20 @@ namespace FedActors.Cli.Commands.Researchers;
 /// <summary><c>fedactors data describe</c> and <c>fedactors predict</c>: commands for a person's own tables.</summary>
 internal static class DataCommands
 {
-    public static Command Data(Terminal terminal, Option<bool> json) =>
+    public static Command CreateData(Terminal terminal, Option<bool> json) =>
         new("data", "Looks at tables of patients.")
         {
-            Describe(terminal, json), DictionaryCommands.Check(terminal, json), DictionaryCommands.Mock(terminal, json),
+            CreateDescribe(terminal, json), DictionaryCommands.Check(terminal, json), DictionaryCommands.Mock(terminal, json),
         };
 
-    private static CommandWithExample Describe(Terminal terminal, Option<bool> json)
+    private static CommandWithExample CreateDescribe(Terminal terminal, Option<bool> json)
     {
         var files = new Argument<string[]>("FILE")
         {
             Description = "CSV, Parquet or JSON files, or a folder of them. All must have the same columns.",
             Arity = ArgumentArity.ZeroOrMore,
         };
-        var query = Query();
+        var query = CreateQueryOption();
         var draftPath = Optional<string?>("--write", "JOB.conf", "Drafts a job and, beside it, a dictionary.");
         var target = Optional<string?>("--target", "COLUMN",
             "With --write: the outcome. Write COLUMN=VALUE to say which value is the event.");
@@ -50,7 +50,7 @@ internal static class DataCommands
                 throw new FaultException(new Fault(InputFaults.Usage,
                     "--target and --time have no effect without --write.", "command line", "Add --write JOB.conf."));
             var profile = new TableProfile(parsed.GetValue(files) ?? [], parsed.GetValue(query), cancellationToken);
-            if (profile.MarksNotice is { } notice)
+            if (profile.MissingMarkersNotice is { } notice)
                 terminal.ProgressText.WriteLine(notice);
             var table = profile.Table;
             terminal.Notes(table.Notes);
@@ -84,13 +84,13 @@ internal static class DataCommands
         console.Write(grid);
     }
 
-    public static Command Predict(Terminal terminal, Option<bool> json)
+    public static Command CreatePredict(Terminal terminal, Option<bool> json)
     {
-        var result = Result();
+        var result = CreateResultArgument();
         var data = Optional<string[]>("--data", "FILE",
             "The new patients: CSV, Parquet or JSON. They need the model's columns, not the target. "
                 + "A second --data names the folder of their images.");
-        var query = Query();
+        var query = CreateQueryOption();
         var output = Optional<string?>("--out", "FILE.csv", "The file for the result. Default: standard output.");
         var report = Optional<string?>("--report", "PAGE.html",
             "Also writes a page with the images on which the model is right, wrong or unsure. The table "
@@ -115,13 +115,13 @@ internal static class DataCommands
             var files = Array.FindAll(dataPaths, name => !imageFolders.Contains(name));
             var source = TableFiles.ChooseSource(files, parsed.GetValue(query));
             if (model.Facts.Network is not null)
-                source = source with { Folders = ListFolders(imageFolders, files) };
+                source = source with { Folders = ListImageFolders(imageFolders, files) };
             var predictor =
                 new TablePredictor(model, source, files, readsTarget: reportPath is not null, cancellationToken);
             if (reportPath is not null)
             {
                 var html = ImagePage.Render(
-                    model, predictor.Table, predictor.Numbers, ListFolders(imageFolders, files), cancellationToken);
+                    model, predictor.Table, predictor.RawOutputs, ListImageFolders(imageFolders, files), cancellationToken);
                 using (var file = OutputFile.Create(reportPath))
                     file.Write(html);
                 terminal.ProgressText.WriteLine($"Report: {reportPath}");
@@ -137,7 +137,7 @@ internal static class DataCommands
             if (predictor.Network is { Masks: [_, ..] } network)
                 terminal.Notes([$"A prediction is the mask's share of all pixels. {WriteMasks(network, path)}"]);
             if (parsed.GetValue(json))
-                terminal.OutputText.WriteLine(Document(model, predictor));
+                terminal.OutputText.WriteLine(ToJson(model, predictor));
             else if (path is null)
                 predictor.WriteCsv(terminal.OutputText);
             return Task.CompletedTask;
@@ -154,32 +154,32 @@ internal static class DataCommands
         return $"The probabilities of all pixels are in {path}.";
     }
 
-    private static string Document(TrainedModel model, TablePredictor predictor)
+    private static string ToJson(TrainedModel model, TablePredictor predictor)
     {
         var classes = model.Facts.Outcome == OutcomeKind.Class ? model.Facts.Classes.ToArray() : null;
         return JsonSerializer.Serialize(new
         {
-            Predictions = predictor.ListAnswers(),
+            Predictions = predictor.ListPredictions(),
             Classes = classes,
-            Probabilities = classes is null ? null : predictor.Numbers.Chunk(classes.Length),
+            Probabilities = classes is null ? null : predictor.RawOutputs.Chunk(classes.Length),
             Horizon = model.Baseline?.Times.Max(),
             Times = model.Baseline is null ? null : predictor.Risks,
         }, ResultJson.Indented);
     }
 
     // Images are searched in the given folders, then beside the table files, then in the current folder.
-    private static ImmutableArray<string> ListFolders(string[] imageFolders, string[] files)
+    private static ImmutableArray<string> ListImageFolders(string[] imageFolders, string[] files)
     {
         var tableFolders = files.Select(file => Path.GetDirectoryName(Path.GetFullPath(file))!);
         return [.. imageFolders.Select(Path.GetFullPath),
             .. tableFolders.Append(Environment.CurrentDirectory).Distinct()];
     }
 
-    public static Argument<string> Result() => new("RESULT")
+    public static Argument<string> CreateResultArgument() => new("RESULT")
     {
         Description = "The folder of a training, of an adapted model, or of a regression. Or a model.json.",
     };
 
-    public static Option<string?> Query() => Optional<string?>("--query", "SQL",
+    public static Option<string?> CreateQueryOption() => Optional<string?>("--query", "SQL",
         "A query in DuckDB's SQL instead of a file. It can name files: SELECT * FROM 'patients.csv'.");
 }

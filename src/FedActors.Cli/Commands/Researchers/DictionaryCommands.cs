@@ -27,14 +27,14 @@ internal static class DictionaryCommands
             var hospital = node.Hospital ?? throw new FaultException(new Fault(InputFaults.Usage,
                 "A hub has no datasets.", node.File, "Give the node file of a hospital."));
             var findings = hospital.Datasets.Select(DatasetCheck.Examine).ToList();
-            var passed = findings.FindAll(one => one.Faults.Count == 0);
-            var text = string.Join('\n', passed.Select(one =>
-                $"Dataset {one.Name}: all {one.Rows:#,0} rows of {one.Patients:#,0} patients follow the dictionary."));
-            terminal.Notes(findings.SelectMany(one => one.Notes.Select(note => $"Dataset {one.Name}: {note}")));
+            var passed = findings.FindAll(finding => finding.Faults.Count == 0);
+            var text = string.Join('\n', passed.Select(datasetCheck =>
+                $"Dataset {datasetCheck.Name}: all {datasetCheck.Rows:#,0} rows of {datasetCheck.Patients:#,0} patients follow the dictionary."));
+            terminal.Notes(findings.SelectMany(finding => finding.Notes.Select(note => $"Dataset {finding.Name}: {note}")));
             if (passed.Count < findings.Count)
             {
                 terminal.ProgressText.WriteLine(text);
-                throw new FaultException(findings.SelectMany(one => one.Faults));
+                throw new FaultException(findings.SelectMany(finding => finding.Faults));
             }
             terminal.Answer(parsed.GetValue(json), new { Datasets = findings }, text);
         });
@@ -58,7 +58,7 @@ internal static class DictionaryCommands
             OutputFile.RequireNew(path);
             using (var csv = CsvWriter.Create(OutputFile.Create(path), new CsvWriterOptions { NewLine = "\n" }))
             {
-                foreach (var cells in MockPatients.MakeLines(dictionary, count, hospitals))
+                foreach (var cells in MockPatients.GenerateRows(dictionary, count, hospitals))
                     csv.WriteRecord(cells.ToArray());
             }
             terminal.Answer(parsed.GetValue(json), new { File = path, Patients = count },

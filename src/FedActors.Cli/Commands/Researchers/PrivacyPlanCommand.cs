@@ -18,7 +18,7 @@ namespace FedActors.Cli.Commands.Researchers;
 /// </summary>
 internal static class PrivacyPlanCommand
 {
-    private const string Unit = "all records of one patient of one hospital";
+    private const string PrivacyUnit = "all records of one patient of one hospital";
 
     public static Command Create(Terminal terminal, Option<bool> json)
     {
@@ -43,29 +43,29 @@ internal static class PrivacyPlanCommand
                     "Set a mode and an epsilon, for example --set job.privacy.mode=patient-distributed --set "
                         + "job.privacy.epsilon=2."));
             var forecast = PrivacyForecast.Of(plan, size) with { Need = sizedJob.Need };
-            terminal.Answer(parsed.GetValue(json), Document(plan, size, forecast),
+            terminal.Answer(parsed.GetValue(json), ToJson(plan, size, forecast),
                 () => Print(terminal.OutputText, plan, size, forecast));
             return Task.FromResult((int)ExitCode.Done);
         });
         return command;
     }
 
-    private static StepNoise FindNoise(AnalysisRun plan) => plan.Limits.MainNoise!;
+    private static StepNoise GetMainNoise(AnalysisRun plan) => plan.Limits.MainNoise!;
 
-    private static JsonObject Document(AnalysisRun plan, JobSize? size, PrivacyForecast forecast) => new()
+    private static JsonObject ToJson(AnalysisRun plan, JobSize? size, PrivacyForecast forecast) => new()
     {
         ["job"] = plan.Job.Name,
         ["mode"] = EnumNames.Of(plan.Job.Privacy.Mode),
-        ["unit"] = Unit,
+        ["unit"] = PrivacyUnit,
         ["neighbours"] = "add or remove",
         ["noiseMultiplier"] = forecast.NoiseMultiplier,
         ["epsilon"] = forecast.Enforced.Epsilon,
         ["delta"] = forecast.Enforced.Delta,
-        ["samplingRate"] = FindNoise(plan).Privacy.SamplingRate,
+        ["samplingRate"] = GetMainNoise(plan).Privacy.SamplingRate,
         ["rounds"] = CountRounds(plan),
-        ["releases"] = FindNoise(plan).Budget.Releases,
+        ["releases"] = GetMainNoise(plan).Budget.Releases,
         ["mostSums"] = plan.Limits.MaxRounds,
-        ["stepsPerRound"] = FindNoise(plan).SumsPerRound,
+        ["stepsPerRound"] = GetMainNoise(plan).SumsPerRound,
         ["epsilonAfter"] = new JsonArray([.. forecast.Course.Select(point =>
             new JsonObject { ["rounds"] = point.Rounds, ["epsilon"] = point.Epsilon })]),
         ["hospitals"] = size?.Hospitals,
@@ -87,7 +87,7 @@ internal static class PrivacyPlanCommand
     };
 
     private static long CountRounds(AnalysisRun plan) =>
-        TrainableModel.Find(plan.Model)?.Schedule.LastRound ?? FindNoise(plan).Rounds;
+        TrainableModel.Find(plan.Model)?.Schedule.LastRound ?? GetMainNoise(plan).Rounds;
 
     private static void Print(TextWriter output, AnalysisRun plan, JobSize? size, PrivacyForecast forecast)
     {
@@ -98,21 +98,21 @@ internal static class PrivacyPlanCommand
         PrintLine("job",
             $"{plan.Job.Name}, {openEnd ?? Plural(CountRounds(plan), "round")} and "
                 + $"{plan.Outline.SpareReleases} spare, "
-                + $"{Plural(FindNoise(plan).SumsPerRound, "noisy sum")} each");
+                + $"{Plural(GetMainNoise(plan).SumsPerRound, "noisy sum")} each");
         if (plan.Limits.MaxRounds - CountRounds(plan) is > 0 and var otherSums)
             PrintLine("other sums", $"at most {otherSums}, within the same epsilon");
         PrintLine("mode", EnumNames.Of(plan.Job.Privacy.Mode));
-        PrintLine("protects", $"{Unit}, added or removed");
+        PrintLine("protects", $"{PrivacyUnit}, added or removed");
         var atLeast = openEnd is null ? "" : "at least ";
         PrintLine("noise",
             $"{atLeast}{Format(forecast.NoiseMultiplier)} times the clip of "
-                + $"{Format(FindNoise(plan).Privacy.Clip)}, "
-                + $"at a sampling rate of {Format(FindNoise(plan).Privacy.SamplingRate)}");
+                + $"{Format(GetMainNoise(plan).Privacy.Clip)}, "
+                + $"at a sampling rate of {Format(GetMainNoise(plan).Privacy.SamplingRate)}");
         PrintLine("epsilon",
-            $"{ResultText.Bound(forecast.Enforced.Epsilon)} at delta {NumberText.Of(forecast.Enforced.Delta)} is "
+            $"{ResultText.PrivacyBound(forecast.Enforced.Epsilon)} at delta {NumberText.Of(forecast.Enforced.Delta)} is "
                 + "charged to each hospital");
         foreach (var (rounds, epsilon) in forecast.Course)
-            PrintLine($"  after {Plural(rounds, "round")}", ResultText.Bound(epsilon));
+            PrintLine($"  after {Plural(rounds, "round")}", ResultText.PrivacyBound(epsilon));
         if (size is { } knownSize && forecast.SignalToNoise is { } ratio)
         {
             PrintLine("signal to noise",

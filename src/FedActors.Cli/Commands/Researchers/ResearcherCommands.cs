@@ -46,14 +46,14 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
 
     public Command CreateSubmit()
     {
-        var command = Begin<OperatorRequest.SubmitJob>(_job, _study);
+        var command = CreateFromPalette<OperatorRequest.SubmitJob>(_job, _study);
         var hub = new HubOptions(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             var reply = await new Researcher(endpoint, terminal.ToProgress())
                 .SubmitAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, cancellationToken);
-            terminal.Mark(reply.Mark);
+            terminal.Mark(reply.UnverifiedNotice);
             terminal.Answer(parsed.GetValue(json), reply.Document.ToJson(), reply.Text);
         });
         return command;
@@ -70,13 +70,13 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
         command.SetAction(async (parsed, cancellationToken) =>
         {
             var folder = parsed.GetValue(output)!;
-            new ResultFolder(folder).ProtectSimulation();
+            new ResultFolder(folder).ThrowIfHoldsSimulation();
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             var researcher = new Researcher(endpoint, terminal.ToProgress());
             var submitted =
                 await researcher.SubmitAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, cancellationToken);
             var job = submitted.Document.Job;
-            return await WaitAsync(job, FetchAsync());
+            return await AwaitHubWorkAsync(job, FetchAsync());
 
             async Task<int> FetchAsync()
             {
@@ -90,7 +90,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
 
     /// <summary>Awaits work that runs at the hub. After Ctrl+C, tells the user that the work continues there.</summary>
     /// <param name="name">The job, or the study with its planned jobs.</param>
-    public static async Task<T> WaitAsync<T>(string name, Task<T> work)
+    public static async Task<T> AwaitHubWorkAsync<T>(string name, Task<T> work)
     {
         try
         {
@@ -106,7 +106,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
 
     /// <summary>Creates a command whose name, description and example come from
     /// <see cref="OperatorPalette"/>.</summary>
-    public static CommandWithExample Begin<TRequest>(params Symbol[] symbols)
+    public static CommandWithExample CreateFromPalette<TRequest>(params Symbol[] symbols)
     {
         var definition = OperatorPalette.All.Single(command => command.RequestType == typeof(TRequest));
         var command =
@@ -125,7 +125,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
             "--write", "FILE", "Writes the dictionary into this new file, for jobs and 'data mock'.");
         var hospitals = Optional<string?>(
             "--hospitals", "A,B,C", "Accepts only a dictionary that one of these hospitals has signed. Default: all.");
-        var command = Begin<OperatorRequest.ShowDataset>(name, hospitals, write);
+        var command = CreateFromPalette<OperatorRequest.ShowDataset>(name, hospitals, write);
         var hub = new HubOptions(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {
@@ -148,7 +148,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
 
     private CommandWithExample CreateList(OfficerCommands officer)
     {
-        var command = Begin<OperatorRequest.ListStudies>(_config);
+        var command = CreateFromPalette<OperatorRequest.ListStudies>(_config);
         var hub = new HubOptions(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {
@@ -169,7 +169,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
     {
         var name = new Argument<string>("NAME") { Description = "The study's name." };
         var job = Optional<string?>("--job", "NAME", "With --config: shows this job, and its result.");
-        var command = Begin<OperatorRequest.ShowStudy>(name, _config, job);
+        var command = CreateFromPalette<OperatorRequest.ShowStudy>(name, _config, job);
         command.Description += " With --config: the page for the data officer.";
         var hub = new HubOptions(command);
         command.SetAction(async (parsed, cancellationToken) =>

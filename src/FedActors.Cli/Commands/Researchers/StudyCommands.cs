@@ -21,8 +21,8 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
         Description = "The study's HOCON file. See hocon/study.conf.",
     };
 
-    public Command CreatePropose() => Send(
-        ResearcherCommands.Begin<OperatorRequest.ProposeStudy>(_file),
+    public Command CreatePropose() => WithSignAndSendAction(
+        ResearcherCommands.CreateFromPalette<OperatorRequest.ProposeStudy>(_file),
         (researcher, parsed, _) => Task.FromResult(researcher.SignStudy(parsed.GetValue(_file)!)));
 
     public Command CreateAmend()
@@ -32,7 +32,7 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
             "Signs a changed study as its next version. Each data officer sees the reason and the difference. A "
                 + "version that only removes something needs no decision.",
             "fedactors study amend study.conf --reason 'A reviewer asks for blood pressure.'") { _file, reason };
-        return Send(command, (researcher, parsed, cancellationToken) =>
+        return WithSignAndSendAction(command, (researcher, parsed, cancellationToken) =>
             researcher.SignAmendmentAsync(parsed.GetValue(_file)!, parsed.GetValue(reason)!, cancellationToken));
     }
 
@@ -42,7 +42,7 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
             "Ends your study for good. Its jobs stop, and the hospitals delete their snapshots. You can still export "
                 + "its results.",
             "fedactors study retract heparin") { _name };
-        return Send(
+        return WithSignAndSendAction(
             command, (researcher, parsed, cancellationToken) =>
                 researcher.SignRetractionAsync(parsed.GetValue(_name)!, cancellationToken));
     }
@@ -61,7 +61,7 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
             var name = parsed.GetValue(_name)!;
             var run = new StudyRun(endpoint, terminal.ToProgress())
                 .RunAsync(name, parsed.GetValue(output)!, cancellationToken);
-            return Report(await ResearcherCommands.WaitAsync(name, run), terminal, parsed.GetValue(json));
+            return PrintOutcomes(await ResearcherCommands.AwaitHubWorkAsync(name, run), terminal, parsed.GetValue(json));
         });
         return command;
     }
@@ -88,34 +88,34 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
 
     /// <summary>Prints one line for each job of a study.</summary>
     /// <exception cref="FaultException">The faults of the jobs that have no result.</exception>
-    public static int Report(List<PlannedOutcome> outcomes, Terminal terminal, bool isJson)
+    public static int PrintOutcomes(List<PlannedOutcome> outcomes, Terminal terminal, bool isJson)
     {
         terminal.Warn(
-            outcomes.SelectMany(one => (one.Result?.Warnings ?? []).Select(warning => $"{one.Job}: {warning}")));
-        var jobs = outcomes.Select(one => new
+            outcomes.SelectMany(outcome => (outcome.Result?.Warnings ?? []).Select(warning => $"{outcome.Job}: {warning}")));
+        var jobs = outcomes.Select(outcome => new
         {
-            one.Job,
-            Stage = one.Fault is null ? "done" : "failed",
-            Folder = one.Fault is null ? one.Folder : null,
-            one.Fault?.Code,
+            outcome.Job,
+            Stage = outcome.Fault is null ? "done" : "failed",
+            Folder = outcome.Fault is null ? outcome.Folder : null,
+            outcome.Fault?.Code,
         }).ToList();
-        if (!isJson || outcomes.TrueForAll(one => one.Fault is null))
+        if (!isJson || outcomes.TrueForAll(outcome => outcome.Fault is null))
             terminal.Answer(isJson, new { Jobs = jobs },
                 TerminalTable.Of(["JOB", "STAGE", "RESULT"],
                     jobs.Select(string[] (job) => [job.Job, job.Stage, job.Folder ?? job.Code!])));
-        RequireResults(outcomes);
+        ThrowIfAnyFailed(outcomes);
         return (int)ExitCode.Done;
     }
 
-    private static void RequireResults(List<PlannedOutcome> outcomes)
+    private static void ThrowIfAnyFailed(List<PlannedOutcome> outcomes)
     {
-        var faults = outcomes.Where(one => one.Fault is not null)
-            .Select(one => one.Fault! with { Where = $"job {one.Job}: {one.Fault!.Where}".TrimEnd(':', ' ') }).ToList();
+        var faults = outcomes.Where(outcome => outcome.Fault is not null)
+            .Select(outcome => outcome.Fault! with { Where = $"job {outcome.Job}: {outcome.Fault!.Where}".TrimEnd(':', ' ') }).ToList();
         if (faults.Count > 0)
             throw new FaultException(faults);
     }
 
-    private CommandWithExample Send(
+    private CommandWithExample WithSignAndSendAction(
         CommandWithExample command,
         Func<Researcher, ParseResult, CancellationToken, Task<OperatorRequest.ProposeStudy>> sign)
     {

@@ -89,7 +89,7 @@ internal static class DemoCommand
                     ["permit"] = "Demo Data Access Board, permit 42",
                     ["contact"] = "biopsies@example.org",
                 },
-                ["columns"] = HoconWriter.List(job.Job.Dictionary.Select(column => column.Name)),
+                ["columns"] = HoconWriter.CreateList(job.Job.Dictionary.Select(column => column.Name)),
                 ["privacy"] = new JsonObject
                 {
                     ["epsilon"] = job.Job.Privacy.Epsilon,

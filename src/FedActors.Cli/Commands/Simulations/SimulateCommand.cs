@@ -56,7 +56,7 @@ internal static class SimulateCommand
                 parsed.GetValue(job)!,
                 parsed.GetValue(data),
                 parsed.GetValue(output),
-                Overrides(parsed.GetValue(set) ?? [], parsed.GetValue(seed), parsed.GetValue(rounds)),
+                ParseOverrides(parsed.GetValue(set) ?? [], parsed.GetValue(seed), parsed.GetValue(rounds)),
                 parsed.GetValue(fresh))
             {
                 Compares = !parsed.GetValue(noComparison),
@@ -71,16 +71,16 @@ internal static class SimulateCommand
                     throw new FaultException(new Fault(InputFaults.Usage, "These options are for a single job.",
                         "command line", $"Leave out --folds, --repeat, --sweep, --study and {leaveOneOut.Name}."));
                 var outcomes = await StudySimulation.RunAsync(options, RunAsync, terminal.ToProgress());
-                return StudyCommands.Report(outcomes, terminal, isJson);
+                return StudyCommands.PrintOutcomes(outcomes, terminal, isJson);
             }
             if (!runs.IsSingleRun)
             {
                 var result = await runs.RunAsync(
-                    options, one => RunAsync(one.OpenFile(), one), terminal.ProgressText.WriteLine);
+                    options, simulationOptions => RunAsync(simulationOptions.OpenFile(), simulationOptions), terminal.ProgressText.WriteLine);
                 terminal.Answer(isJson, SweepText.ToJson(result), () => SweepText.Print(terminal.Output, result));
                 return (int)result.ExitCode;
             }
-            Show(await RunAsync(options.OpenFile(), options), terminal, isJson);
+            PrintOutcome(await RunAsync(options.OpenFile(), options), terminal, isJson);
             return (int)ExitCode.Done;
 
             Task<RunOutcome> RunAsync(JobFile jobFile, SimulationOptions run) =>
@@ -90,7 +90,7 @@ internal static class SimulateCommand
     }
 
     /// <summary>The job file's keys that <c>--set</c>, <c>--seed</c> and <c>--rounds</c> replace.</summary>
-    internal static ImmutableArray<KeyValuePair<string, string>> Overrides(
+    internal static ImmutableArray<KeyValuePair<string, string>> ParseOverrides(
         IEnumerable<string> set, long? seed, long? rounds)
     {
         var faults = new List<Fault>();
@@ -111,7 +111,7 @@ internal static class SimulateCommand
         return faults.Count == 0 ? overrides.ToImmutable() : throw new FaultException(faults);
     }
 
-    private static void Show(RunOutcome outcome, Terminal terminal, bool isJson)
+    private static void PrintOutcome(RunOutcome outcome, Terminal terminal, bool isJson)
     {
         terminal.Answer(isJson, ToDocument(outcome), () => Print(terminal.Output, outcome));
 

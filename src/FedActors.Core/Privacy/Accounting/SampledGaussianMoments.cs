@@ -28,7 +28,7 @@ internal sealed class SampledGaussianMoments
     private readonly SampledGaussianLoss _loss;
 
     private (double HalfSquare, double Excess, double LogRatio)[] _nodes = [];
-    private int _first;
+    private int _firstNodeIndex;
 
     public SampledGaussianMoments(double rate, double noise)
     {
@@ -43,18 +43,18 @@ internal sealed class SampledGaussianMoments
     {
         if (_rate == 1)
             return s * (s - 1) / (2 * _sigma * _sigma);
-        return s >= 2 && s <= 4096 && s == Math.Floor(s) ? Binomial((int)s) : Quadrature(s);
+        return s >= 2 && s <= 4096 && s == Math.Floor(s) ? ComputeByBinomialSum((int)s) : ComputeByQuadrature(s);
     }
 
-    private double Binomial(int s) =>
+    private double ComputeByBinomialSum(int s) =>
         BinomialMoment.LogMoment(_rate, s, k => LogExpm1(k * (k - 1.0) / (2 * _sigma * _sigma)));
 
-    private double Quadrature(double s)
+    private double ComputeByQuadrature(double s)
     {
         // In units of sigma, the peaks of the integrand have a width of one. They are between 0, s/sigma and, if u is
         // small, 2/sigma. For s < 0, r >= 1 - q limits how far out they can be.
         var left = s < 0 ? Math.Min(-s / _sigma, Math.Sqrt(2 * s * StableMath.Log1p(-_rate))) : 0;
-        var nodes = Nodes(
+        var nodes = GetNodes(
             (int)Math.Floor((-left - HalfWidth) / _spacing),
             (int)Math.Ceiling((Math.Max(2, s) / _sigma + HalfWidth) / _spacing));
 
@@ -72,7 +72,7 @@ internal sealed class SampledGaussianMoments
                 if (Math.Max(0, s * logRatio) - halfSquare > peak - 120)
                     sum += s * logRatio > 40
                         ? Math.Exp(s * logRatio - halfSquare) - s * Math.Exp(logRatio - halfSquare)
-                        : Math.Exp(-halfSquare) * Curvature(s, excess, logRatio);
+                        : Math.Exp(-halfSquare) * TaylorRemainder(s, excess, logRatio);
             return StableMath.Log1p(scale * sum);
         }
         // Otherwise use log-sum-exp around the peak, without the terms under e^-60 of it.
@@ -83,7 +83,7 @@ internal sealed class SampledGaussianMoments
     }
 
     /// <summary>(1 + u)^s - 1 - s u.</summary>
-    private static double Curvature(double s, double u, double logRatio)
+    private static double TaylorRemainder(double s, double u, double logRatio)
     {
         if (Math.Abs(u) > 0.05 || Math.Abs(s * u) > 0.5)
             return StableMath.Expm1(s * logRatio) - s * u;
@@ -98,19 +98,19 @@ internal sealed class SampledGaussianMoments
     }
 
     /// <summary>(t^2/2, u, ln(1 + u)) at t = spacing * (first..last), x = sigma t. Kept for the next order.</summary>
-    private ReadOnlySpan<(double HalfSquare, double Excess, double LogRatio)> Nodes(int first, int last)
+    private ReadOnlySpan<(double HalfSquare, double Excess, double LogRatio)> GetNodes(int first, int last)
     {
-        var lastCachedIndex = _first + _nodes.Length - 1;
-        if (_nodes.Length == 0 || first < _first || last > lastCachedIndex)
+        var lastCachedIndex = _firstNodeIndex + _nodes.Length - 1;
+        if (_nodes.Length == 0 || first < _firstNodeIndex || last > lastCachedIndex)
         {
             if (_nodes.Length > 0)
-                (first, last) = (Math.Min(first, _first), Math.Max(last, lastCachedIndex));
-            (_first, _nodes) = (first, [.. Enumerable.Range(first, last - first + 1).Select(Node)]);
+                (first, last) = (Math.Min(first, _firstNodeIndex), Math.Max(last, lastCachedIndex));
+            (_firstNodeIndex, _nodes) = (first, [.. Enumerable.Range(first, last - first + 1).Select(ComputeNode)]);
         }
-        return _nodes.AsSpan(first - _first, last - first + 1);
+        return _nodes.AsSpan(first - _firstNodeIndex, last - first + 1);
     }
 
-    private (double HalfSquare, double Excess, double LogRatio) Node(int index)
+    private (double HalfSquare, double Excess, double LogRatio) ComputeNode(int index)
     {
         var t = index * _spacing;
         var (excess, logRatio) = _loss.At(t);

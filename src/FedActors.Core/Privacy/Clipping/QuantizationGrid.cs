@@ -105,7 +105,7 @@ public sealed class QuantizationGrid
             rate, L2, GridSensitivity.L1(L2, Dimension), NoiseMultiplier * L2, Shares, Dimension, steps);
 
     /// <summary>The finest grid on which the sampler can draw noise with this multiplier.</summary>
-    public static int BitsFor(double noiseMultiplier)
+    public static int GetMaxBits(double noiseMultiplier)
     {
         // The binary logarithm, rounded up. Math.Log2 depends on the platform.
         var noiseBits = Math.ILogB(Math.BitDecrement(Math.Max(1, noiseMultiplier))) + 1;
@@ -122,31 +122,31 @@ public sealed class QuantizationGrid
     /// noise.</param>
     public void Release(ClippedSum sum, int maxUnits, IRandomSource random, Span<long> released)
     {
-        using var noise = Open(random);
+        using var noise = OpenNoiseStream(random);
         Release(sum, maxUnits, noise, released);
     }
 
     /// <summary>The random numbers for all releases of one charge.</summary>
-    public NoiseStream Open(IRandomSource random) => new(DiscreteGaussian.GetShared(_variance), random, Dimension);
+    public NoiseStream OpenNoiseStream(IRandomSource random) => new(DiscreteGaussian.GetShared(_variance), random, Dimension);
 
     internal void Release(ClippedSum clipped, int maxUnits, NoiseStream noise, Span<long> released)
     {
-        var sum = Read(clipped);
+        var sum = GetCheckedValues(clipped);
         if (sum.Length != Dimension || released.Length != Dimension)
             throw new ArgumentException(
                 $"The grid needs {Dimension} coordinates, not {sum.Length} and {released.Length}.", nameof(clipped));
         var max = (double)maxUnits * (1L << Bits);
-        for (var at = 0; at < sum.Length;)
+        for (var index = 0; index < sum.Length;)
         {
-            foreach (var drawn in noise.Next(sum.Length - at))
+            foreach (var drawn in noise.Next(sum.Length - index))
             {
-                released[at] = (long)Whole(sum[at], max) + drawn;
-                at++;
+                released[index] = (long)Whole(sum[index], max) + drawn;
+                index++;
             }
         }
     }
 
-    private ReadOnlySpan<double> Read(ClippedSum sum)
+    private ReadOnlySpan<double> GetCheckedValues(ClippedSum sum)
     {
         if (sum.Bound > Clip)
             throw new ArgumentException($"The noise covers a bound of {Clip}, not {sum.Bound}.", nameof(sum));
@@ -155,7 +155,7 @@ public sealed class QuantizationGrid
 
     // Converts to grid units. Limits the range, so that a sum with any noise fits easily in 64 bits.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private Vector512<double> Whole(Vector512<double> sum, Vector512<double> min, Vector512<double> max)
+    private Vector512<double> ToGridUnits(Vector512<double> sum, Vector512<double> min, Vector512<double> max)
     {
         var units = Vector512.Round(sum * _unitsPerOne);
         return Vector512.MinNative(Vector512.MaxNative(units, min), max) & Vector512.Equals(units, units);
@@ -179,7 +179,7 @@ public sealed class QuantizationGrid
         ClippedSum sum, int first, int maxUnits, NoiseStream noise, Span<double> weights, double keep, double rate)
     {
         const int Lanes = DeterministicSum.Count;
-        var sums = Read(sum).Slice(first, weights.Length);
+        var sums = GetCheckedValues(sum).Slice(first, weights.Length);
         var max = (double)maxUnits * (1L << Bits);
         var perUnit = -rate / _unitsPerOne;
         var minVector = Vector512.Create(-max);
@@ -193,7 +193,7 @@ public sealed class QuantizationGrid
             for (; i + Lanes <= noiseDraws.Length; i += Lanes)
             {
                 var integers =
-                    DeterministicSum.ToWhole(Whole(Vector512.Create(sums.Slice(i, Lanes)), minVector, maxVector));
+                    DeterministicSum.ToWhole(ToGridUnits(Vector512.Create(sums.Slice(i, Lanes)), minVector, maxVector));
                 var released = Vector512.ConvertToDouble(integers + Vector512.Create(noiseDraws.Slice(i, Lanes)));
                 var weight = Vector512.Create((ReadOnlySpan<double>)weights.Slice(i, Lanes));
                 Vector512.FusedMultiplyAdd(released, stepVector, weight * keepVector).CopyTo(weights[i..]);

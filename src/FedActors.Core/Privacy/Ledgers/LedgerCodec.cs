@@ -61,13 +61,13 @@ public static class LedgerCodec
     /// <summary>Creates the record of an event.</summary>
     /// <param name="sequence">Larger than the number of the previous record.</param>
     /// <param name="previous">Hash of the previous record. Zeros for the first record.</param>
-    public static LedgerRecord Seal(long sequence, Digest previous, LedgerEvent @event) =>
-        new(sequence, previous, @event, Digest.Of(Payload(sequence, previous, @event)));
+    public static LedgerRecord CreateRecord(long sequence, Digest previous, LedgerEvent @event) =>
+        new(sequence, previous, @event, Digest.Of(EncodePayload(sequence, previous, @event)));
 
     /// <summary>The record's bytes in a file.</summary>
-    public static byte[] Frame(LedgerRecord record)
+    public static byte[] Serialize(LedgerRecord record)
     {
-        var payload = Payload(record.Sequence, record.Previous, record.Event);
+        var payload = EncodePayload(record.Sequence, record.Previous, record.Event);
         var frame = new byte[payload.Length + FrameBytes];
         BinaryPrimitives.WriteInt32BigEndian(frame, payload.Length);
         payload.CopyTo(frame.AsSpan(LengthBytes));
@@ -108,7 +108,7 @@ public static class LedgerCodec
         return Reading.Whole;
     }
 
-    private static byte[] Payload(long sequence, Digest previous, LedgerEvent @event)
+    private static byte[] EncodePayload(long sequence, Digest previous, LedgerEvent @event)
     {
         var stream = new MemoryStream(160);
         var writer = new Writer(stream);
@@ -127,7 +127,7 @@ public static class LedgerCodec
                 writer.Start(EventKind.Granted, e.At);
                 writer.Text(e.Job);
                 writer.Hash(e.PlanHash);
-                Write(writer, e.Terms.Release);
+                WriteRelease(writer, e.Terms.Release);
                 writer.Int64(e.Terms.Releases);
                 writer.Budget(e.Terms.Cost);
                 writer.Budget(e.Limit);
@@ -196,7 +196,7 @@ public static class LedgerCodec
         _ => EventKind.ChargedAll,
     };
 
-    private static void Write(Writer writer, DpEvent release)
+    private static void WriteRelease(Writer writer, DpEvent release)
     {
         switch (release)
         {

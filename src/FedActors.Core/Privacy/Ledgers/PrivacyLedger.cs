@@ -188,7 +188,7 @@ public sealed class PrivacyLedger
         if (string.IsNullOrWhiteSpace(scope) || scope.Length > MaxScopeLength)
             throw new ArgumentException($"A scope must have 1 to {MaxScopeLength} characters.", nameof(scope));
         PrivacyFilter.Start(rule);
-        return LedgerCodec.Seal(0, default, new LedgerEvent.Opened(now, scope, rule, limit));
+        return LedgerCodec.CreateRecord(0, default, new LedgerEvent.Opened(now, scope, rule, limit));
     }
 
     /// <summary>Creates the ledger from its first record.</summary>
@@ -429,7 +429,7 @@ public sealed class PrivacyLedger
         var next = this;
         foreach (var @event in events)
         {
-            var record = LedgerCodec.Seal(sequence++, next.Head.Hash, @event);
+            var record = LedgerCodec.CreateRecord(sequence++, next.Head.Hash, @event);
             records.Add(record);
             next = next.Apply(record);
         }

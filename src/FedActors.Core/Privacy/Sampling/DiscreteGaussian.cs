@@ -29,7 +29,7 @@ public sealed class DiscreteGaussian
     private const int SignIndex = 47;
 
     /// <summary>Number of draws from the table before the marked draws are finished.</summary>
-    private const int Stretch = 32 * GaussianBlock.Size;
+    private const int BatchSize = 32 * GaussianBlock.Size;
 
     // Only one block in 200 has more marks.
     private const int MarksAtOnce = 4;
@@ -44,7 +44,7 @@ public sealed class DiscreteGaussian
     private readonly UInt128 _numeratorScale;
     private readonly UInt128 _denominator;
     private readonly ulong _halfInverse;
-    private readonly int[] _surelyKept;
+    private readonly int[] _acceptanceThresholds;
 
     /// <param name="variance">The parameter sigma^2, from 1/1000 to 2^70, with a denominator of at most 2^20.</param>
     /// <exception cref="ArgumentOutOfRangeException">The variance is out of range.</exception>
@@ -60,8 +60,8 @@ public sealed class DiscreteGaussian
         _numeratorScale = (UInt128)variance.Denominator;
         _denominator = 2 * (UInt128)variance.Numerator;
         _halfInverse = _scaleBits == 0 ? 0 : (ulong)((baseVariance.Denominator << 31) / baseVariance.Numerator);
-        _surelyKept = [.. Enumerable.Range(0, HalfNormal(baseVariance, 128).Length).Select(SurelyKept)];
-        _table = new DyadicTable(bits => WithTests(HalfNormal(baseVariance, bits)), stride: 2);
+        _acceptanceThresholds = [.. Enumerable.Range(0, ComputeHalfNormalCdf(baseVariance, 128).Length).Select(ComputeAcceptanceThreshold)];
+        _table = new DyadicTable(bits => SplitByAcceptance(ComputeHalfNormalCdf(baseVariance, bits)), stride: 2);
     }
 
     /// <summary>
@@ -100,7 +100,7 @@ public sealed class DiscreteGaussian
     {
         while (noise.Length >= GaussianBlock.Size)
         {
-            var batchLength = Math.Min(noise.Length, Stretch) & -GaussianBlock.Size;
+            var batchLength = Math.Min(noise.Length, BatchSize) & -GaussianBlock.Size;
             Draw(words, noise[..batchLength], batchLength, accelerated);
             noise = noise[batchLength..];
         }
@@ -116,30 +116,30 @@ public sealed class DiscreteGaussian
     [SkipLocalsInit]
     private void Draw(RandomWordBuffer words, Span<long> noise, int count, bool accelerated)
     {
-        Span<(ulong OfRest, ulong MinusZero)> marks = stackalloc (ulong, ulong)[Stretch / GaussianBlock.Size];
+        Span<(ulong OfRest, ulong MinusZero)> marks = stackalloc (ulong, ulong)[BatchSize / GaussianBlock.Size];
         marks = marks[..(noise.Length / GaussianBlock.Size)];
-        var wordsPerBlock = GaussianBlock.WordsOf(_scaleBits);
+        var wordsPerBlock = GaussianBlock.GetWordsPerBlock(_scaleBits);
         for (int done = 0, blocks; done < marks.Length; done += blocks)
         {
             var bits = words.Take(wordsPerBlock, marks.Length - done);
             blocks = bits.Length / (8 * wordsPerBlock);
-            GaussianBlock.Run(_table, _scaleBits, bits,
+            GaussianBlock.Fill(_table, _scaleBits, bits,
                 noise.Slice(done * GaussianBlock.Size, blocks * GaussianBlock.Size), marks.Slice(done, blocks),
                 accelerated);
         }
 
         // Lists the marked draws first, then finishes them in loops with almost no random branches. So the processor
         // can work on several draws at once.
-        Span<ushort> restIndexes = stackalloc ushort[Stretch + MarksAtOnce];
-        Span<ushort> redrawIndexes = stackalloc ushort[Stretch + MarksAtOnce];
+        Span<ushort> restIndexes = stackalloc ushort[BatchSize + MarksAtOnce];
+        Span<ushort> redrawIndexes = stackalloc ushort[BatchSize + MarksAtOnce];
         var restCount = 0;
         var redrawCount = 0;
-        for (var (block, at) = (0, 0); at < count; block++, at += GaussianBlock.Size)
+        for (var (block, position) = (0, 0); position < count; block++, position += GaussianBlock.Size)
         {
-            var validMask = count - at < GaussianBlock.Size ? (1UL << count - at) - 1 : ulong.MaxValue;
-            restCount = List(marks[block].OfRest & validMask, at, restIndexes, restCount);
+            var validMask = count - position < GaussianBlock.Size ? (1UL << count - position) - 1 : ulong.MaxValue;
+            restCount = AppendMarkedIndexes(marks[block].OfRest & validMask, position, restIndexes, restCount);
             if ((marks[block].MinusZero & validMask) != 0)
-                redrawCount = List(marks[block].MinusZero & validMask, at, redrawIndexes, redrawCount);
+                redrawCount = AppendMarkedIndexes(marks[block].MinusZero & validMask, position, redrawIndexes, redrawCount);
         }
         foreach (var index in restIndexes[..restCount])
         {
@@ -153,7 +153,7 @@ public sealed class DiscreteGaussian
     /// <summary>Adds the positions of the marks to the list. Writes a few invalid positions after them.</summary>
     /// <returns>The number of valid positions in the list.</returns>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static int List(ulong marks, int start, Span<ushort> indexes, int count)
+    private static int AppendMarkedIndexes(ulong marks, int start, Span<ushort> indexes, int count)
     {
         do
         {
@@ -174,13 +174,13 @@ public sealed class DiscreteGaussian
         while (true)
         {
             var word = words.Next();
-            var x = _table.Look((int)(word >> 48));
+            var x = _table.LookUp((int)(word >> 48));
             if (x == DyadicTable.Rest)
             {
                 if (DrawRest(words, out var value) == 0)
                     return value;
             }
-            else if (Signed(x, word) is var value && (value != 0 || (word >> SignIndex & 1) == 0))
+            else if (ComposeSignedValue(x, word) is var value && (value != 0 || (word >> SignIndex & 1) == 0))
             {
                 return value;
             }
@@ -201,34 +201,34 @@ public sealed class DiscreteGaussian
         var drawn = _table.DrawRest(word, words);
         var x = drawn >> 1;
         var isTested = (ulong)drawn & 1;
-        var y = Lowest(word);
-        value = Signed(x, word);
+        var y = GetLowBits(word);
+        value = ComposeSignedValue(x, word);
         if (value == 0 && (word >> SignIndex & 1) != 0)
             return 1;
-        if (x >= _surelyKept.Length)
-            return isTested == 0 || IsKept(x, y, testWord, words) ? 0 : 1;
-        var bound = _surelyKept[x];
-        var (first, second, surplus) = Uniforms(testWord, bound);
-        var (min, max) = Gamma(x, y);
+        if (x >= _acceptanceThresholds.Length)
+            return isTested == 0 || IsAccepted(x, y, testWord, words) ? 0 : 1;
+        var bound = _acceptanceThresholds[x];
+        var (first, second, surplus) = SplitIntoUniforms(testWord, bound);
+        var (min, max) = GetGammaBounds(x, y);
         // The highest bit of a difference is the result of a comparison: first below gamma, then not below gamma/2.
         var isRejected = first - min & max / 2 - (second << KnownBits - TestBits);
         var isUndecided = first - max & ~isRejected | surplus - bound;
         if (((ulong)isUndecided >> 63 & isTested) != 0)
-            return IsKept(x, y, testWord, words) ? 0 : 1;
+            return IsAccepted(x, y, testWord, words) ? 0 : 1;
         return (int)((ulong)isRejected >> 63 & isTested);
     }
 
-    private long Signed(int x, ulong word)
+    private long ComposeSignedValue(int x, ulong word)
     {
         var sign = -(long)(word >> SignIndex & 1);
-        return (((long)x << _scaleBits) + Lowest(word) ^ sign) - sign;
+        return (((long)x << _scaleBits) + GetLowBits(word) ^ sign) - sign;
     }
 
-    private long Lowest(ulong word) => (long)(word & (1UL << _scaleBits) - 1);
+    private long GetLowBits(ulong word) => (long)(word & (1UL << _scaleBits) - 1);
 
     /// <summary>2^12 times the largest gamma for this x, rounded up. If the first 12 bits of the test are at least this
     /// number, x is kept for every y.</summary>
-    private int SurelyKept(int x)
+    private int ComputeAcceptanceThreshold(int x)
     {
         var k = BigInteger.One << _scaleBits;
         var bound = (k - 1) * (k - 1 + 2 * k * x) * (BigInteger)_numeratorScale << TestBits;
@@ -236,29 +236,29 @@ public sealed class DiscreteGaussian
     }
 
     /// <summary>Returns true with probability exp(-gamma), gamma = y (y + 2 k x)/(2 sigma^2). The first 12 bits of the
-    /// first uniform number are known to be below <see cref="SurelyKept"/>.</summary>
+    /// first uniform number are known to be below <see cref="ComputeAcceptanceThreshold"/>.</summary>
     /// <param name="testWord">The random word for the test.</param>
-    private bool IsKept(int x, long y, ulong testWord, RandomWordBuffer words)
+    private bool IsAccepted(int x, long y, ulong testWord, RandomWordBuffer words)
     {
-        var bound = x < _surelyKept.Length ? _surelyKept[x] : SurelyKept(x);
-        var (first, second, surplus) = Uniforms(testWord, bound);
+        var bound = x < _acceptanceThresholds.Length ? _acceptanceThresholds[x] : ComputeAcceptanceThreshold(x);
+        var (first, second, surplus) = SplitIntoUniforms(testWord, bound);
         while (surplus < (1L << 32) % bound)
-            (first, second, surplus) = Uniforms(words.Next(), bound);
+            (first, second, surplus) = SplitIntoUniforms(words.Next(), bound);
         var numerator = checked(_numeratorScale * (UInt128)y * ((UInt128)y + ((UInt128)x << (_scaleBits + 1))));
         if (numerator <= _denominator)
-            return KeepsExp(numerator, _denominator, (ulong)first, KnownBits, (ulong)second, words);
+            return SampleBernoulliExp(numerator, _denominator, (ulong)first, KnownBits, (ulong)second, words);
         // For gamma above 1, exp(-gamma) is a product of exp(-1) and the rest. The known bits are not needed then.
         for (; numerator > _denominator; numerator -= _denominator)
-            if (!KeepsExp(1, 1, Digit(words), TestBits, Digit(words), words))
+            if (!SampleBernoulliExp(1, 1, DrawTestBits(words), TestBits, DrawTestBits(words), words))
                 return false;
-        return KeepsExp(numerator, _denominator, Digit(words), TestBits, Digit(words), words);
+        return SampleBernoulliExp(numerator, _denominator, DrawTestBits(words), TestBits, DrawTestBits(words), words);
     }
 
     /// <summary>Splits a word into two uniform numbers: 32 bits, of which the first 12 are below
     /// <paramref name="bound"/>, and 12 bits. The first 12 bits come from a product. If its lower half (the surplus) is
     /// below 2^32 mod bound, the word must not be used, because it would make some results more likely.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static (long First, long Second, long Surplus) Uniforms(ulong word, int bound)
+    private static (long First, long Second, long Surplus) SplitIntoUniforms(ulong word, int bound)
     {
         var product = (word >> 32) * (ulong)bound;
         return ((long)(product >> 32 << KnownBits - TestBits | word & (1u << KnownBits - TestBits) - 1),
@@ -269,7 +269,7 @@ public sealed class DiscreteGaussian
     /// A lower and an upper bound on 2^32 gamma, from 16 bits of y. They decide almost all tests without wide numbers.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private (long Min, long Max) Gamma(int x, long y)
+    private (long Min, long Max) GetGammaBounds(int x, long y)
     {
         var part = (ulong)(y << 16 >> _scaleBits);
         var twice = (ulong)x << 17;
@@ -281,16 +281,16 @@ public sealed class DiscreteGaussian
     /// Bernoulli(gamma/k) fails is odd.</summary>
     /// <param name="digit">The first <paramref name="bits"/> bits of the uniform number for k = 1.</param>
     /// <param name="next">The first 12 bits of the one for k = 2.</param>
-    private static bool KeepsExp(
+    private static bool SampleBernoulliExp(
         UInt128 numerator, UInt128 denominator, ulong digit, int bits, ulong next, RandomWordBuffer words)
     {
         var k = 1u;
         for (; IsBelow(numerator, checked(denominator * k), digit, bits, words); k++)
-            (digit, bits, next) = (next, TestBits, Digit(words));
+            (digit, bits, next) = (next, TestBits, DrawTestBits(words));
         return (k & 1) == 1;
     }
 
-    private static ulong Digit(RandomWordBuffer words) => words.Next() >> 64 - TestBits;
+    private static ulong DrawTestBits(RandomWordBuffer words) => words.Next() >> 64 - TestBits;
 
     /// <summary>Whether a uniform real number is below numerator/denominator. Draws only as many of its bits as needed.
     /// </summary>
@@ -306,20 +306,20 @@ public sealed class DiscreteGaussian
             if (scaled - lower >= denominator)
                 return true;
             numerator = scaled - lower;
-            digit = Digit(words);
+            digit = DrawTestBits(words);
             bits = TestBits;
         }
         return true;
     }
 
     // Splits each x into two values: one that is kept for every y, and one that must be tested.
-    private FixedPointInterval[] WithTests(FixedPointInterval[] sums)
+    private FixedPointInterval[] SplitByAcceptance(FixedPointInterval[] sums)
     {
         var split = new FixedPointInterval[2 * sums.Length];
         var before = new FixedPointInterval(0, 0);
         for (var x = 0; x < sums.Length; x++)
         {
-            var tested = x < _surelyKept.Length ? _surelyKept[x] : SurelyKept(x);
+            var tested = x < _acceptanceThresholds.Length ? _acceptanceThresholds[x] : ComputeAcceptanceThreshold(x);
             var sure = (1 << TestBits) - tested;
             split[2 * x] = new FixedPointInterval(
                 sums[x].Low * sure + before.Low * tested >> TestBits,
@@ -332,7 +332,7 @@ public sealed class DiscreteGaussian
     /// <summary>P[X &lt;= x] for x = 0, 1, ..., where P[X = x] is proportional to exp(-x^2/(2 variance)) for x of at
     /// least 0.
     /// </summary>
-    private static FixedPointInterval[] HalfNormal(Rational variance, int bits)
+    private static FixedPointInterval[] ComputeHalfNormalCdf(Rational variance, int bits)
     {
         // The extra bits cover a few thousand roundings. The ratio of neighbours is exp(-(2x + 1)/(2 variance)).
         var precision = bits + 32;

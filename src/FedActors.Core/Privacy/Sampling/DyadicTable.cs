@@ -14,7 +14,7 @@ namespace FedActors.Core.Privacy.Sampling;
 /// <summary>Draws non-negative integers exactly, with Walker's alias method and integer arithmetic only.</summary>
 internal sealed class DyadicTable
 {
-    /// <summary>The result of <see cref="Look"/> if the value must be drawn from the rest.</summary>
+    /// <summary>The result of <see cref="LookUp"/> if the value must be drawn from the rest.</summary>
     public const int Rest = 255;
 
     private const int Bits = 16;
@@ -24,8 +24,8 @@ internal sealed class DyadicTable
     private readonly Func<int, FixedPointInterval[]> _cumulative;
     private readonly int _stride;
     private readonly int[] _counts = new int[Columns];
-    private readonly byte[] _below = new byte[Columns];
-    private readonly byte[] _other = new byte[Columns];
+    private readonly byte[] _thresholds = new byte[Columns];
+    private readonly byte[] _aliases = new byte[Columns];
     private readonly InversionTable _rest;
 
     /// <param name="cumulative">The distribution, as for <see cref="InversionTable"/>.</param>
@@ -42,26 +42,26 @@ internal sealed class DyadicTable
             _counts[value / stride] = (int)(BigInteger.Max(min, 0) >> 128 - Bits);
         }
         _counts[Rest] = (1 << Bits) - _counts.Sum();
-        Fill();
-        _rest = new InversionTable(RestOf);
+        BuildAliasTable();
+        _rest = new InversionTable(ComputeResidualCdf);
     }
 
     /// <summary>For each column, the number of words that stand for the column's own value.</summary>
-    public ReadOnlySpan<byte> Below => _below;
+    public ReadOnlySpan<byte> Below => _thresholds;
 
     /// <summary>For each column, the value of its other words.</summary>
-    public ReadOnlySpan<byte> Other => _other;
+    public ReadOnlySpan<byte> Other => _aliases;
 
     /// <summary>The number of words out of 65,536 for each value and for the rest.</summary>
     public ReadOnlySpan<int> Counts => _counts;
 
     /// <summary>The value divided by the stride, or <see cref="Rest"/>.</summary>
     /// <param name="word">16 random bits: a column and a position in it.</param>
-    public int Look(int word)
+    public int LookUp(int word)
     {
         // Calculated without a branch, because the processor cannot predict a random choice.
-        int column = word >> 8, other = _other[column];
-        var primaryMask = (word & Height - 1) - _below[column] >> 31;
+        int column = word >> 8, other = _aliases[column];
+        var primaryMask = (word & Height - 1) - _thresholds[column] >> 31;
         return other ^ (other ^ column) & primaryMask;
     }
 
@@ -76,7 +76,7 @@ internal sealed class DyadicTable
 
     // 256 columns of 256 words with at most two values each. A value with too few words for its column shares the
     // column with a value that has too many.
-    private void Fill()
+    private void BuildAliasTable()
     {
         var remainingCounts = _counts.ToArray();
         var underfull = new Stack<int>();
@@ -86,15 +86,15 @@ internal sealed class DyadicTable
         while (underfull.TryPop(out var column))
         {
             var donor = overfull.Pop();
-            (_below[column], _other[column]) = ((byte)remainingCounts[column], (byte)donor);
+            (_thresholds[column], _aliases[column]) = ((byte)remainingCounts[column], (byte)donor);
             remainingCounts[donor] -= Height - remainingCounts[column];
             (remainingCounts[donor] < Height ? underfull : overfull).Push(donor);
         }
         foreach (var column in overfull)
-            _other[column] = (byte)column;
+            _aliases[column] = (byte)column;
     }
 
-    private FixedPointInterval[] RestOf(int bits)
+    private FixedPointInterval[] ComputeResidualCdf(int bits)
     {
         var sums = _cumulative(bits);
         var rest = new FixedPointInterval[sums.Length];

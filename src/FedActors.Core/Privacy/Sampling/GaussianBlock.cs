@@ -29,30 +29,30 @@ internal static class GaussianBlock
     public static bool IsAccelerated => Avx512Vbmi.IsSupported && BitConverter.IsLittleEndian;
 
     /// <summary>Number of random 64-bit words for one block.</summary>
-    public static int WordsOf(int scaleBits) => scaleBits > UpperBits ? 48 : 32;
+    public static int GetWordsPerBlock(int scaleBits) => scaleBits > UpperBits ? 48 : 32;
 
     /// <summary>Fills one block for each mark.</summary>
     /// <param name="scaleBits">0 to 31.</param>
-    /// <param name="bits">8 * <see cref="WordsOf"/> bytes for each block.</param>
+    /// <param name="bits">8 * <see cref="GetWordsPerBlock"/> bytes for each block.</param>
     /// <param name="values"><see cref="Size"/> for each block; overwritten. The value of a marked lane is not
     /// valid.</param>
     /// <param name="marks">Overwritten. Marks the lanes that must be drawn from the rest of the table, and the lanes
     /// with the value minus zero.</param>
-    public static void Run(
+    public static void Fill(
         DyadicTable table, int scaleBits, ReadOnlySpan<byte> bits, Span<long> values,
         Span<(ulong OfRest, ulong MinusZero)> marks, bool accelerated)
     {
-        if (bits.Length != 8 * WordsOf(scaleBits) * marks.Length || values.Length != Size * marks.Length)
+        if (bits.Length != 8 * GetWordsPerBlock(scaleBits) * marks.Length || values.Length != Size * marks.Length)
             throw new ArgumentException("Each block needs 64 values and their random bits.", nameof(bits));
         if (accelerated)
-            Wide(table, scaleBits, bits, values, marks);
+            FillAvx512(table, scaleBits, bits, values, marks);
         else
-            Portable(table, scaleBits, bits, values, marks);
+            FillPortable(table, scaleBits, bits, values, marks);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     [SkipLocalsInit]
-    private static void Wide(
+    private static void FillAvx512(
         DyadicTable table, int scaleBits, ReadOnlySpan<byte> bits, Span<long> values,
         Span<(ulong OfRest, ulong MinusZero)> marks)
     {
@@ -67,8 +67,8 @@ internal static class GaussianBlock
             var isPrimary =
                 Vector512.LessThan(Vector512.LoadUnsafe(ref randomBytes, Size), Look(table.Below, column, isUpper));
             Vector512.ConditionalSelect(isPrimary, column, Look(table.Other, column, isUpper)).StoreUnsafe(ref symbols);
-            marks[block] = Finish(ref symbols, scaleBits, ref randomBytes, ref output);
-            randomBytes = ref Unsafe.Add(ref randomBytes, 8 * WordsOf(scaleBits));
+            marks[block] = ComputeValuesAndMarks(ref symbols, scaleBits, ref randomBytes, ref output);
+            randomBytes = ref Unsafe.Add(ref randomBytes, 8 * GetWordsPerBlock(scaleBits));
             output = ref Unsafe.Add(ref output, Size);
         }
     }
@@ -86,7 +86,7 @@ internal static class GaussianBlock
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     [SkipLocalsInit]
-    private static void Portable(
+    private static void FillPortable(
         DyadicTable table, int scaleBits, ReadOnlySpan<byte> bits, Span<long> values,
         Span<(ulong OfRest, ulong MinusZero)> marks)
     {
@@ -99,17 +99,17 @@ internal static class GaussianBlock
             for (var lane = 0; lane < Size; lane++)
             {
                 var position = Unsafe.Add(ref randomBytes, Size + lane);
-                memory[lane] = (byte)table.Look(Unsafe.Add(ref randomBytes, lane) << 8 | position);
+                memory[lane] = (byte)table.LookUp(Unsafe.Add(ref randomBytes, lane) << 8 | position);
             }
-            marks[block] = Finish(ref symbols, scaleBits, ref randomBytes, ref output);
-            randomBytes = ref Unsafe.Add(ref randomBytes, 8 * WordsOf(scaleBits));
+            marks[block] = ComputeValuesAndMarks(ref symbols, scaleBits, ref randomBytes, ref output);
+            randomBytes = ref Unsafe.Add(ref randomBytes, 8 * GetWordsPerBlock(scaleBits));
             output = ref Unsafe.Add(ref output, Size);
         }
     }
 
     // Calculates the values and marks of a block from x. If y has up to 15 bits, then x, y and the sign fit in 32 bits.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static (ulong OfRest, ulong MinusZero) Finish(
+    private static (ulong OfRest, ulong MinusZero) ComputeValuesAndMarks(
         ref byte symbols, int scaleBits, ref byte randomBytes, ref long output)
     {
         var upperBits = Math.Min(scaleBits, UpperBits);
@@ -132,19 +132,19 @@ internal static class GaussianBlock
                 continue;
             }
             var lower = Widen(Vector256.LoadUnsafe(ref words, (nuint)(Size + lane))) & Vector512.Create(lowerMask);
-            Signed(upper.GetLower(), lowerBits, lower.GetLower(), sign.GetLower()).StoreUnsafe(ref destination);
-            Signed(upper.GetUpper(), lowerBits, lower.GetUpper(), sign.GetUpper())
+            ApplySign(upper.GetLower(), lowerBits, lower.GetLower(), sign.GetLower()).StoreUnsafe(ref destination);
+            ApplySign(upper.GetUpper(), lowerBits, lower.GetUpper(), sign.GetUpper())
                 .StoreUnsafe(ref destination, Lanes / 2);
         }
         // Minus zero: the sign is set and the value is 0.
-        var isZero = Find(ref symbols, 0) & Find(ref words, upperMask | SignBit, SignBit);
+        var isZero = FindMatchingLanes(ref symbols, 0) & Find(ref words, upperMask | SignBit, SignBit);
         if (lowerBits > 0)
             isZero &= Find(ref Unsafe.Add(ref words, Size), lowerMask, 0);
-        return (Find(ref symbols, DyadicTable.Rest), isZero);
+        return (FindMatchingLanes(ref symbols, DyadicTable.Rest), isZero);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static Vector512<long> Signed(
+    private static Vector512<long> ApplySign(
         Vector256<int> upper, int lowerBits, Vector256<int> lower, Vector256<int> sign)
     {
         var signMask = Widen(sign);
@@ -153,7 +153,7 @@ internal static class GaussianBlock
 
     // Marks the lanes that contain the given byte.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static ulong Find(ref byte symbols, byte symbol) =>
+    private static ulong FindMatchingLanes(ref byte symbols, byte symbol) =>
         Vector512.Equals(Vector512.LoadUnsafe(ref symbols), Vector512.Create(symbol)).ExtractMostSignificantBits();
 
     // Marks the lanes whose word, under the mask, equals the given word.

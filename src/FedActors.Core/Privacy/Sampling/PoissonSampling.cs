@@ -67,7 +67,7 @@ public sealed class PoissonSampling
         {
             if (left == 0)
                 (word, left) = (words.Next(), 4);
-            var gap = gaps.Look((int)(word & 0xffff));
+            var gap = gaps.LookUp((int)(word & 0xffff));
             word = word >> 16;
             left = left - 1;
             if (gap == DyadicTable.Rest)

@@ -34,7 +34,7 @@ internal static class EvaluatedWeights
     {
         if (FindChange(layout.Element, sent, returned) is not { } index)
             return null;
-        var tensor = layout.Tensors.Last(one => one.Offset <= index);
+        var tensor = layout.Tensors.Last(modelTensor => modelTensor.Offset <= index);
         return new Fault(DataFaults.TrainerTestsAnotherModel,
             $"The script changed '{tensor.Name}' in a task that only tests. So its "
                 + "predictions and metrics may belong to another model than the job's.",

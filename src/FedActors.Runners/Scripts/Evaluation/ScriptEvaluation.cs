@@ -21,16 +21,16 @@ namespace FedActors.Runners.Scripts.Evaluation;
 internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
 {
     // A script may compute in half precision.
-    private const double SumSlack = 0.02;
+    private const double ProbabilitySumTolerance = 0.02;
 
     // A script may read the target in binary32.
-    private const double OutcomeSlack = 1e-4;
+    private const double OutcomeTolerance = 1e-4;
 
     private readonly TargetPlan _target = job.Model.Design.Target;
     private readonly int _rows = heldOut.Rows.Length;
     private readonly int _outputs = Math.Max(1, job.Model.Classes.Length);
 
-    private double Unit => _target.Scale ?? 1;
+    private double TargetScale => _target.Scale ?? 1;
 
     private OutcomeKind Outcome => job.Model.Outcome;
 
@@ -42,18 +42,18 @@ internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
         var pairs = ReadTensors(predictions, 2L * _rows * _outputs, "predictions and outcomes");
         var sent = ReadTensors(metrics, 4L * Metric.MaxDeclared * (_rows + 1), "values of metrics");
         var allPredictions = ReadPairs(pairs);
-        var excludedPatients = FindLostPatients(allPredictions);
-        var values = job.Metrics.Select(one => ListValues(one, sent.GetValueOrDefault(one.Name), excludedPatients))
+        var excludedPatients = FindPatientsWithoutPrediction(allPredictions);
+        var values = job.Metrics.Select(item => ListValues(item, sent.GetValueOrDefault(item.Name), excludedPatients))
             .ToList();
-        return Remove(excludedPatients, allPredictions) with
+        return ExcludePatients(excludedPatients, allPredictions) with
         {
-            Own = [.. job.Metrics.Zip(values, Add)],
+            Own = [.. job.Metrics.Zip(values, SumMetric)],
             OwnValues = [.. values],
             Undeclared = [.. sent.Keys.Except(job.Metrics.Select(metric => metric.Name))],
         };
     }
 
-    private HashSet<int> FindLostPatients(Predictions allPredictions)
+    private HashSet<int> FindPatientsWithoutPrediction(Predictions allPredictions)
     {
         var nonFinite = allPredictions.Answers.ToArray().Index().Where(prediction => !double.IsFinite(prediction.Item));
         var excludedPatients =
@@ -63,7 +63,7 @@ internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
         return excludedPatients;
     }
 
-    private Predictions Remove(HashSet<int> excludedPatients, Predictions allPredictions)
+    private Predictions ExcludePatients(HashSet<int> excludedPatients, Predictions allPredictions)
     {
         if (excludedPatients.Count == 0)
             return allPredictions;
@@ -93,11 +93,11 @@ internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
             throw new FormatException($"The {content} are not of the type F64.");
         var numbers = new double[layout.Length];
         Safetensors.Read(file, layout, MemoryMarshal.AsBytes(numbers.AsSpan()));
-        return layout.Tensors.ToDictionary(one => one.Name, one => numbers[one.Offset..(one.Offset + one.Length)]);
+        return layout.Tensors.ToDictionary(tensor => tensor.Name, tensor => numbers[tensor.Offset..(tensor.Offset + tensor.Length)]);
     }
 
-    private MetricSums Add(Metric metric, double[] values) =>
-        values.Length == 0 ? new MetricSums(metric, heldOut.Count) : MetricSums.AddValues(metric, values);
+    private MetricSums SumMetric(Metric metric, double[] values) =>
+        values.Length == 0 ? new MetricSums(metric, heldOut.Count) : MetricSums.FromValues(metric, values);
 
     private Predictions ReadPairs(Dictionary<string, double[]> pairs)
     {
@@ -111,11 +111,11 @@ internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
             if (truth.Rows != _rows && pairs.Count > 0)
                 throw new FormatException(
                     $"There are {truth.Rows:#,0} predictions, but {_rows:#,0} rows have held_out = 1.");
-            return new Predictions(CheckAnswers(predicted, truth.Rows), truth)
+            return new Predictions(NormalizePredictions(predicted, truth.Rows), truth)
             {
                 Patients = heldOut.Patients,
                 TableRows = heldOut.Rows,
-                Match = Compare(truth),
+                Match = CompareWithHeldOutOutcomes(truth),
             };
         }
         catch (ArgumentException e)
@@ -129,28 +129,28 @@ internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
         OutcomeKind.Binary => Outcomes.Binary(outcomes),
         OutcomeKind.Class => Outcomes.Class(outcomes, _outputs),
         OutcomeKind.Labels => Outcomes.SeveralLabels(outcomes, _outputs),
-        OutcomeKind.Real => Outcomes.Real(Scale(outcomes), Unit),
+        OutcomeKind.Real => Outcomes.Real(Standardize(outcomes), TargetScale),
         _ => Outcomes.None(0),
     };
 
-    private double[] CheckAnswers(double[] predicted, int rows)
+    private double[] NormalizePredictions(double[] predicted, int rows)
     {
         predicted = Array.ConvertAll(predicted, prediction => double.IsFinite(prediction) ? prediction : double.NaN);
         if (Outcome == OutcomeKind.Real)
-            return Scale(predicted);
+            return Standardize(predicted);
         if (Outcome == OutcomeKind.Class && predicted.Length == rows)
-            predicted = [.. predicted.SelectMany(SpreadOverClasses)];
+            predicted = [.. predicted.SelectMany(ToClassProbabilities)];
         if (predicted.Any(prediction => prediction is < 0 or > 1))
             throw new FormatException(
                 "A prediction is not a probability between 0 and 1. Does the script need a sigmoid or a softmax?");
-        if (Outcome == OutcomeKind.Class && predicted.Chunk(_outputs).Any(row => Math.Abs(row.Sum() - 1) > SumSlack))
+        if (Outcome == OutcomeKind.Class && predicted.Chunk(_outputs).Any(row => Math.Abs(row.Sum() - 1) > ProbabilitySumTolerance))
             throw new FormatException("The probabilities of a row's classes do not add up to 1.");
         return predicted;
     }
 
     // Expands a single number to class probabilities. With two classes, the number is the probability of the second.
     // With more, it is the index of the predicted class.
-    private IEnumerable<double> SpreadOverClasses(double prediction)
+    private IEnumerable<double> ToClassProbabilities(double prediction)
     {
         if (_outputs == 2)
             return [1 - prediction, prediction];
@@ -159,10 +159,10 @@ internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
             : Enumerable.Range(0, _outputs).Select(k => k == prediction ? 1.0 : 0);
     }
 
-    private double[] Scale(double[] numbers) =>
-        Array.ConvertAll(numbers, number => (number - (_target.Centre ?? 0)) / Unit);
+    private double[] Standardize(double[] numbers) =>
+        Array.ConvertAll(numbers, number => (number - (_target.Centre ?? 0)) / TargetScale);
 
-    private OutcomeMatch Compare(Outcomes sent)
+    private OutcomeMatch CompareWithHeldOutOutcomes(Outcomes sent)
     {
         if (sent.Rows == 0)
             return OutcomeMatch.SameRows;
@@ -177,5 +177,5 @@ internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
     }
 
     private static bool AreEqual(IEnumerable<double> expected, IEnumerable<double> reported) =>
-        expected.Zip(reported, (one, other) => Math.Abs(one - other) <= OutcomeSlack).All(isEqual => isEqual);
+        expected.Zip(reported, (number, other) => Math.Abs(number - other) <= OutcomeTolerance).All(isEqual => isEqual);
 }

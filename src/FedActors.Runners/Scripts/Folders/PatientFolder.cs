@@ -89,7 +89,7 @@ public sealed class PatientFolder
         var design = model.Design;
         if (TableRules.FindMissing(design.ListColumns(), _train.Table) is { } fault)
             throw new FaultException(fault);
-        return new PatientFolder(_train.Usable(design), HeldOut.Usable(design), _source, _validation.Usable(design));
+        return new PatientFolder(_train.KeepUsable(design), HeldOut.KeepUsable(design), _source, _validation.KeepUsable(design));
     }
 
     /// <summary>All rows of the table, also those that a job does not select.</summary>
@@ -100,9 +100,9 @@ public sealed class PatientFolder
             new PatientRecords(_train.Table, rows, rows), new PatientRecords(_train.Table, [], []), _source);
     }
 
-    /// <inheritdoc cref="ColumnChecks.WithoutTarget"/>
+    /// <inheritdoc cref="ColumnChecks.DescribeMissingTargets"/>
     internal string? WithoutTarget(ModelMetadata model) =>
-        ColumnChecks.WithoutTarget(model.Design.Target, _train.Table, MayQuote);
+        ColumnChecks.DescribeMissingTargets(model.Design.Target, _train.Table, MayQuote);
 
     /// <summary>The same patients, but with these columns permuted among the training rows.</summary>
     internal PatientFolder Shuffle(ImmutableArray<string> columns)

@@ -26,7 +26,7 @@ internal sealed class PatientTables(string folder)
     /// <param name="patients">Its held-out rows are those that the task gets.</param>
     public WrittenTable Write(ScriptTask task, PatientFolder patients)
     {
-        var name = task.Kind == TaskKind.Training ? ScriptProcess.Data : ScriptProcess.TestData;
+        var name = task.Kind == TaskKind.Training ? ScriptProcess.DataFolder : ScriptProcess.TestDataFolder;
         var outcomes = task.Job.Model.Design.Target.Columns;
         var chosen = task.Kind == TaskKind.Control ? patients.Shuffle(outcomes) : patients;
         var hash = chosen.WriteTo(Path.Combine(folder, name));

@@ -48,12 +48,12 @@ internal static class WorkFolder
             return;
         string[] names =
         [
-            ScriptProcess.Data, ScriptProcess.TestData, ScriptProcess.Tasks, ScriptProcess.Scratch, ScriptProcess.Copy,
+            ScriptProcess.DataFolder, ScriptProcess.TestDataFolder, ScriptProcess.TasksFolder, ScriptProcess.ScratchFolder, ScriptProcess.ScriptFolder,
         ];
         foreach (var name in names)
             await FileCleanup.DeleteAsync(Path.Combine(folder, name));
-        await FileCleanup.RenewAsync(Path.Combine(folder, ScriptProcess.Results));
-        await FileCleanup.RenewAsync(Path.Combine(folder, ScriptProcess.Lines));
+        await FileCleanup.RenewAsync(Path.Combine(folder, ScriptProcess.ResultsFolder));
+        await FileCleanup.RenewAsync(Path.Combine(folder, ScriptProcess.MessagesFolder));
         File.Delete(Path.Combine(folder, PatientsNameFile));
     }
 

@@ -5,13 +5,13 @@ namespace FedActors.Runners.Scripts.Folders;
 /// <summary>The files in the zip archives of the data folders. Scans are often delivered in this way.</summary>
 internal sealed class ZippedFiles(IEnumerable<string> folders)
 {
-    private static readonly uint[] Remainders = [.. Enumerable.Range(0, 256).Select(Divide)];
+    private static readonly uint[] Crc32Table = [.. Enumerable.Range(0, 256).Select(ComputeTableEntry)];
 
     // The archive of each name; null if several archives of one folder have the name.
-    private Dictionary<string, string?> Archives => field ??= Index();
+    private Dictionary<string, string?> ArchiveByName => field ??= BuildIndex();
 
     /// <summary>The archive that holds a file; null if none does, or if two could be meant.</summary>
-    public string? FindArchive(string name) => Archives.GetValueOrDefault(name);
+    public string? FindArchive(string name) => ArchiveByName.GetValueOrDefault(name);
 
     /// <summary>Unpacks some files of an archive into a folder. Files that are there already stay. A damaged file is
     /// left out, as an unreadable one is: it must not stop the training on all other files.</summary>
@@ -68,12 +68,12 @@ internal sealed class ZippedFiles(IEnumerable<string> folders)
         for (int length; (length = file.Read(buffer)) > 0;)
         {
             foreach (var value in buffer.AsSpan(0, length))
-                crc = Remainders[(byte)(crc ^ value)] ^ crc >> 8;
+                crc = Crc32Table[(byte)(crc ^ value)] ^ crc >> 8;
         }
         return ~crc;
     }
 
-    private static uint Divide(int value)
+    private static uint ComputeTableEntry(int value)
     {
         const uint ReversedPolynomial = 0xEDB88320;
         var remainder = (uint)value;
@@ -82,7 +82,7 @@ internal sealed class ZippedFiles(IEnumerable<string> folders)
         return remainder;
     }
 
-    private Dictionary<string, string?> Index()
+    private Dictionary<string, string?> BuildIndex()
     {
         var archiveByName = new Dictionary<string, string?>();
         foreach (var folder in folders.Where(Directory.Exists))

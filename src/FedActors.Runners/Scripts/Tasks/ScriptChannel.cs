@@ -20,7 +20,7 @@ internal sealed record ScriptMessage(
     string? Type, string? Task, int? Done, int? Total, double? Cpu, long? Patients, double? Loss)
 {
     /// <summary>Bytes of the longest message.</summary>
-    public const int Longest = 1 << 16;
+    public const int MaxBytes = 1 << 16;
 
     /// <exception cref="JsonException">The bytes are not a message.</exception>
     public static ScriptMessage Parse(ReadOnlySpan<byte> json) =>
@@ -30,8 +30,8 @@ internal sealed record ScriptMessage(
 /// <summary>Communicates with the script that works in a folder. Thread-safe.</summary>
 internal sealed class ScriptChannel : IDisposable
 {
-    private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan MaxPause = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan MinPollInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan MaxPollInterval = TimeSpan.FromMilliseconds(250);
 
     // A script needs only one connection, but may reconnect before the node has noticed that the previous one closed.
     private const int MaxConnections = 4;
@@ -39,19 +39,19 @@ internal sealed class ScriptChannel : IDisposable
     private readonly Lock _gate = new();
     private readonly SemaphoreSlim _changed = new(0);
     private readonly CancellationTokenSource _closed = new();
-    private readonly string _files;
+    private readonly string _messageFolder;
     private readonly Socket? _socket;
     private int _connections;
-    private Action<byte[]>? _answer; // Sends to the script that said hello last.
-    private string? _has; // The task that this script already has.
+    private Action<byte[]>? _sendToScript; // Sends to the script that said hello last.
+    private string? _scriptTaskId; // The task that this script already has.
     private (string Id, byte[] Message)? _task;
     private ScriptMessage? _progress;
 
     /// <param name="folder">The trainer's folder. It exists.</param>
     public ScriptChannel(string folder)
     {
-        _files = Path.Combine(folder, ScriptProcess.Lines);
-        Directory.CreateDirectory(_files);
+        _messageFolder = Path.Combine(folder, ScriptProcess.MessagesFolder);
+        Directory.CreateDirectory(_messageFolder);
         _socket = Listen(Path.Combine(folder, "socket"));
         if (_socket is not null)
             _ = AcceptAsync(_socket);
@@ -70,10 +70,10 @@ internal sealed class ScriptChannel : IDisposable
     }
 
     /// <summary>Whether a script has said hello.</summary>
-    public bool HasGreeted => Volatile.Read(ref _answer) is not null;
+    public bool IsConnected => Volatile.Read(ref _sendToScript) is not null;
 
     /// <summary>Waits until the script says something, or for a short time.</summary>
-    public Task ChangedAsync(CancellationToken cancellationToken) => _changed.WaitAsync(MaxPause, cancellationToken);
+    public Task WaitForChangeAsync(CancellationToken cancellationToken) => _changed.WaitAsync(MaxPollInterval, cancellationToken);
 
     /// <summary>Makes a task the current one. The script gets it at once, or when it says hello.</summary>
     public void Give(string id, object task)
@@ -82,7 +82,7 @@ internal sealed class ScriptChannel : IDisposable
         {
             _task = (id, JsonSerializer.SerializeToUtf8Bytes(task));
             _progress = null;
-            Give();
+            AssignTask();
         }
     }
 
@@ -130,7 +130,7 @@ internal sealed class ScriptChannel : IDisposable
                 {
                     connection.Dispose();
                     Interlocked.Decrement(ref _connections);
-                    await Task.Delay(MaxPause, _closed.Token);
+                    await Task.Delay(MaxPollInterval, _closed.Token);
                 }
             }
         }
@@ -142,7 +142,7 @@ internal sealed class ScriptChannel : IDisposable
 
     private async Task ReadAsync(Socket connection)
     {
-        var buffer = new byte[ScriptMessage.Longest];
+        var buffer = new byte[ScriptMessage.MaxBytes];
         var filled = 0;
         try
         {
@@ -185,13 +185,13 @@ internal sealed class ScriptChannel : IDisposable
 
     private async Task ReadFilesAsync()
     {
-        var pollInterval = MinPause;
+        var pollInterval = MinPollInterval;
         while (!_closed.IsCancellationRequested)
         {
             var hasMessages = false;
             try
             {
-                foreach (var file in Numbered("*.to-node.*.json"))
+                foreach (var file in ListFilesInOrder("*.to-node.*.json"))
                 {
                     hasMessages = true;
                     var session = file.Name.Split('.')[0];
@@ -203,9 +203,9 @@ internal sealed class ScriptChannel : IDisposable
             {
                 // The script removed a file. Poll again later.
             }
-            pollInterval = hasMessages ? MinPause : 1.2 * pollInterval;
-            if (pollInterval > MaxPause)
-                pollInterval = MaxPause;
+            pollInterval = hasMessages ? MinPollInterval : 1.2 * pollInterval;
+            if (pollInterval > MaxPollInterval)
+                pollInterval = MaxPollInterval;
             await Task.Delay(pollInterval, _closed.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -214,7 +214,7 @@ internal sealed class ScriptChannel : IDisposable
     private static byte[] ReadMessage(string path)
     {
         using var file = UntrustedFiles.Open(path);
-        if (file is not { Length: <= ScriptMessage.Longest and var length })
+        if (file is not { Length: <= ScriptMessage.MaxBytes and var length })
             return [];
         var message = new byte[length];
         file.ReadExactly(message);
@@ -223,17 +223,17 @@ internal sealed class ScriptChannel : IDisposable
 
     private void Write(string session, byte[] message)
     {
-        var number = Numbered($"{session}.to-program.*.json").Select(NumberOf).LastOrDefault() + 1;
-        var temporaryPath = Path.Combine(_files, Path.GetRandomFileName());
+        var number = ListFilesInOrder($"{session}.to-program.*.json").Select(GetSequenceNumber).LastOrDefault() + 1;
+        var temporaryPath = Path.Combine(_messageFolder, Path.GetRandomFileName());
         using (var file = new FileStream(temporaryPath, FileMode.CreateNew))             // never through a link
             file.Write(message);
-        File.Move(temporaryPath, Path.Combine(_files, $"{session}.to-program.{number}.json"));
+        File.Move(temporaryPath, Path.Combine(_messageFolder, $"{session}.to-program.{number}.json"));
     }
 
-    private IEnumerable<FileInfo> Numbered(string pattern) =>
-        new DirectoryInfo(_files).GetFiles(pattern).OrderBy(NumberOf);
+    private IEnumerable<FileInfo> ListFilesInOrder(string pattern) =>
+        new DirectoryInfo(_messageFolder).GetFiles(pattern).OrderBy(GetSequenceNumber);
 
-    private static int NumberOf(FileInfo file) =>
+    private static int GetSequenceNumber(FileInfo file) =>
         file.Name.Split('.') is [_, _, var text, _] && int.TryParse(text, out var number) ? number : 0;
 
     private void Receive(ReadOnlySpan<byte> json, Action<byte[]> reply)
@@ -251,9 +251,9 @@ internal sealed class ScriptChannel : IDisposable
         {
             if (message.Type == "hello")
             {
-                _answer = reply;
-                _has = message.Task;
-                Give();
+                _sendToScript = reply;
+                _scriptTaskId = message.Task;
+                AssignTask();
             }
             else if (message.Type == "progress" && message.Task == _task?.Id)
                 _progress = message;
@@ -267,29 +267,29 @@ internal sealed class ScriptChannel : IDisposable
         lock (_gate)
         {
             _task = null;
-            Say(JsonSerializer.SerializeToUtf8Bytes(message));
+            SendToScript(JsonSerializer.SerializeToUtf8Bytes(message));
         }
     }
 
-    private void Give()
+    private void AssignTask()
     {
-        if (_task is not { } task || _answer is null || _has == task.Id)
+        if (_task is not { } task || _sendToScript is null || _scriptTaskId == task.Id)
             return;
-        _has = task.Id;
-        Say(task.Message);
+        _scriptTaskId = task.Id;
+        SendToScript(task.Message);
     }
 
-    private void Say(byte[] message)
+    private void SendToScript(byte[] message)
     {
         try
         {
-            _answer?.Invoke(message);
+            _sendToScript?.Invoke(message);
         }
         // The script ended. The next one says hello.
         catch (Exception e)
             when (e is SocketException or ObjectDisposedException or IOException or UnauthorizedAccessException)
         {
-            _answer = null;
+            _sendToScript = null;
         }
     }
 }

@@ -24,31 +24,31 @@ namespace FedActors.Runners.Scripts.Tasks;
 /// <param name="Root">The trainer's folder.</param>
 internal sealed record TaskFiles(string Root, string Id)
 {
-    private const string Weights = "weights.safetensors";
-    private const string Result = ".safetensors";
-    private const string Tested = ".predictions.safetensors";
-    private const string Measured = ".metrics.safetensors";
-    private const string Images = ".images.json";
-    private const string Done = ".json";
+    private const string WeightsFile = "weights.safetensors";
+    private const string ResultSuffix = ".safetensors";
+    private const string PredictionsSuffix = ".predictions.safetensors";
+    private const string MetricsSuffix = ".metrics.safetensors";
+    private const string ImagesSuffix = ".images.json";
+    private const string DoneSuffix = ".json";
     private const int MaxImageBytes = 32 << 20;
 
     /// <summary>The task's folder.</summary>
-    private string Folder => Path.Combine(Root, ScriptProcess.Tasks, Id);
+    private string Folder => Path.Combine(Root, ScriptProcess.TasksFolder, Id);
 
     /// <summary>Whether a script can have begun the task.</summary>
-    public bool IsThere => File.Exists(PathOf(Weights));
+    public bool Exists => File.Exists(GetTaskPath(WeightsFile));
 
     /// <summary>Whether the script has finished the task.</summary>
-    public bool IsDone => File.Exists(ResultOf(Done));
+    public bool IsDone => File.Exists(GetResultPath(DoneSuffix));
 
     public void Write(ScriptTask task)
     {
         Directory.CreateDirectory(Folder);
-        File.Delete(PathOf(Weights + ".part"));
+        File.Delete(GetTaskPath(WeightsFile + ".part"));
         using (var file =
-            new FileStream(PathOf(Weights + ".part"), FileMode.CreateNew, FileAccess.Write, FileShare.None, 0))
+            new FileStream(GetTaskPath(WeightsFile + ".part"), FileMode.CreateNew, FileAccess.Write, FileShare.None, 0))
             Safetensors.Write(file, task.Job.Model.Layout, task.Model.Span);
-        File.Move(PathOf(Weights + ".part"), PathOf(Weights), overwrite: true);
+        File.Move(GetTaskPath(WeightsFile + ".part"), GetTaskPath(WeightsFile), overwrite: true);
     }
 
     /// <summary>Reads the script's trained model.</summary>
@@ -58,11 +58,11 @@ internal sealed record TaskFiles(string Root, string Id)
     public TrainingResult ReadResult(
         ModelLayout layout, ReadOnlySpan<byte> model, Span<byte> update, PatientFolder patients)
     {
-        using (var file = Open(Result))
+        using (var file = OpenResult(ResultSuffix))
             Safetensors.Read(file, layout, update);
         var isFinite = layout.Element == ElementType.Float64
-            ? Subtract(MemoryMarshal.Cast<byte, double>(model), MemoryMarshal.Cast<byte, double>(update))
-            : Subtract(MemoryMarshal.Cast<byte, float>(model), MemoryMarshal.Cast<byte, float>(update));
+            ? SubtractAndCheckFinite(MemoryMarshal.Cast<byte, double>(model), MemoryMarshal.Cast<byte, double>(update))
+            : SubtractAndCheckFinite(MemoryMarshal.Cast<byte, float>(model), MemoryMarshal.Cast<byte, float>(update));
         if (!isFinite)
             throw new FormatException("The weights are not finite.");
         var message = ReadMessage();
@@ -76,7 +76,7 @@ internal sealed record TaskFiles(string Root, string Id)
     public byte[] ReadWeights(ModelLayout layout)
     {
         var weights = new byte[layout.Element.Size() * layout.Length];
-        using var file = Open(Result);
+        using var file = OpenResult(ResultSuffix);
         Safetensors.Read(file, layout, weights);
         return weights;
     }
@@ -85,9 +85,9 @@ internal sealed record TaskFiles(string Root, string Id)
     /// <exception cref="FormatException">An image is not a PNG file, or the images are too large.</exception>
     public IReadOnlyList<ScriptPicture> ReadImages()
     {
-        if (!File.Exists(ResultOf(Images)))
+        if (!File.Exists(GetResultPath(ImagesSuffix)))
             return [];
-        using var file = Open(Images);
+        using var file = OpenResult(ImagesSuffix);
         if (file.Length > MaxImageBytes)
             throw new FormatException($"The pictures take more than {MaxImageBytes >> 20} MB.");
         var images = JsonSerializer.Deserialize<ScriptPicture?[]>(file, JsonSerializerOptions.Web) ?? [];
@@ -100,19 +100,19 @@ internal sealed record TaskFiles(string Root, string Id)
     /// <exception cref="FormatException">The predictions or metrics do not fit the job.</exception>
     public Predictions ReadPredictions(ScriptJob job, PatientFolder patients)
     {
-        using var predictions = File.Exists(ResultOf(Tested)) ? Open(Tested) : null;
-        using var metrics = File.Exists(ResultOf(Measured)) ? Open(Measured) : null;
+        using var predictions = File.Exists(GetResultPath(PredictionsSuffix)) ? OpenResult(PredictionsSuffix) : null;
+        using var metrics = File.Exists(GetResultPath(MetricsSuffix)) ? OpenResult(MetricsSuffix) : null;
         return new ScriptEvaluation(job, patients.HeldOut).Read(predictions, metrics);
     }
 
     /// <summary>Deletes the task and its result.</summary>
     public async Task DeleteAsync()
     {
-        foreach (var suffix in (string[])[Done, Result, Tested, Measured, Images])
+        foreach (var suffix in (string[])[DoneSuffix, ResultSuffix, PredictionsSuffix, MetricsSuffix, ImagesSuffix])
         {
             // A script can put a folder there. The folder is deleted before the next script starts.
-            if (!Directory.Exists(ResultOf(suffix)) || new FileInfo(ResultOf(suffix)).LinkTarget is not null)
-                File.Delete(ResultOf(suffix));
+            if (!Directory.Exists(GetResultPath(suffix)) || new FileInfo(GetResultPath(suffix)).LinkTarget is not null)
+                File.Delete(GetResultPath(suffix));
         }
         await FileCleanup.DeleteAsync(Folder);
     }
@@ -123,28 +123,28 @@ internal sealed record TaskFiles(string Root, string Id)
     {
         var isEvaluation = Id.StartsWith(ScriptTask.TestPrefix, StringComparison.Ordinal);
         var pattern = isEvaluation ? $"{ScriptTask.TestPrefix}*" : "*";
-        var tasks = Directory.CreateDirectory(Path.Combine(Root, ScriptProcess.Tasks));
+        var tasks = Directory.CreateDirectory(Path.Combine(Root, ScriptProcess.TasksFolder));
         foreach (var old in tasks.EnumerateDirectories(pattern).Where(old => old.Name != Id))
             await new TaskFiles(Root, old.Name).DeleteAsync();
     }
 
     private ScriptMessage? ReadMessage()
     {
-        using var done = Open(Done);
-        return done.Length <= ScriptMessage.Longest
+        using var done = OpenResult(DoneSuffix);
+        return done.Length <= ScriptMessage.MaxBytes
             ? JsonSerializer.Deserialize<ScriptMessage>(done, JsonSerializerOptions.Web)
             : null;
     }
 
-    private string PathOf(string name) => Path.Combine(Folder, name);
+    private string GetTaskPath(string name) => Path.Combine(Folder, name);
 
-    private string ResultOf(string suffix) => Path.Combine(Root, ScriptProcess.Results, Id + suffix);
+    private string GetResultPath(string suffix) => Path.Combine(Root, ScriptProcess.ResultsFolder, Id + suffix);
 
-    private FileStream Open(string suffix) =>
-        UntrustedFiles.Open(ResultOf(suffix)) ?? throw new FormatException($"The result has no file ID{suffix}.");
+    private FileStream OpenResult(string suffix) =>
+        UntrustedFiles.Open(GetResultPath(suffix)) ?? throw new FormatException($"The result has no file ID{suffix}.");
 
     // Works in chunks that fit the cache, so that each number is read from memory only once.
-    private static bool Subtract<T>(ReadOnlySpan<T> model, Span<T> update) where T : IFloatingPointIeee754<T>
+    private static bool SubtractAndCheckFinite<T>(ReadOnlySpan<T> model, Span<T> update) where T : IFloatingPointIeee754<T>
     {
         const int ChunkLength = 1 << 14;
         var isFinite = true;

@@ -22,9 +22,9 @@ internal sealed class TaskRunner : IAsyncDisposable
     private readonly ScriptFaults _faults;
     private readonly ScriptSession _session;
     private readonly PatientTables _tables;
-    private readonly ITimer _idle;
-    private readonly ITimer _unused;
-    private readonly SemaphoreSlim _turn = new(1); // Held during a task, a cleanup or disposal.
+    private readonly ITimer _idleTimer;
+    private readonly ITimer _retentionTimer;
+    private readonly SemaphoreSlim _taskLock = new(1); // Held during a task, a cleanup or disposal.
     private readonly CancellationTokenSource _closing = new();
 
     public TaskRunner(ScriptWorkspace workspace, ScriptFaults faults)
@@ -33,8 +33,8 @@ internal sealed class TaskRunner : IAsyncDisposable
         _faults = faults;
         _session = new ScriptSession(workspace, faults);
         _tables = new PatientTables(workspace.Folder);
-        _idle = workspace.Clock.CreateTimer(_ => _session.BeginStop("There is no further task."), null, Never, Never);
-        _unused = workspace.Clock.CreateTimer(_ => _ = RestAsync(), null, FindTimeToKeepPatients(), Never);
+        _idleTimer = workspace.Clock.CreateTimer(_ => _session.BeginStop("There is no further task."), null, Never, Never);
+        _retentionTimer = workspace.Clock.CreateTimer(_ => _ = RestAsync(), null, GetRemainingRetention(), Never);
     }
 
     private static TimeSpan Never => Timeout.InfiniteTimeSpan;
@@ -49,9 +49,9 @@ internal sealed class TaskRunner : IAsyncDisposable
     {
         using var linkedCancellation =
             CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
-        using var lease = await SemaphoreLease.TakeAsync(_turn, linkedCancellation.Token);
-        _idle.Change(Never, Never);
-        _unused.Change(Never, Never);
+        using var lease = await SemaphoreLease.TakeAsync(_taskLock, linkedCancellation.Token);
+        _idleTimer.Change(Never, Never);
+        _retentionTimer.Change(Never, Never);
         try
         {
             Directory.CreateDirectory(_workspace.Folder);
@@ -61,18 +61,18 @@ internal sealed class TaskRunner : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw Fail(task, _faults.DescribeUnusableFolder(e));
+            throw LogAndCreateFailure(task, _faults.DescribeUnusableFolder(e));
         }
         finally
         {
             // The hub may repeat the round, or begin the next one. If no task follows, stop the script.
-            _idle.Change(_workspace.Environment.Timeout, Never);
-            _unused.Change(WorkFolder.PatientsKeptFor, Never);
+            _idleTimer.Change(_workspace.Environment.Timeout, Never);
+            _retentionTimer.Change(WorkFolder.PatientsKeptFor, Never);
         }
     }
 
     /// <summary>Logs the cause of a task's failure, and returns what the job's author may learn of it.</summary>
-    public HospitalFailedException Fail(ScriptTask task, Fault cause)
+    public HospitalFailedException LogAndCreateFailure(ScriptTask task, Fault cause)
     {
         _workspace.Log($"{cause}");
         return new HospitalFailedException(_faults.DescribeForAuthor(cause, task));
@@ -91,9 +91,9 @@ internal sealed class TaskRunner : IAsyncDisposable
     {
         await _closing.CancelAsync();
         // A running task could start another script.
-        using var lease = await SemaphoreLease.TakeAsync(_turn, CancellationToken.None);
-        await _idle.DisposeAsync();
-        await _unused.DisposeAsync();
+        using var lease = await SemaphoreLease.TakeAsync(_taskLock, CancellationToken.None);
+        await _idleTimer.DisposeAsync();
+        await _retentionTimer.DisposeAsync();
         await _session.CloseAsync("The node stops.");
     }
 
@@ -114,7 +114,7 @@ internal sealed class TaskRunner : IAsyncDisposable
         }
         catch (FaultException e)
         {
-            throw Fail(task, e.Faults[0]);
+            throw LogAndCreateFailure(task, e.Faults[0]);
         }
     }
 
@@ -178,7 +178,7 @@ internal sealed class TaskRunner : IAsyncDisposable
 
     private async Task CleanAsync(Func<Task> clean)
     {
-        using var lease = await SemaphoreLease.TakeAsync(_turn, CancellationToken.None);
+        using var lease = await SemaphoreLease.TakeAsync(_taskLock, CancellationToken.None);
         try
         {
             await clean();
@@ -191,9 +191,9 @@ internal sealed class TaskRunner : IAsyncDisposable
 
     // The last task may predate a restart of the node. Keep the patients for at least an hour, so that the hub can
     // offer the round again.
-    private TimeSpan FindTimeToKeepPatients()
+    private TimeSpan GetRemainingRetention()
     {
-        var lastTask = Directory.GetLastWriteTimeUtc(Path.Combine(_workspace.Folder, ScriptProcess.Tasks));
+        var lastTask = Directory.GetLastWriteTimeUtc(Path.Combine(_workspace.Folder, ScriptProcess.TasksFolder));
         var remaining = lastTask + WorkFolder.PatientsKeptFor - DateTime.UtcNow;
         return TimeSpan.FromHours(Math.Clamp(remaining.TotalHours, 1, WorkFolder.PatientsKeptFor.TotalHours));
     }

@@ -7,7 +7,7 @@ namespace FedActors.Statistics.Evaluation.BySubgroup;
 /// <summary>The <see cref="MetricSums"/> of a script's own metrics, once for each level of each subgroup.</summary>
 /// <param name="levels">For each variable: its levels without the small ones. Empty if it is left out.</param>
 internal sealed class CustomSubgroupQuestion(
-    ImmutableArray<Metric> metrics, TestSubgroups subgroups, ImmutableArray<ImmutableArray<TestedLevel>> levels)
+    ImmutableArray<Metric> metrics, EvaluationSubgroups subgroups, ImmutableArray<ImmutableArray<EvaluatedLevel>> levels)
 {
     private int GroupLength => MetricSums.Length * metrics.Length;
 
@@ -46,7 +46,7 @@ internal sealed class CustomSubgroupQuestion(
                 int[] members =
                 [
                     .. assigned.Index().Where(row => row.Item == level.Index)
-                        .Select(row => rows.PatientsOf(row.Index + 1) - 1).Distinct(),
+                        .Select(row => rows.CountPatients(row.Index + 1) - 1).Distinct(),
                 ];
                 for (var metric = 0; metric < metrics.Length; metric++)
                     yield return Add(rows, metric, members);
@@ -59,6 +59,6 @@ internal sealed class CustomSubgroupQuestion(
         var values = rows.OwnValues[metric];
         if (values.Length == 0)
             return new MetricSums(metrics[metric], patients.Length);
-        return MetricSums.AddValues(metrics[metric], Array.ConvertAll(patients, patient => values[patient]));
+        return MetricSums.FromValues(metrics[metric], Array.ConvertAll(patients, patient => values[patient]));
     }
 }

@@ -8,7 +8,7 @@ using FedActors.Tables.Inputs;
 namespace FedActors.Statistics.Evaluation.BySubgroup;
 
 /// <summary>Builds the table <c>performance</c> of an evaluation without differential privacy. Call
-/// <see cref="AddAll"/> first.</summary>
+/// <see cref="AddOverall"/> first.</summary>
 /// <param name="result">Rounds the counts.</param>
 internal sealed class PerformanceTable(EvaluationGoal goal, JobResult result)
 {
@@ -22,31 +22,31 @@ internal sealed class PerformanceTable(EvaluationGoal goal, JobResult result)
 
     /// <summary>Adds the rows of all patients.</summary>
     /// <param name="sums">The totals of both rounds of the evaluation.</param>
-    public void AddAll(EvaluationSums sums)
+    public void AddOverall(EvaluationSums sums)
     {
         var evaluator = Evaluator.Create(goal);
         var vector = sums.Measures!;
         var ranks = evaluator.ReadRanks(sums.Histogram);
-        var metrics = evaluator.AddCounts(evaluator.ReadMetrics(vector, ranks), vector);
+        var metrics = evaluator.WithCounts(evaluator.ReadMetrics(vector, ranks), vector);
         var outputs = OutputSums.Read(ranks, sums.ByOutput!, first: 0);
-        AddGroup(PerformanceRow.All, new TestedGroup("", sums.Patients, metrics, outputs));
+        AddGroup(PerformanceRow.All, new EvaluatedGroup("", sums.Patients, metrics, outputs));
     }
 
     /// <summary>Adds the rows of one variable.</summary>
-    public void Add(string variable, IReadOnlyList<TestedGroup> groups)
+    public void Add(string variable, IReadOnlyList<EvaluatedGroup> groups)
     {
         foreach (var group in groups)
             AddGroup(variable, group);
     }
 
     /// <summary>Adds the row of a level that is too small for estimates.</summary>
-    public void AddSmall(string variable, string level) =>
+    public void AddSuppressedLevel(string variable, string level) =>
         _rows.Add(new PerformanceRow(variable, level, Class: "", PublishedCount.Hidden));
 
     /// <summary>Adds a script's custom metrics to the row of a group. Creates the row if the script returned no
     /// predictions.</summary>
     /// <param name="sums">One for each declared metric.</param>
-    public void AddOwn(string variable, string level, IReadOnlyList<MetricSums> sums)
+    public void AddCustomMetrics(string variable, string level, IReadOnlyList<MetricSums> sums)
     {
         var index = _rows.FindIndex(row => row.Subgroup == variable && row.Level == level);
         if (index < 0)
@@ -57,7 +57,7 @@ internal sealed class PerformanceTable(EvaluationGoal goal, JobResult result)
         _rows[index] = _rows[index] with { Own = [.. sums.SelectMany(CreateCustomMetricColumns)] };
     }
 
-    public ResultTable Write()
+    public ResultTable ToResultTable()
     {
         // Per-class rows have no custom metrics, but need the same columns as the other rows.
         var emptyMetrics = _rows[0].Own.Select(metric => metric with { Value = double.NaN }).ToImmutableArray();
@@ -76,7 +76,7 @@ internal sealed class PerformanceTable(EvaluationGoal goal, JobResult result)
         ];
     }
 
-    private PerformanceRow CreateSummaryRow(string variable, TestedGroup group)
+    private PerformanceRow CreateSummaryRow(string variable, EvaluatedGroup group)
     {
         var metrics = group.Metrics;
         var auroc = metrics.AurocInterval ?? metrics.MacroAurocInterval ?? NoInterval;
@@ -101,17 +101,17 @@ internal sealed class PerformanceTable(EvaluationGoal goal, JobResult result)
         };
     }
 
-    private void AddGroup(string variable, TestedGroup group)
+    private void AddGroup(string variable, EvaluatedGroup group)
     {
         var summaryRow = CreateSummaryRow(variable, group);
         if (!HasClasses && group.Outputs is [var risk])
-            summaryRow = WithOutputMetrics(summaryRow, risk) with { Events = Small.Round(risk.Found.Patients) };
+            summaryRow = WithOutputMetrics(summaryRow, risk) with { Events = Small.Round(risk.Sensitivity.Patients) };
         _rows.Add(summaryRow);
         if (!HasClasses)
             return;
         foreach (var (output, sums) in group.Outputs.Index())
         {
-            var patients = sums.Found.Patients;
+            var patients = sums.Sensitivity.Patients;
             var row = new PerformanceRow(variable, group.Level, goal.Target.Classes[output], Small.Round(patients));
             _rows.Add(Small.IsSmall(patients) ? row : WithOutputMetrics(row, sums));
         }
@@ -120,13 +120,13 @@ internal sealed class PerformanceTable(EvaluationGoal goal, JobResult result)
     private PerformanceRow WithOutputMetrics(PerformanceRow row, OutputSums sums)
     {
         var auroc = sums.AurocInterval;
-        var sensitivity = sums.Found.BoundShare();
+        var sensitivity = sums.Sensitivity.GetWilsonInterval();
         row = row with
         {
             Auroc = sums.Ranks.Auroc,
             AurocLow = auroc.Low,
             AurocHigh = auroc.High,
-            Sensitivity = sums.Found.Value,
+            Sensitivity = sums.Sensitivity.Value,
             SensitivityLow = sensitivity.Low,
             SensitivityHigh = sensitivity.High,
             PredictedRisk = sums.Risk.Value,
@@ -135,7 +135,7 @@ internal sealed class PerformanceTable(EvaluationGoal goal, JobResult result)
         // Omit the specificity of a class: the confusion matrix already reports its false positives.
         if (goal.Target.Kind == OutcomeKind.Class)
             return row;
-        var (low, high) = sums.Cleared.BoundShare();
-        return row with { Specificity = sums.Cleared.Value, SpecificityLow = low, SpecificityHigh = high };
+        var (low, high) = sums.Specificity.GetWilsonInterval();
+        return row with { Specificity = sums.Specificity.Value, SpecificityLow = low, SpecificityHigh = high };
     }
 }

@@ -30,7 +30,7 @@ public sealed class SubgroupEvaluationStage : IAnalysis
     private const int UnorderedAt = 0, LevelsAt = 1;
 
     private readonly JobContext _job;
-    private readonly TestSubgroups _subgroups;
+    private readonly EvaluationSubgroups _subgroups;
     private readonly TargetPlan _target;
     private readonly Func<AnalysisState, EvaluatedModel> _getModel;
 
@@ -38,13 +38,13 @@ public sealed class SubgroupEvaluationStage : IAnalysis
     /// <param name="getModel">Returns the model that the overall evaluation used.</param>
     /// <exception cref="FaultException">The sums would be too long.</exception>
     public SubgroupEvaluationStage(
-        JobContext job, TestSubgroups subgroups, TargetPlan target, Func<AnalysisState, EvaluatedModel> getModel)
+        JobContext job, EvaluationSubgroups subgroups, TargetPlan target, Func<AnalysisState, EvaluatedModel> getModel)
     {
         _job = job;
         _subgroups = subgroups;
         _target = target;
         _getModel = getModel;
-        if (MeasurePredictions() > MaxVectorLength)
+        if (GetMaxPredictionVectorLength() > MaxVectorLength)
             throw SettingFault.Refuse(AnalysisFaults.TableTooLarge, subgroups.Key,
                 "The subgroups have too many levels for so many classes.", "Choose subgroups with fewer levels.");
     }
@@ -54,21 +54,21 @@ public sealed class SubgroupEvaluationStage : IAnalysis
         : new AnalysisLimits(MaxRounds: 4) { Sums = ["the counts and errors of the test, for each subgroup"] };
 
     public MaxVectorLengths MaxVectorLengths =>
-        new(Math.Max(MeasurePredictions(), (long)_subgroups.Levels * MetricSums.Length * OwnMetrics.Length));
+        new(Math.Max(GetMaxPredictionVectorLength(), (long)_subgroups.Levels * MetricSums.Length * CustomMetrics.Length));
 
     /// <inheritdoc cref="PredictionEvaluationStage.CountPatients"/>
     public Func<AnalysisState, long> CountPatients { get; init; } = _ => 0;
 
     /// <summary>The metrics that the job declares for the script.</summary>
-    public ImmutableArray<Metric> OwnMetrics { get; init; } = [];
+    public ImmutableArray<Metric> CustomMetrics { get; init; } = [];
 
     /// <summary>Gives their sums over all patients; none if the hospitals did not compute them.</summary>
-    public Func<AnalysisState, ImmutableArray<MetricSums>> OwnSumsIn { get; init; } = _ => [];
+    public Func<AnalysisState, ImmutableArray<MetricSums>> GetCustomSums { get; init; } = _ => [];
 
     public Step? NextStep(AnalysisState state)
     {
-        var isEvaluated = HasPredictions(state) || !OwnSumsIn(state).IsEmpty;
-        if (_subgroups.Variables.IsEmpty || !isEvaluated || Ask(state) is not { } question)
+        var isEvaluated = HasPredictions(state) || !GetCustomSums(state).IsEmpty;
+        if (_subgroups.Variables.IsEmpty || !isEvaluated || CreateQuestion(state) is not { } question)
             return null;
         return new SumStep("subgroups", _job, question) { Patients = CountPatients(state) };
     }
@@ -76,9 +76,9 @@ public sealed class SubgroupEvaluationStage : IAnalysis
     public AnalysisState Update(AnalysisState state, DecryptedSum sum) => state.With(FindStage(state) switch
     {
         Stage.Levels => Plan([.. sum.Totals]),
-        Stage.Ranks => Find(state) with { Ranks = [.. sum.Totals] },
-        Stage.Measures => Find(state) with { Measures = Bind(state).CreateTally().Read(sum.Totals.AsSpan()) },
-        _ => Find(state) with { Own = [.. sum.Totals] },
+        Stage.Ranks => GetSums(state) with { Ranks = [.. sum.Totals] },
+        Stage.Measures => GetSums(state) with { Measures = CreateSubgroupQuestion(state).CreateSumVector().Read(sum.Totals.AsSpan()) },
+        _ => GetSums(state) with { Own = [.. sum.Totals] },
     });
 
     public JobResult Finish(AnalysisState state, JobResult result)
@@ -93,28 +93,28 @@ public sealed class SubgroupEvaluationStage : IAnalysis
 
         var table = new PerformanceTable(_getModel(state).Goal, result);
         if (hasPredictions)
-            table.AddAll(state.Find<EvaluationSums>()!);
+            table.AddOverall(state.Find<EvaluationSums>()!);
         if (subgroupSums?.Own is not null || !hasPredictions)
-            table.AddOwn(PerformanceRow.All, level: "", OwnSumsIn(state));
+            table.AddCustomMetrics(PerformanceRow.All, level: "", GetCustomSums(state));
         if (subgroupSums is null)
-            return result.Add(table.Write());
+            return result.Add(table.ToResultTable());
 
         foreach (var (k, variable) in _subgroups.Variables.Index())
         {
             if (hasPredictions && subgroupSums.Measures is { } measures)
-                table.Add(variable.Name, [.. Bind(state).Read(k, subgroupSums.Ranks, measures)]);
-            var customSums = subgroupSums.Own is { } customTotals ? BindOwn(state).Read(k, customTotals) : [];
+                table.Add(variable.Name, [.. CreateSubgroupQuestion(state).Read(k, subgroupSums.Ranks, measures)]);
+            var customSums = subgroupSums.Own is { } customTotals ? CreateCustomQuestion(state).Read(k, customTotals) : [];
             foreach (var (level, sums) in subgroupSums.Levels[k].Zip(customSums))
-                table.AddOwn(variable.Name, level.Name, sums);
+                table.AddCustomMetrics(variable.Name, level.Name, sums);
             foreach (var level in subgroupSums.SmallLevels[k])
-                table.AddSmall(variable.Name, level);
+                table.AddSuppressedLevel(variable.Name, level);
         }
-        return Explain(result, subgroupSums).Add(table.Write());
+        return Explain(result, subgroupSums).Add(table.ToResultTable());
     }
 
     private static bool HasPredictions(AnalysisState state) => state.Find<EvaluationSums>()?.Measures is not null;
 
-    private static SubgroupSums Find(AnalysisState state) => state.Find<SubgroupSums>()!;
+    private static SubgroupSums GetSums(AnalysisState state) => state.Find<SubgroupSums>()!;
 
     private static JobResult Explain(JobResult result, SubgroupSums subgroupSums)
     {
@@ -128,12 +128,12 @@ public sealed class SubgroupEvaluationStage : IAnalysis
     }
 
     // Sums can decide whether a target is a number, or yes or no.
-    private long MeasurePredictions()
+    private long GetMaxPredictionVectorLength()
     {
         if (_subgroups.Variables.IsEmpty)
             return 0;
         var target = _target.Kind is OutcomeKind.Class or OutcomeKind.Labels ? _target : new TargetPlan();
-        return SubgroupQuestion.MeasureMaxLengths(Evaluator.Create(new EvaluationGoal(target)), _subgroups);
+        return SubgroupQuestion.GetMaxVectorLength(Evaluator.Create(new EvaluationGoal(target)), _subgroups);
     }
 
     private Stage FindStage(AnalysisState state)
@@ -143,21 +143,21 @@ public sealed class SubgroupEvaluationStage : IAnalysis
         if (subgroupSums.Levels.All(levels => levels.IsEmpty))
             return Stage.Done;
         if (!HasPredictions(state) || subgroupSums.Measures is not null)
-            return subgroupSums.Own is null && !OwnSumsIn(state).IsEmpty ? Stage.Own : Stage.Done;
+            return subgroupSums.Own is null && !GetCustomSums(state).IsEmpty ? Stage.Own : Stage.Done;
         var needsRanks = Evaluator.Create(_getModel(state).Goal).RankedOutputs > 0;
         return needsRanks && subgroupSums.Ranks.Length == 0 ? Stage.Ranks : Stage.Measures;
     }
 
-    private TableQuestion? Ask(AnalysisState state) => FindStage(state) switch
+    private TableQuestion? CreateQuestion(AnalysisState state) => FindStage(state) switch
     {
-        Stage.Levels => AskForLevels(_getModel(state).Predict, HasPredictions(state)),
-        Stage.Ranks => Bind(state).AskForRanks(),
-        Stage.Measures => Bind(state).AskForMeasures(Find(state).Ranks),
-        Stage.Own => BindOwn(state).Ask(_getModel(state).Predict),
+        Stage.Levels => CreateLevelCountQuestion(_getModel(state).Predict, HasPredictions(state)),
+        Stage.Ranks => CreateSubgroupQuestion(state).AskForRanks(),
+        Stage.Measures => CreateSubgroupQuestion(state).AskForMeasures(GetSums(state).Ranks),
+        Stage.Own => CreateCustomQuestion(state).Ask(_getModel(state).Predict),
         _ => null,
     };
 
-    private TableQuestion AskForLevels(Predictor predict, bool hasPredictions)
+    private TableQuestion CreateLevelCountQuestion(Predictor predict, bool hasPredictions)
     {
         return new TableQuestion(LevelsAt + _subgroups.Levels, CountAsync) { Columns = _subgroups.Columns };
 
@@ -170,7 +170,7 @@ public sealed class SubgroupEvaluationStage : IAnalysis
             {
                 var counter = new PatientCounter(variable.Levels.Length);
                 foreach (var (row, level) in variable.Assign(evaluatedRows, patients.Train.Table).Index())
-                    counter.Add(level, rows.PatientsOf(row + 1));
+                    counter.Add(level, rows.CountPatients(row + 1));
                 vector.AddRange(counter.Counts);
             }
             return [.. vector];
@@ -180,11 +180,11 @@ public sealed class SubgroupEvaluationStage : IAnalysis
     private SubgroupSums Plan(double[] totals)
     {
         var planned = new SubgroupSums([], [], []);
-        var at = LevelsAt;
+        var index = LevelsAt;
         foreach (var variable in _subgroups.Variables)
         {
-            var patients = totals[at..(at + variable.Levels.Length)];
-            at += patients.Length;
+            var patients = totals[index..(index + variable.Levels.Length)];
+            index += patients.Length;
             if (totals[UnorderedAt] > 0 && !variable.IsOfHospitals)
                 planned = planned.Add([], [], new ChangeNote(
                     $"The test leaves out the subgroup '{variable.Name}', because a script "
@@ -199,7 +199,7 @@ public sealed class SubgroupEvaluationStage : IAnalysis
     private SubgroupSums PlanLevels(SubgroupSums planned, SubgroupVariable variable, double[] patients)
     {
         var minimum = _job.MinimumCount;
-        var largeLevels = variable.Levels.Select((name, index) => new TestedLevel(name, index))
+        var largeLevels = variable.Levels.Select((name, index) => new EvaluatedLevel(name, index))
             .Where(level => patients[level.Index] >= minimum);
         var smallLevels = variable.Levels.Where((_, position) => new SmallCounts(minimum).IsSmall(patients[position]))
             .ToList();
@@ -211,14 +211,14 @@ public sealed class SubgroupEvaluationStage : IAnalysis
         return planned.Add([.. largeLevels], [.. smallLevels], new ChangeNote(text, [variable.Name]));
     }
 
-    private SubgroupQuestion Bind(AnalysisState state)
+    private SubgroupQuestion CreateSubgroupQuestion(AnalysisState state)
     {
         var model = _getModel(state);
         var histogram = state.Find<EvaluationSums>()!.Histogram;
-        return new SubgroupQuestion(model, Evaluator.Create(model.Goal), _subgroups, Find(state).Levels, histogram);
+        return new SubgroupQuestion(model, Evaluator.Create(model.Goal), _subgroups, GetSums(state).Levels, histogram);
     }
 
-    private CustomSubgroupQuestion BindOwn(AnalysisState state) => new(OwnMetrics, _subgroups, Find(state).Levels);
+    private CustomSubgroupQuestion CreateCustomQuestion(AnalysisState state) => new(CustomMetrics, _subgroups, GetSums(state).Levels);
 
     private enum Stage { Levels, Ranks, Measures, Own, Done }
 
@@ -226,7 +226,7 @@ public sealed class SubgroupEvaluationStage : IAnalysis
     /// <param name="Notes">What was left out, and why.</param>
     [StatePart("subgroup-sums")]
     private sealed record SubgroupSums(
-        ImmutableArray<ImmutableArray<TestedLevel>> Levels, ImmutableArray<ImmutableArray<string>> SmallLevels,
+        ImmutableArray<ImmutableArray<EvaluatedLevel>> Levels, ImmutableArray<ImmutableArray<string>> SmallLevels,
         ImmutableArray<ChangeNote> Notes)
     {
         public double[] Ranks { get; init; } = [];
@@ -236,7 +236,7 @@ public sealed class SubgroupEvaluationStage : IAnalysis
         public double[]? Own { get; init; }
 
         public SubgroupSums Add(
-            ImmutableArray<TestedLevel> levels, ImmutableArray<string> smallLevels, ChangeNote? note) =>
+            ImmutableArray<EvaluatedLevel> levels, ImmutableArray<string> smallLevels, ChangeNote? note) =>
             new(Levels.Add(levels), SmallLevels.Add(smallLevels), note is null ? Notes : Notes.Add(note));
     }
 }

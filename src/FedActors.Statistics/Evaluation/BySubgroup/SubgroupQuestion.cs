@@ -9,8 +9,8 @@ namespace FedActors.Statistics.Evaluation.BySubgroup;
 /// <param name="levels">For each variable: its levels without the small ones. Empty if it is left out.</param>
 /// <param name="histogram">The first sum of the test of all patients.</param>
 internal sealed class SubgroupQuestion(
-    EvaluatedModel model, Evaluator evaluator, TestSubgroups subgroups,
-    ImmutableArray<ImmutableArray<TestedLevel>> levels, double[] histogram)
+    EvaluatedModel model, Evaluator evaluator, EvaluationSubgroups subgroups,
+    ImmutableArray<ImmutableArray<EvaluatedLevel>> levels, double[] histogram)
 {
     // All rounds of a job are padded to its longest answer. So many levels get fewer bins.
     private const int DefaultLength = 1 << 17, MinBins = 64;
@@ -24,7 +24,7 @@ internal sealed class SubgroupQuestion(
     private int Reals => CountReals(evaluator);
 
     /// <summary>The longer of both answers, if all levels are tested.</summary>
-    public static long MeasureMaxLengths(Evaluator evaluator, TestSubgroups subgroups)
+    public static long GetMaxVectorLength(Evaluator evaluator, EvaluationSubgroups subgroups)
     {
         // A target with fewer classes than declared gets more bins.
         var defaultValue = Math.Min(DefaultLength, (long)subgroups.Levels * evaluator.HistogramLength);
@@ -49,16 +49,16 @@ internal sealed class SubgroupQuestion(
     /// <summary>Asks for the patients and the ratios of each group.</summary>
     /// <param name="ranks">The totals of <see cref="AskForRanks"/>.</param>
     public TableQuestion AskForMeasures(double[] ranks) =>
-        new(CreateTally().Length, async (patients, cancellationToken) =>
+        new(CreateSumVector().Length, async (patients, cancellationToken) =>
     {
-        var all = CreateTally();
+        var all = CreateSumVector();
         foreach (var (group, rows) in await DivideAsync(patients, cancellationToken))
         {
             var own = SumVector.Create(0, Reals);
             var ranking = new Ranking(ReadRanks(ranks, group), BindBins(rows));
-            evaluator.MeasureMetrics(rows, ranking, own);
-            OutputSums.Measure(rows, ranking, model.Goal.Threshold, own, evaluator.MetricRatios);
-            all.Counts[group] = rows.PatientsOf(rows.Truth.Rows);
+            evaluator.AccumulateMetrics(rows, ranking, own);
+            OutputSums.Accumulate(rows, ranking, model.Goal.Threshold, own, evaluator.MetricRatios);
+            all.Counts[group] = rows.CountPatients(rows.Truth.Rows);
             own.Reals.CopyTo(all.Reals, group * Reals);
         }
         var answer = new double[all.Length];
@@ -67,26 +67,26 @@ internal sealed class SubgroupQuestion(
     });
 
     /// <summary>Has the shape of the answer to <see cref="AskForMeasures"/>.</summary>
-    public SumVector CreateTally() => SumVector.Create(_groups, _groups * Reals);
+    public SumVector CreateSumVector() => SumVector.Create(_groups, _groups * Reals);
 
     /// <summary>The groups of one variable.</summary>
-    public IEnumerable<TestedGroup> Read(int variable, double[] ranks, SumVector measures)
+    public IEnumerable<EvaluatedGroup> Read(int variable, double[] ranks, SumVector measures)
     {
         foreach (var (index, level) in levels[variable].Index())
         {
             var group = LocateFirst(variable) + index;
             var vector = new SumVector([], measures.Reals[(group * Reals)..((group + 1) * Reals)]);
             var own = ReadRanks(ranks, group);
-            var metrics = evaluator.AddCounts(evaluator.ReadMetrics(vector, own), vector);
+            var metrics = evaluator.WithCounts(evaluator.ReadMetrics(vector, own), vector);
             var outputs = OutputSums.Read(own, vector, evaluator.MetricRatios);
-            yield return new TestedGroup(level.Name, measures.Counts[group], metrics, outputs);
+            yield return new EvaluatedGroup(level.Name, measures.Counts[group], metrics, outputs);
         }
     }
 
     private static int CountReals(Evaluator evaluator) =>
         RatioSums.Length * (evaluator.MetricRatios + OutputSums.Ratios * evaluator.RankedOutputs);
 
-    private static int ChooseBins(Evaluator evaluator, TestSubgroups subgroups)
+    private static int ChooseBins(Evaluator evaluator, EvaluationSubgroups subgroups)
     {
         var histograms = 2 * evaluator.RankedOutputs;
         if (histograms == 0)
@@ -103,7 +103,7 @@ internal sealed class SubgroupQuestion(
     private Ranks[] ReadRanks(double[] ranks, int group) =>
         _outputs == 0 ? [] : Ranking.Read(FindHistogram(ranks, group), _bins);
 
-    private Func<int, int, int> BindBins(Predictions rows) => evaluator.BindEqualBins(rows, histogram, _bins);
+    private Func<int, int, int> BindBins(Predictions rows) => evaluator.CreateQuantileBinner(rows, histogram, _bins);
 
     // The groups that have a case at this hospital.
     private async ValueTask<List<GroupRows>> DivideAsync(JobPatients patients, CancellationToken cancellationToken)

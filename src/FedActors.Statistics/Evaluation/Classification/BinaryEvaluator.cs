@@ -31,10 +31,10 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
 
     private double Scale => Math.Max(Logits.Deviation, 1e-6);
 
-    internal override void MeasureMetrics(Predictions rows, Ranking ranking, SumVector vector)
+    internal override void AccumulateMetrics(Predictions rows, Ranking ranking, SumVector vector)
     {
-        base.MeasureMetrics(rows, ranking, vector);
-        MeasureDecision(rows, output: 0, goal.Threshold, vector, ThresholdsAt);
+        base.AccumulateMetrics(rows, ranking, vector);
+        AccumulateSensitivityAndSpecificity(rows, output: 0, goal.Threshold, vector, ThresholdsAt);
     }
 
     internal override EvaluatedMetrics ReadMetrics(SumVector vector, Ranks[] ranks)
@@ -45,40 +45,40 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
         return ReadAccuracyAndLoss(vector) with
         {
             Auroc = auroc,
-            AurocInterval = Interval.OfPairs(auroc, ReadAurocError(vector), CountSmallerGroup(vector, ThresholdsAt)),
+            AurocInterval = Interval.ForConcordance(auroc, ReadAurocError(vector), CountSmallerGroup(vector, ThresholdsAt)),
             Sensitivity = sensitivity.Value,
-            SensitivityInterval = sensitivity.BoundShare(),
+            SensitivityInterval = sensitivity.GetWilsonInterval(),
             Specificity = specificity.Value,
-            SpecificityInterval = specificity.BoundShare(),
+            SpecificityInterval = specificity.GetWilsonInterval(),
         };
     }
 
-    internal override EvaluatedMetrics AddCounts(EvaluatedMetrics metrics, SumVector vector) => metrics with
+    internal override EvaluatedMetrics WithCounts(EvaluatedMetrics metrics, SumVector vector) => metrics with
     {
         Missed = CountMistakes(RatioSums.Read(vector, ThresholdsAt)),
         FalseAlarms = CountMistakes(RatioSums.Read(vector, ThresholdsAt + 1)),
     };
 
-    internal override SumVector CreateTally() =>
+    internal override SumVector CreateSumVector() =>
         SumVector.Create(DecisionLength * Decisions.Length, RatioSums.Length * (CalibrationAt + 2 * MaxGroups));
 
-    internal override void Measure(Predictions rows, double[] histogram, SumVector vector)
+    internal override void Accumulate(Predictions rows, double[] histogram, SumVector vector)
     {
         var risks = rows.Answers.ToArray();
         var ranking = Rank(rows, histogram);
         int[] bins = [.. risks.Select((_, row) => ranking.FindBin(row, 0))];
-        MeasureMetrics(rows, ranking, vector);
+        AccumulateMetrics(rows, ranking, vector);
         RatioSums.AddMean(vector, RiskAt, rows, row => risks[row]);
         RatioSums.AddMean(vector, Brier, rows, row => Math.Pow(rows.Truth.Labels[row] - risks[row], 2));
         AccumulateBinningError(rows, bins, vector);
         foreach (var (k, threshold) in Decisions.Index())
             CountDecision(rows, threshold).CopyTo(vector.Counts, DecisionLength * k);
         foreach (var (k, threshold) in ListThresholds(histogram).Index().Skip(1))
-            MeasureDecision(rows, output: 0, threshold, vector, ThresholdsAt + 2 * k);
-        MeasureCalibration(rows, bins, GroupBins(histogram), vector, CalibrationAt);
+            AccumulateSensitivityAndSpecificity(rows, output: 0, threshold, vector, ThresholdsAt + 2 * k);
+        AccumulateCalibration(rows, bins, GroupBins(histogram), vector, CalibrationAt);
     }
 
-    public override NoisyEvaluation PlanWithNoise(NoisyOutcome outcome) =>
+    public override NoisyEvaluation CreateNoisyEvaluation(NoisyOutcome outcome) =>
         new NoisyRiskEvaluation(outcome.Patients, outcome.Threshold, outcome.Noise);
 
     internal override JobResult Publish(double[] histogram, SumVector vector, JobResult result)
@@ -101,7 +101,7 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
             result = result.Warn(AnalysisFaults.AssumptionDoubtful, "Many predictions are so close that they count as "
                 + $"tied. This has changed the AUROC by about {NumberText.Above(Math.Abs(binning), 2)}.");
         var calibration = ReadCalibration(vector, CalibrationAt, result.SmallCounts)
-            .Select(group => group.ToPoint(group.Observed.BoundShare()));
+            .Select(group => group.ToPoint(group.Observed.GetWilsonInterval()));
         result = AddThresholds(result.WithMetrics(metrics), histogram, vector)
             .Add(RocCurvePoint.Curve.Write(TraceRoc(histogram, ranks, result.SmallCounts)))
             .Add(CalibrationPoint.Curve.Write(calibration));
@@ -110,7 +110,7 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
                 + "comes from the infinitesimal jackknife over patients. Shares have Wilson's intervals.");
     }
 
-    protected override double MeasureDistance(double probability) => (Logit(probability) - Logits.Mean) / Scale;
+    protected override double Standardize(double probability) => (Logit(probability) - Logits.Mean) / Scale;
 
     private static double CountMistakes(RatioSums correctRate) =>
         correctRate.Denominator == 0 ? 0 : Math.Round(correctRate.Denominator * (1 - correctRate.Value));
@@ -151,7 +151,7 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
     }
 
     private static int[] GroupBins(double[] histogram) =>
-        DivideForCalibration([.. histogram[..Bins].Zip(histogram[Bins..], (others, cases) => others + cases)]);
+        GroupBinsForCalibration([.. histogram[..Bins].Zip(histogram[Bins..], (others, cases) => others + cases)]);
 
     // Returns the job's threshold, one half, and the lowest bin edge that reaches the requested specificity.
     private double[] ListThresholds(double[] histogram)
@@ -171,7 +171,7 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
             ["the choice of this report", "more likely than not",
                 $"clears {100 * goal.Specificity:0.#} % of the others"];
         var rows = new List<ThresholdRow>();
-        foreach (var (k, threshold) in ListThresholds(histogram).Index().DistinctBy(one => one.Item))
+        foreach (var (k, threshold) in ListThresholds(histogram).Index().DistinctBy(item => item.Item))
         {
             var sensitivity = RatioSums.Read(vector, ThresholdsAt + 2 * k);
             var specificity = RatioSums.Read(vector, ThresholdsAt + 2 * k + 1);

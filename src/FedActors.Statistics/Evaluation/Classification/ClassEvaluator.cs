@@ -16,7 +16,7 @@ internal sealed class ClassEvaluator(EvaluationGoal goal)
     internal override int MetricRatios => CommonRatios;
 
     // Rounding can take the largest of several probabilities just above 1.
-    internal override void CheckAnswers(Predictions rows)
+    internal override void CheckPredictions(Predictions rows)
     {
     }
 
@@ -27,20 +27,20 @@ internal sealed class ClassEvaluator(EvaluationGoal goal)
         return ReadSeveral(vector, ranks, sizes.DefaultIfEmpty().Min() * accuracy.Patients / accuracy.Denominator);
     }
 
-    public override NoisyEvaluation PlanWithNoise(NoisyOutcome outcome) =>
+    public override NoisyEvaluation CreateNoisyEvaluation(NoisyOutcome outcome) =>
         new NoisyClassEvaluation(outcome, goal.Target.Classes);
 
-    internal override SumVector CreateTally() =>
+    internal override SumVector CreateSumVector() =>
         SumVector.Create(_classes <= MaxTabulated ? _classes * _classes : 0, MetricRatios * RatioSums.Length);
 
-    internal override void Measure(Predictions rows, double[] histogram, SumVector vector)
+    internal override void Accumulate(Predictions rows, double[] histogram, SumVector vector)
     {
-        MeasureMetrics(rows, Rank(rows, histogram), vector);
+        AccumulateMetrics(rows, Rank(rows, histogram), vector);
         if (_classes > MaxTabulated)
             return;
         // A patient counts once in each cell.
         var cells = Enumerable.Range(0, rows.Truth.Rows).Select(row => (
-            Patient: rows.PatientsOf(row + 1),
+            Patient: rows.CountPatients(row + 1),
             At: (int)rows.Truth.Labels[row] * _classes + rows.FindMostProbable(row)));
         foreach (var cell in cells.Distinct())
             vector.Counts[cell.At]++;
@@ -62,5 +62,5 @@ internal sealed class ClassEvaluator(EvaluationGoal goal)
         return result.WithMetrics(metrics).Add(ConfusionRow.Table.Write(rows));
     }
 
-    protected override double MeasureDistance(double probability) => Logit(probability) - Logit(1.0 / _classes);
+    protected override double Standardize(double probability) => Logit(probability) - Logit(1.0 / _classes);
 }

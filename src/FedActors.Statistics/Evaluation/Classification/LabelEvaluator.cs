@@ -15,25 +15,25 @@ internal sealed class LabelEvaluator(ImmutableArray<string> names) : RiskEvaluat
 
     internal override int MetricRatios => OfLabels + 3 * _labels;
 
-    internal override void MeasureMetrics(Predictions rows, Ranking ranking, SumVector vector)
+    internal override void AccumulateMetrics(Predictions rows, Ranking ranking, SumVector vector)
     {
-        base.MeasureMetrics(rows, ranking, vector);
+        base.AccumulateMetrics(rows, ranking, vector);
         foreach (var (k, ranks) in ranking.Ranks.Index())
         {
-            var at = OfLabels + 3 * k;
+            var index = OfLabels + 3 * k;
             RatioSums.AddMean(
-                vector, at, rows, row => ranks.GetInfluence(ranking.FindBin(row, k), rows.IsPositive(row, k)));
-            MeasureDecision(rows, k, limit: 0.5, vector, at + 1);
+                vector, index, rows, row => ranks.GetInfluence(ranking.FindBin(row, k), rows.IsPositive(row, k)));
+            AccumulateSensitivityAndSpecificity(rows, k, limit: 0.5, vector, index + 1);
         }
     }
 
     internal override EvaluatedMetrics ReadMetrics(SumVector vector, Ranks[] ranks) =>
         ReadSeveral(vector, ranks, ListRanked(ranks).Select(k => CountRarer(vector, k)).DefaultIfEmpty().Min());
 
-    internal override SumVector CreateTally() => SumVector.Create(0, RatioSums.Length * MetricRatios);
+    internal override SumVector CreateSumVector() => SumVector.Create(0, RatioSums.Length * MetricRatios);
 
-    internal override void Measure(Predictions rows, double[] histogram, SumVector vector) =>
-        MeasureMetrics(rows, Rank(rows, histogram), vector);
+    internal override void Accumulate(Predictions rows, double[] histogram, SumVector vector) =>
+        AccumulateMetrics(rows, Rank(rows, histogram), vector);
 
     internal override JobResult Publish(double[] histogram, SumVector vector, JobResult result)
     {
@@ -48,7 +48,7 @@ internal sealed class LabelEvaluator(ImmutableArray<string> names) : RiskEvaluat
                 + "have and others lack. Accuracy and log loss are means over all labels. The threshold is one half.");
     }
 
-    protected override double MeasureDistance(double probability) => Logit(probability);
+    protected override double Standardize(double probability) => Logit(probability);
 
     // The labels that some rows have and others lack.
     private static List<int> ListRanked(Ranks[] ranks) =>
@@ -59,11 +59,11 @@ internal sealed class LabelEvaluator(ImmutableArray<string> names) : RiskEvaluat
         var smallerGroup = CountRarer(vector, label);
         if (smallerGroup == 0 || small.IsSmall(smallerGroup))
             return new LabelRow(name, double.NaN, double.NaN, double.NaN, double.NaN, double.NaN);
-        var at = OfLabels + 3 * label;
-        var influence = RatioSums.Read(vector, at);
-        var (low, high) = Interval.OfPairs(ranks.Auroc, influence.Denominator * influence.Error, smallerGroup);
+        var index = OfLabels + 3 * label;
+        var influence = RatioSums.Read(vector, index);
+        var (low, high) = Interval.ForConcordance(ranks.Auroc, influence.Denominator * influence.StandardError, smallerGroup);
         return new LabelRow(
-            name, ranks.Auroc, low, high, RatioSums.Read(vector, at + 1).Value, RatioSums.Read(vector, at + 2).Value);
+            name, ranks.Auroc, low, high, RatioSums.Read(vector, index + 1).Value, RatioSums.Read(vector, index + 2).Value);
     }
 
     private static double CountRarer(SumVector vector, int label) =>

@@ -5,39 +5,39 @@ using FedActors.Tables.Inputs;
 namespace FedActors.Statistics.Evaluation.Classification;
 
 /// <summary>The totals of one class, one label, or the risk of yes or no, in one group of patients.</summary>
-/// <param name="Found">The proportion of positive cases that the model predicts as positive.</param>
-/// <param name="Cleared">The proportion of negative cases that the model predicts as negative.</param>
+/// <param name="Sensitivity">The proportion of positive cases that the model predicts as positive.</param>
+/// <param name="Specificity">The proportion of negative cases that the model predicts as negative.</param>
 /// <param name="Risk">The mean predicted probability.</param>
-internal sealed record OutputSums(Ranks Ranks, RatioSums Influence, RatioSums Found, RatioSums Cleared, RatioSums Risk)
+internal sealed record OutputSums(Ranks Ranks, RatioSums Influence, RatioSums Sensitivity, RatioSums Specificity, RatioSums Risk)
 {
     /// <summary>The ratios of one output in a <see cref="SumVector"/>.</summary>
     public const int Ratios = 4;
 
-    public Interval AurocInterval => Interval.OfPairs(
-        Ranks.Auroc, Influence.Denominator * Influence.Error, Math.Min(Found.Patients, Cleared.Patients));
+    public Interval AurocInterval => Interval.ForConcordance(
+        Ranks.Auroc, Influence.Denominator * Influence.StandardError, Math.Min(Sensitivity.Patients, Specificity.Patients));
 
-    public double ObservedRisk => Found.Denominator / Risk.Denominator;
+    public double ObservedRisk => Sensitivity.Denominator / Risk.Denominator;
 
     /// <summary>Adds the ratios of each ranked output.</summary>
     /// <param name="threshold">For yes or no: the probability from which a case counts as positive.</param>
     /// <param name="first">The place of the first ratio in the sum vector.</param>
-    public static void Measure(Predictions rows, Ranking ranking, double threshold, SumVector vector, int first)
+    public static void Accumulate(Predictions rows, Ranking ranking, double threshold, SumVector vector, int first)
     {
         if (ranking.Ranks.Length == 0)
             return;
         var isSaid = BindDecision(rows, threshold);
         foreach (var (k, ranks) in ranking.Ranks.Index())
         {
-            var at = first + Ratios * k;
+            var index = first + Ratios * k;
             RatioSums.AddMean(
-                vector, at, rows, row => ranks.GetInfluence(ranking.FindBin(row, k), rows.IsPositive(row, k)));
-            RatioSums.AddShare(vector, at + 1, rows, row => isSaid(row, k), row => rows.IsPositive(row, k));
-            RatioSums.AddShare(vector, at + 2, rows, row => !isSaid(row, k), row => !rows.IsPositive(row, k));
-            RatioSums.AddMean(vector, at + 3, rows, row => rows.GetAnswer(row, k));
+                vector, index, rows, row => ranks.GetInfluence(ranking.FindBin(row, k), rows.IsPositive(row, k)));
+            RatioSums.AddProportion(vector, index + 1, rows, row => isSaid(row, k), row => rows.IsPositive(row, k));
+            RatioSums.AddProportion(vector, index + 2, rows, row => !isSaid(row, k), row => !rows.IsPositive(row, k));
+            RatioSums.AddMean(vector, index + 3, rows, row => rows.GetValue(row, k));
         }
     }
 
-    /// <summary>The totals of <see cref="Measure"/>, one for each of the ranks.</summary>
+    /// <summary>The totals of <see cref="Accumulate"/>, one for each of the ranks.</summary>
     public static OutputSums[] Read(Ranks[] ranks, SumVector vector, int first)
     {
         return [.. ranks.Select((own, k) => new OutputSums(own, Find(k, 0), Find(k, 1), Find(k, 2), Find(k, 3)))];
@@ -54,6 +54,6 @@ internal sealed record OutputSums(Ranks Ranks, RatioSums Influence, RatioSums Fo
             return (row, output) => chosen[row] == output;
         }
         var limit = rows.Truth.Kind == OutcomeKind.Binary ? threshold : 0.5;
-        return (row, output) => rows.GetAnswer(row, output) >= limit;
+        return (row, output) => rows.GetValue(row, output) >= limit;
     }
 }

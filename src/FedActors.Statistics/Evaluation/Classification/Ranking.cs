@@ -14,7 +14,7 @@ internal sealed record Ranking(Ranks[] Ranks, Func<int, int, int> FindBin)
         var bins = new int[outputs][];
         foreach (var output in Enumerable.Range(0, outputs))
         {
-            double[] scores = [.. Enumerable.Range(0, rows.Truth.Rows).Select(row => rows.GetAnswer(row, output))];
+            double[] scores = [.. Enumerable.Range(0, rows.Truth.Rows).Select(row => rows.GetValue(row, output))];
             ranks[output] =
                 Classification.Ranks.RankExactly(scores, row => rows.IsPositive(row, output), out bins[output]);
         }

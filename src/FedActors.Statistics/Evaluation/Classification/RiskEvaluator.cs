@@ -20,17 +20,17 @@ internal abstract class RiskEvaluator(int outputs, int bins, double threshold = 
 
     internal sealed override int RankedOutputs => outputs;
 
-    internal override void CheckAnswers(Predictions rows)
+    internal override void CheckPredictions(Predictions rows)
     {
         if (TensorPrimitives.Min(rows.Answers.Span) < 0 || TensorPrimitives.Max(rows.Answers.Span) > 1)
             throw new ArgumentException("A score is not a probability.", nameof(rows));
     }
 
-    internal override void MeasureMetrics(Predictions rows, Ranking ranking, SumVector vector)
+    internal override void AccumulateMetrics(Predictions rows, Ranking ranking, SumVector vector)
     {
         RatioSums.AddMean(vector, Influence, rows, SumInfluences);
-        RatioSums.AddMean(vector, Accuracy, rows, row => rows.MeasureAccuracy(row, threshold));
-        RatioSums.AddMean(vector, Loss, rows, rows.MeasureLoss);
+        RatioSums.AddMean(vector, Accuracy, rows, row => rows.ComputeRowAccuracy(row, threshold));
+        RatioSums.AddMean(vector, Loss, rows, rows.ComputeRowLoss);
 
         double SumInfluences(int row)
         {
@@ -43,7 +43,7 @@ internal abstract class RiskEvaluator(int outputs, int bins, double threshold = 
 
     internal sealed override Metrics ReadRound(SumVector vector, Ranks[] ranks)
     {
-        var errors = ranks.Where(one => double.IsFinite(one.Auroc)).Select(one => one.LargestError);
+        var errors = ranks.Where(rank => double.IsFinite(rank.Auroc)).Select(item => item.LargestError);
         return base.ReadRound(vector, ranks) with { AurocError = errors.DefaultIfEmpty(double.NaN).Average() };
     }
 
@@ -55,7 +55,7 @@ internal abstract class RiskEvaluator(int outputs, int bins, double threshold = 
     internal sealed override Ranking Rank(Predictions rows, double[] histogram) =>
         new(ReadRanks(histogram), BindBins(rows));
 
-    internal sealed override Func<int, int, int> BindEqualBins(Predictions rows, double[] histogram, int count)
+    internal sealed override Func<int, int, int> CreateQuantileBinner(Predictions rows, double[] histogram, int count)
     {
         var findBin = BindBins(rows);
         var equal = histogram.Chunk(2 * bins)
@@ -65,15 +65,15 @@ internal abstract class RiskEvaluator(int outputs, int bins, double threshold = 
     }
 
     /// <summary>How far a probability lies from a typical one.</summary>
-    protected abstract double MeasureDistance(double probability);
+    protected abstract double Standardize(double probability);
 
     /// <summary>Adds two ratios: the sensitivity and the specificity of an output at a threshold.</summary>
-    protected static void MeasureDecision(Predictions rows, int output, double limit, SumVector vector, int first)
+    protected static void AccumulateSensitivityAndSpecificity(Predictions rows, int output, double limit, SumVector vector, int first)
     {
-        RatioSums.AddShare(vector, first, rows, IsSaid, row => rows.IsPositive(row, output));
-        RatioSums.AddShare(vector, first + 1, rows, row => !IsSaid(row), row => !rows.IsPositive(row, output));
+        RatioSums.AddProportion(vector, first, rows, IsSaid, row => rows.IsPositive(row, output));
+        RatioSums.AddProportion(vector, first + 1, rows, row => !IsSaid(row), row => !rows.IsPositive(row, output));
 
-        bool IsSaid(int row) => rows.GetAnswer(row, output) >= limit;
+        bool IsSaid(int row) => rows.GetValue(row, output) >= limit;
     }
 
     /// <summary>The number of patients with the rarer outcome of a decision.</summary>
@@ -85,13 +85,13 @@ internal abstract class RiskEvaluator(int outputs, int bins, double threshold = 
 
     /// <summary>The standard error of the sum of the outputs' AUROCs.</summary>
     protected static double ReadAurocError(SumVector vector) =>
-        ReadAccuracy(vector).Denominator * RatioSums.Read(vector, Influence).Error;
+        ReadAccuracy(vector).Denominator * RatioSums.Read(vector, Influence).StandardError;
 
     /// <summary>For classes or labels. The macro AUROC leaves out those that no row or every row has.</summary>
     /// <param name="smallestGroup">The patients of the rarest outcome that counts.</param>
     protected static EvaluatedMetrics ReadSeveral(SumVector vector, Ranks[] ranks, double smallestGroup)
     {
-        var areas = ranks.Select(one => one.Auroc).Where(double.IsFinite).ToList();
+        var areas = ranks.Select(rank => rank.Auroc).Where(double.IsFinite).ToList();
         var auroc = areas.Sum() / areas.Count;
 
         // A small group makes only its own part of the mean unsure.
@@ -99,7 +99,7 @@ internal abstract class RiskEvaluator(int outputs, int bins, double threshold = 
         return ReadAccuracyAndLoss(vector) with
         {
             MacroAuroc = auroc,
-            MacroAurocInterval = Interval.OfPairs(auroc, ReadAurocError(vector) / areas.Count, patients),
+            MacroAurocInterval = Interval.ForConcordance(auroc, ReadAurocError(vector) / areas.Count, patients),
         };
     }
 
@@ -110,11 +110,11 @@ internal abstract class RiskEvaluator(int outputs, int bins, double threshold = 
         {
             N = (long)accuracy.Denominator,
             Accuracy = accuracy.Value,
-            AccuracyInterval = accuracy.BoundShare(),
+            AccuracyInterval = accuracy.GetWilsonInterval(),
             LogLoss = RatioSums.Read(vector, Loss).Value,
         };
     }
 
     private Func<int, int, int> BindBins(Predictions rows) =>
-        (row, output) => FindBin(MeasureDistance(rows.GetAnswer(row, output)), bins);
+        (row, output) => FindBin(Standardize(rows.GetValue(row, output)), bins);
 }

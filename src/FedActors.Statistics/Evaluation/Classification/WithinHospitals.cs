@@ -27,9 +27,9 @@ internal sealed class WithinHospitals
     /// <param name="first">The place of the first ratio in the sum vector.</param>
     public WithinHospitals(SumVector vector, int first, int outputs)
     {
-        for (var at = first; at < first + Ratios * outputs; at += Ratios)
+        for (var index = first; index < first + Ratios * outputs; index += Ratios)
         {
-            var pairs = RatioSums.Read(vector, at);
+            var pairs = RatioSums.Read(vector, index);
             if (pairs.Patients == 0)
                 continue;
             _pairs.Add(pairs);
@@ -40,18 +40,18 @@ internal sealed class WithinHospitals
     public double Auroc => _pairs.Sum(pairs => pairs.Value) / _pairs.Count;
 
     // A pair counts for both of its rows, which doubles the error. The error of a mean is at most the mean error.
-    private double Error => 2 * _pairs.Sum(pairs => pairs.Error) / _pairs.Count;
+    private double Error => 2 * _pairs.Sum(pairs => pairs.StandardError) / _pairs.Count;
 
     /// <summary>One hospital's part of the sum. It ranks the rows exactly.</summary>
-    public static void Measure(Predictions rows, int outputs, SumVector vector, int first)
+    public static void Accumulate(Predictions rows, int outputs, SumVector vector, int first)
     {
         var ranking = Ranking.RankExactly(rows, outputs);
         foreach (var (output, ranks) in ranking.Ranks.Index())
         {
             if (!double.IsFinite(ranks.Auroc))
                 continue;
-            var at = first + Ratios * output;
-            RatioSums.Add(vector, at, rows, row => Weigh(row) * FindRightShare(row), Weigh);
+            var index = first + Ratios * output;
+            RatioSums.Add(vector, index, rows, row => Weigh(row) * FindRightShare(row), Weigh);
 
             // The non-cases together weigh as much as the cases. Both give the same AUROC, and both add to its error.
             double Weigh(int row) => rows.IsPositive(row, output) ? 1 : ranks.Positives / ranks.Negatives;
@@ -62,5 +62,5 @@ internal sealed class WithinHospitals
     }
 
     /// <summary>Whether the mixed AUROC is notably higher, and by more than chance.</summary>
-    public bool IsFarBelow(double mixed) => mixed - Auroc > Math.Max(NotableGap, Interval.Reach * Error);
+    public bool IsFarBelow(double mixed) => mixed - Auroc > Math.Max(NotableGap, Interval.Z975 * Error);
 }

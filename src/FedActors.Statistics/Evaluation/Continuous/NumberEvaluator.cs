@@ -19,7 +19,7 @@ internal sealed class NumberEvaluator(EvaluationGoal goal) : Evaluator
 
     internal override int HistogramLength => Bins;
 
-    internal override SumVector CreateTally() => SumVector.Create(0, RatioSums.Length * (Calibration + 2 * MaxGroups));
+    internal override SumVector CreateSumVector() => SumVector.Create(0, RatioSums.Length * (Calibration + 2 * MaxGroups));
 
     internal override void CountScores(Predictions rows, double[] histogram)
     {
@@ -27,17 +27,17 @@ internal sealed class NumberEvaluator(EvaluationGoal goal) : Evaluator
             histogram[bin]++;
     }
 
-    internal override void Measure(Predictions rows, double[] histogram, SumVector vector)
+    internal override void Accumulate(Predictions rows, double[] histogram, SumVector vector)
     {
-        MeasureMetrics(rows, Ranking.None, vector);
-        MeasureCalibration(rows, ListBins(rows), DivideForCalibration(histogram), vector, Calibration);
+        AccumulateMetrics(rows, Ranking.None, vector);
+        AccumulateCalibration(rows, ListBins(rows), GroupBinsForCalibration(histogram), vector, Calibration);
     }
 
     internal override JobResult Publish(double[] histogram, SumVector vector, JobResult result)
     {
         var unit = _target.Scale ?? 1;
         var groups = ReadCalibration(vector, Calibration, result.SmallCounts);
-        var points = groups.Select(group => group.ToPoint(group.Observed.BoundMean()))
+        var points = groups.Select(group => group.ToPoint(group.Observed.GetWaldInterval()))
             .Select(point => new CalibrationPoint(
                 Restore(point.Predicted), Restore(point.Observed), Restore(point.Low), Restore(point.High)));
         return result.WithMetrics(ReadMetrics(vector, [])).Add(CalibrationPoint.Curve.Write(points));
@@ -45,10 +45,10 @@ internal sealed class NumberEvaluator(EvaluationGoal goal) : Evaluator
         double Restore(double value) => (_target.Centre ?? 0) + unit * value;
     }
 
-    public override NoisyEvaluation PlanWithNoise(NoisyOutcome outcome) =>
+    public override NoisyEvaluation CreateNoisyEvaluation(NoisyOutcome outcome) =>
         new NoisyNumberEvaluation(outcome.Patients[0], outcome.Centre, outcome.LargestError, _target.Scale ?? 1);
 
-    internal override void MeasureMetrics(Predictions rows, Ranking ranking, SumVector vector)
+    internal override void AccumulateMetrics(Predictions rows, Ranking ranking, SumVector vector)
     {
         // Near the mean of the labels, their variance keeps its digits.
         var centre = _labels.Mean;
@@ -61,7 +61,7 @@ internal sealed class NumberEvaluator(EvaluationGoal goal) : Evaluator
     {
         var unit = Math.Abs(_target.Scale ?? 1);
         var errors = RatioSums.Read(vector, Errors);
-        var (low, high) = errors.BoundMean();
+        var (low, high) = errors.GetWaldInterval();
         var variance = RatioSums.Read(vector, Squares).Value - Square(RatioSums.Read(vector, Distances).Value);
         return new EvaluatedMetrics
         {

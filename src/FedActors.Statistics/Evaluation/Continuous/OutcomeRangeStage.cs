@@ -37,14 +37,14 @@ public sealed class OutcomeRangeStage(JobContext job, Func<AnalysisState, Predic
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
-        var totals = MultiWordEncoding.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large");
-        return state.With(new OutcomeRanges(ReadSpread(at: 1), ReadSpread(at: 3)));
+        var totals = MultiWordEncoding.Read(sum.Totals.AsSpan()) ?? throw Minimiser.CreateScaleFault("large");
+        return state.With(new OutcomeRanges(ReadSpread(index: 1), ReadSpread(index: 3)));
 
-        MeanAndSd ReadSpread(int at)
+        MeanAndSd ReadSpread(int index)
         {
             var rows = Math.Max(1, totals[0]);
-            var mean = totals[at] / rows;
-            return new MeanAndSd(mean, Math.Sqrt(Math.Max(0, totals[at + 1] / rows - mean * mean)));
+            var mean = totals[index] / rows;
+            return new MeanAndSd(mean, Math.Sqrt(Math.Max(0, totals[index + 1] / rows - mean * mean)));
         }
     }
 

@@ -60,7 +60,7 @@ public record EvaluatedMetrics : Metrics
     /// <inheritdoc />
     public override Interval? FindInterval(Metric metric) => metric.Name switch
     {
-        _ when FindOwn(metric) is { } own => own.FindInterval(),
+        _ when FindCustom(metric) is { } own => own.FindInterval(),
         "auroc" => AurocInterval,
         "macro-auroc" => MacroAurocInterval,
         "accuracy" => AccuracyInterval,

@@ -24,7 +24,7 @@ public sealed record Metric(
     public const int MaxDeclared = 64;
 
     /// <summary>The limit for both ends of a declared range.</summary>
-    public const double Widest = 1e12;
+    public const double MaxAbsoluteBound = 1e12;
 
     // Results have these keys beside their metrics.
     private static readonly ImmutableArray<string> ReservedNames =
@@ -85,7 +85,7 @@ public sealed record Metric(
             return "A metric's name has 1 to 32 small letters, digits, '-' or '_', and begins with a letter.";
         if (ReservedNames.Contains(Name))
             return $"Results use the name '{Name}' for something else.";
-        var isRange = -Widest <= Minimum && Minimum < Maximum && Maximum <= Widest;
+        var isRange = -MaxAbsoluteBound <= Minimum && Minimum < Maximum && Maximum <= MaxAbsoluteBound;
         return isRange ? null : $"The minimum of '{Name}' must be below its maximum.";
     }
 

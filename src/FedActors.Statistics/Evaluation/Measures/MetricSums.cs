@@ -37,7 +37,7 @@ public sealed record MetricSums(Metric Metric, long Tested)
 
     /// <param name="values">One for each held-out patient; NaN if the metric is undefined for this patient.</param>
     /// <exception cref="FormatException">A value is outside the metric's range.</exception>
-    public static MetricSums AddValues(Metric metric, IReadOnlyCollection<double> values)
+    public static MetricSums FromValues(Metric metric, IReadOnlyCollection<double> values)
     {
         var steps = values.Where(value => !double.IsNaN(value)).Select(value => Quantise(metric, value)).ToList();
         return new MetricSums(metric, values.Count)
@@ -67,7 +67,7 @@ public sealed record MetricSums(Metric Metric, long Tested)
     /// <summary>Writes one hospital's sums of several metrics for a secure sum.</summary>
     public static void Write(IEnumerable<MetricSums> metrics, Span<double> vector)
     {
-        var numbers = metrics.SelectMany(IEnumerable<Int128> (one) => [one.Tested, one.Patients, one.Sum, one.Squares]);
+        var numbers = metrics.SelectMany(IEnumerable<Int128> (sums) => [sums.Tested, sums.Patients, sums.Sum, sums.Squares]);
         numbers.SelectMany(ToDigits).ToArray().CopyTo(vector);
     }
 

@@ -127,7 +127,7 @@ public record Metrics
     public ImmutableArray<Metric> ListLeading() => [.. List().Take(Own.Length + 1)];
 
     /// <summary>The value of a metric; NaN if there is none.</summary>
-    public double Of(Metric metric) => FindOwn(metric)?.Mean ?? metric.Name switch
+    public double GetValue(Metric metric) => FindCustom(metric)?.Mean ?? metric.Name switch
     {
         "auroc" => Auroc,
         "accuracy" => Accuracy,
@@ -143,24 +143,24 @@ public record Metrics
     } ?? double.NaN;
 
     /// <summary>The 95 % interval of a metric; null if there is none.</summary>
-    public virtual Interval? FindInterval(Metric metric) => FindOwn(metric)?.FindInterval();
+    public virtual Interval? FindInterval(Metric metric) => FindCustom(metric)?.FindInterval();
 
     /// <summary>The key of a metric in JSON documents: <c>logLoss</c>. A declared metric keeps its name.</summary>
-    public string NameKey(Metric metric)
+    public string GetJsonKey(Metric metric)
     {
-        if (FindOwn(metric) is not null)
+        if (FindCustom(metric) is not null)
             return metric.Name;
         var words = metric.Name.Split('-');
         return words[0] + string.Concat(words.Skip(1).Select(word => char.ToUpperInvariant(word[0]) + word[1..]));
     }
 
     /// <summary>The declared metric of this name; null if there is none.</summary>
-    public CustomMetric? FindOwn(Metric metric) => Own.FirstOrDefault(custom => custom.Metric.Name == metric.Name);
+    public CustomMetric? FindCustom(Metric metric) => Own.FirstOrDefault(custom => custom.Metric.Name == metric.Name);
 
     /// <summary>Returns the metrics with those custom metrics that have enough patients; null if there is no metric at
     /// all.</summary>
     /// <param name="metrics">From predictions; null if there are none.</param>
-    public static Metrics? AddOwn(Metrics? metrics, ImmutableArray<MetricSums> custom, int minPatients)
+    public static Metrics? WithCustomMetrics(Metrics? metrics, ImmutableArray<MetricSums> custom, int minPatients)
     {
         ImmutableArray<CustomMetric> means =
             [.. custom.Select(sums => sums.Estimate(minPatients)).OfType<CustomMetric>()];
@@ -173,26 +173,26 @@ public record Metrics
     /// <exception cref="ArgumentException">No metrics, or different numbers of cases.</exception>
     public static Metrics Mean(IReadOnlyCollection<Metrics> all)
     {
-        if (all.Count == 0 || all.Any(one => one.N != all.First().N))
+        if (all.Count == 0 || all.Any(item => item.N != all.First().N))
             throw new ArgumentException("A mean needs metrics of the same cases.", nameof(all));
         return new Metrics
         {
-            Auroc = all.Average(one => one.Auroc),
-            MacroAuroc = all.Average(one => one.MacroAuroc),
-            Accuracy = all.Average(one => one.Accuracy),
-            LogLoss = all.Average(one => one.LogLoss),
-            Sensitivity = all.Average(one => one.Sensitivity),
-            Specificity = all.Average(one => one.Specificity),
-            Rmse = all.Average(one => one.Rmse),
-            RSquared = all.Average(one => one.RSquared),
-            CIndex = all.Average(one => one.CIndex),
+            Auroc = all.Average(item => item.Auroc),
+            MacroAuroc = all.Average(item => item.MacroAuroc),
+            Accuracy = all.Average(item => item.Accuracy),
+            LogLoss = all.Average(item => item.LogLoss),
+            Sensitivity = all.Average(item => item.Sensitivity),
+            Specificity = all.Average(item => item.Specificity),
+            Rmse = all.Average(item => item.Rmse),
+            RSquared = all.Average(item => item.RSquared),
+            CIndex = all.Average(item => item.CIndex),
             N = all.First().N,
-            Missed = all.Average(one => one.Missed),
-            FalseAlarms = all.Average(one => one.FalseAlarms),
-            Events = all.Average(one => one.Events),
+            Missed = all.Average(item => item.Missed),
+            FalseAlarms = all.Average(item => item.FalseAlarms),
+            Events = all.Average(item => item.Events),
             Own = [.. all.First().Own.Select(custom => custom with
             {
-                Mean = all.Average(one => one.Of(custom.Metric)),
+                Mean = all.Average(item => item.GetValue(custom.Metric)),
                 Low = double.NaN,
                 High = double.NaN,
             })],

@@ -12,7 +12,7 @@ namespace FedActors.Statistics.Evaluation.Measures;
 /// <summary>A ratio of two sums over patients, with its standard error.</summary>
 /// <param name="Denominator">The sum of B.</param>
 /// <param name="Patients">The number of patients who contribute to the denominator.</param>
-internal sealed record RatioSums(double Value, double Error, double Denominator, double Patients)
+internal sealed record RatioSums(double Value, double StandardError, double Denominator, double Patients)
 {
     /// <summary>The reals of one ratio in a <see cref="SumVector"/>.</summary>
     public const int Length = 6;
@@ -24,7 +24,7 @@ internal sealed record RatioSums(double Value, double Error, double Denominator,
     public double Numerator => Denominator == 0 ? 0 : Value * Denominator;
 
     /// <summary>Adds the proportion of hits among the eligible rows.</summary>
-    public static void AddShare(
+    public static void AddProportion(
         SumVector vector, int ratio, Predictions rows, Func<int, bool> isHit, Func<int, bool> isEligible) =>
         Add(vector, ratio, rows, row => isEligible(row) && isHit(row) ? 1 : 0, row => isEligible(row) ? 1 : 0);
 
@@ -64,10 +64,10 @@ internal sealed record RatioSums(double Value, double Error, double Denominator,
     }
 
     /// <summary>The interval of a mean.</summary>
-    public Interval BoundMean() => Interval.Around(Value, Error);
+    public Interval GetWaldInterval() => Interval.Wald(Value, StandardError);
 
     /// <summary>The Wilson interval of a proportion, for the effective sample size that gives the same
     /// variance.</summary>
-    public Interval BoundShare() =>
-        Interval.OfShare(Value, Error > 0 ? Value * (1 - Value) / (Error * Error) : Patients);
+    public Interval GetWilsonInterval() =>
+        Interval.Wilson(Value, StandardError > 0 ? Value * (1 - Value) / (StandardError * StandardError) : Patients);
 }

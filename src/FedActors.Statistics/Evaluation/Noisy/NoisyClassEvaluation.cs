@@ -86,12 +86,12 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
         if (!macro.IsClear)
             result = result.Explain("There is no macro AUROC, because a class has too few patients for the noise.");
 
-        var chanceAccuracy = table.Observed.Zip(table.Predicted, (one, other) => one * other).Sum();
-        var gainStandardError = table.MeasureError((truth, predictedClass) =>
+        var chanceAccuracy = table.Observed.Zip(table.Predicted, (number, other) => number * other).Sum();
+        var gainStandardError = table.ComputeStandardError((truth, predictedClass) =>
             Indicator(truth, predictedClass) - table.Predicted[truth] - table.Observed[predictedClass] - table.Accuracy
                 + 2 * chanceAccuracy);
         var ranksWell = macro is { IsClear: true, Interval.Low: > 0.5 };
-        if (!ranksWell && !(Interval.Around(table.Accuracy - chanceAccuracy, gainStandardError).Low > 0))
+        if (!ranksWell && !(Interval.Wald(table.Accuracy - chanceAccuracy, gainStandardError).Low > 0))
             result =
                 WarnOfChance(result, $"its accuracy is {metrics.Accuracy:P0}, and guessing has {chanceAccuracy:P0}");
         result = WarnOfOneClass(
@@ -200,13 +200,13 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
         public double Accuracy { get; }
 
         public Interval Interval => ToShares(
-            Interval.Around(ToShare(Accuracy),
-                MeasureError((truth, predictedClass) => Indicator(truth, predictedClass) - Accuracy)));
+            Interval.Wald(ToShare(Accuracy),
+                ComputeStandardError((truth, predictedClass) => Indicator(truth, predictedClass) - Accuracy)));
 
         /// <param name="influence">How much one more patient in a cell changes the statistic, times the number of
         /// patients.
         /// </param>
-        public double MeasureError(Func<int, int, double> influence)
+        public double ComputeStandardError(Func<int, int, double> influence)
         {
             var variance = 0.0;
             foreach (var (cell, count) in _cells.Index())

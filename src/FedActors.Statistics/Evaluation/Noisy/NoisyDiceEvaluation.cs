@@ -48,7 +48,7 @@ internal sealed class NoisyDiceEvaluation(double heldOut) : NoisyEvaluation
         var patients = Math.Max(noise, totals.Sum());
         var mean = ToShare(totals[0] / patients);
         var ofNoise = noise * noise * (mean * mean + (1 - mean) * (1 - mean)) / (patients * patients);
-        var interval = ToShares(Interval.Around(mean, Math.Sqrt(ofNoise + mean * (1 - mean) / patients)));
+        var interval = ToShares(Interval.Wald(mean, Math.Sqrt(ofNoise + mean * (1 - mean) / patients)));
         return new CustomMetric(Metric.Dice, mean, interval.Low, interval.High, Math.Round(patients));
     }
 }

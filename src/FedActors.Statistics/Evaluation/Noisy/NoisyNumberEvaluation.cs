@@ -60,7 +60,7 @@ public sealed class NoisyNumberEvaluation(double heldOut, double centre, double 
 
         var gain = ofMean - ofModel;
         var errorOfGain = Math.Sqrt(2 * noiseOfMean * noiseOfMean + Math.Abs(gain) / patients);
-        return Interval.Around(gain, errorOfGain).Low > 0
+        return Interval.Wald(gain, errorOfGain).Low > 0
             ? result
             : WarnOfChance(result, $"the mean of all patients has an RMSE of {NumberText.Of(ToError(ofMean), 3)}");
     }
@@ -93,7 +93,7 @@ public sealed class NoisyNumberEvaluation(double heldOut, double centre, double 
         // The variance of a number from 0 to 1 is at most its mean. The two counts have noise too.
         var noiseOfCount = mean * noise / CountWeight / patients;
         var variance = noiseOfMean * noiseOfMean + ToShare(mean) / patients + 2 * noiseOfCount * noiseOfCount;
-        return new SquaredErrors(patients, mean, Interval.Around(mean, Math.Sqrt(variance)));
+        return new SquaredErrors(patients, mean, Interval.Wald(mean, Math.Sqrt(variance)));
     }
 
     private double ToError(double square) => _unit * _cap * Math.Sqrt(ToShare(square));

@@ -94,7 +94,7 @@ internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, d
             : WarnOfOneClass(result, patients - flagged, cellNoise * Math.Sqrt(2 * cut));
         var noiseOfRisk = noise / ErrorWeight / patients;
         result = result.Explain("The noise of the test can move its mean predicted risk by about "
-            + $"{Math.Ceiling(100 * Interval.Reach * noiseOfRisk):0} in 100 patients.");
+            + $"{Math.Ceiling(100 * Interval.Z975 * noiseOfRisk):0} in 100 patients.");
         return MetricWarnings.WarnOfBias(result, metrics, patients, noiseOfRisk);
     }
 
@@ -120,7 +120,7 @@ internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, d
                 continue;
             var share = ToShare(cells[Bins + bin] / patients);
             var error = Math.Sqrt(patients * share * (1 - share) + noise * noise) / patients;
-            var (low, high) = ToShares(Interval.Around(share, error));
+            var (low, high) = ToShares(Interval.Wald(share, error));
             yield return new((_histogram.Edges[bin] + _histogram.Edges[bin + 1]) / 2, share, low, high);
         }
     }

@@ -97,7 +97,7 @@ internal sealed record NoisyAuroc(NoisyEstimate Estimate, double Ties, double Cl
     {
         get
         {
-            var (low, high) = Interval.Around(Value, Estimate.Error);
+            var (low, high) = Interval.Wald(Value, Estimate.Error);
             return new Interval(Math.Max(0, low), Math.Min(1, high + Ties));
         }
     }
@@ -105,9 +105,9 @@ internal sealed record NoisyAuroc(NoisyEstimate Estimate, double Ties, double Cl
     /// <summary>The mean of the classes. Their noise is independent, but they share their patients.</summary>
     public static NoisyAuroc Average(IReadOnlyList<NoisyAuroc> classes)
     {
-        var ofSampling = classes.Average(one => Math.Sqrt(one.Estimate.OfSampling));
-        var ofNoise = classes.Average(one => one.Estimate.OfNoise) / classes.Count;
-        var mean = new NoisyEstimate(classes.Average(one => one.Value), ofSampling * ofSampling, ofNoise);
-        return new NoisyAuroc(mean, classes.Average(one => one.Ties), classes.Min(one => one.Clearness));
+        var ofSampling = classes.Average(auroc => Math.Sqrt(auroc.Estimate.SamplingVariance));
+        var ofNoise = classes.Average(auroc => auroc.Estimate.NoiseVariance) / classes.Count;
+        var mean = new NoisyEstimate(classes.Average(auroc => auroc.Value), ofSampling * ofSampling, ofNoise);
+        return new NoisyAuroc(mean, classes.Average(auroc => auroc.Ties), classes.Min(auroc => auroc.Clearness));
     }
 }

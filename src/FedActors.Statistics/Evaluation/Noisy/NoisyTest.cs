@@ -18,14 +18,14 @@ public sealed class NoisyTest
         + "differences between hospitals, such as their case mix or their scanners, and can be lower at each single "
         + "one. A test by hospital shows this.";
 
-    private readonly TestSubgroups _subgroups;
+    private readonly EvaluationSubgroups _subgroups;
     private readonly NoisyEvaluation _ofAll;
     private readonly NoisyEvaluation _ofLevel;
     private readonly double _weightOfAll;
     private readonly double _weightOfLevel;
 
     /// <exception cref="NotSupportedException">No proof covers this outcome.</exception>
-    public NoisyTest(EvaluationGoal goal, NoisyOutcome outcome, TestSubgroups subgroups)
+    public NoisyTest(EvaluationGoal goal, NoisyOutcome outcome, EvaluationSubgroups subgroups)
     {
         _subgroups = subgroups;
         _weightOfAll = subgroups.Variables.IsEmpty ? 1 : Math.Sqrt(0.5);
@@ -48,7 +48,7 @@ public sealed class NoisyTest
     public string NameOfPatients => _ofAll.NameOfPatients;
 
     /// <summary>The largest <see cref="Length"/>, whatever the earlier sums are.</summary>
-    public static long MeasureMaxLengths(EvaluationGoal goal, TestSubgroups subgroups)
+    public static long MeasureMaxLengths(EvaluationGoal goal, EvaluationSubgroups subgroups)
     {
         double[] many = [.. Enumerable.Repeat(1e12, NoisyOutcome.CountOutcomes(goal.Target))];
         var finest = new NoisyTest(goal, new NoisyOutcome(many, Noise: 1).Within(0, 1), subgroups);
@@ -60,7 +60,7 @@ public sealed class NoisyTest
     public double MeasureNoiseOfCount(double noise) => 2 * noise / _weightOfAll * Math.Sqrt(_ofAll.Length);
 
     /// <summary>What each patient contributes. Her rows begin with the values of
-    /// <see cref="TestSubgroups.BindPlaces"/>.</summary>
+    /// <see cref="EvaluationSubgroups.BindPlaces"/>.</summary>
     public TestQuery CreateQuery(IRowPredictor predictor)
     {
         var levels = _subgroups.Variables.Select(variable => variable.Levels.Length);
@@ -95,7 +95,7 @@ public sealed class NoisyTest
     private static NoisyEvaluation Plan(EvaluationGoal goal, NoisyOutcome outcome) =>
         goal.Target.Kind == OutcomeKind.Nothing
             ? new NoisyDiceEvaluation(outcome.Patients[0])
-            : Evaluator.Create(goal).PlanWithNoise(outcome);
+            : Evaluator.Create(goal).CreateNoisyEvaluation(outcome);
 
     private static double[] Divide(double[] totals, double weight)
     {

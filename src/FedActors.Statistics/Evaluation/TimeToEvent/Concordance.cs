@@ -49,7 +49,7 @@ internal sealed class Concordance
     internal static EvaluatedMetrics ReadMetrics(double rows, RatioSums pairs, double patientsWithEvent)
     {
         // A pair counts for both rows, which doubles the error.
-        var interval = Interval.OfPairs(pairs.Value, 2 * pairs.Error, patientsWithEvent);
+        var interval = Interval.ForConcordance(pairs.Value, 2 * pairs.StandardError, patientsWithEvent);
         return new EvaluatedMetrics { N = rows, CIndex = pairs.Value, CIndexInterval = interval };
     }
 

@@ -29,7 +29,7 @@ internal sealed class RiskCalibration(BaselineHazard baseline, string[] groups, 
     public void Measure(Predictions rows, Func<int, int> groupOf, SumVector vector)
     {
         var truth = rows.Truth;
-        if (truth.Entries.ToArray().Any(entry => entry > 0) || rows.PatientsOf(truth.Rows) < truth.Rows)
+        if (truth.Entries.ToArray().Any(entry => entry > 0) || rows.CountPatients(truth.Rows) < truth.Rows)
             return;
         var risks = Array.ConvertAll(rows.Answers.ToArray(), baseline.PredictRisks);
         foreach (var (k, time) in baseline.Times.Index())
@@ -101,8 +101,8 @@ internal sealed class RiskCalibration(BaselineHazard baseline, string[] groups, 
                 var observed = RatioSums.Read(vector, Locate(k, group) + 1);
                 // A mean of pseudo-values can lie a little outside the range of a risk.
                 if (observed.Value is <= 0 or >= 1)
-                    observed = observed with { Value = Math.Clamp(observed.Value, 0, 1), Error = 0 };
-                var (low, high) = observed.BoundShare();
+                    observed = observed with { Value = Math.Clamp(observed.Value, 0, 1), StandardError = 0 };
+                var (low, high) = observed.GetWilsonInterval();
                 yield return new RiskCalibrationRow(name, time, small.Round(predicted.Patients), predicted.Value,
                     observed.Value, low, high, predicted.Value > 0 ? observed.Value / predicted.Value : double.NaN);
             }

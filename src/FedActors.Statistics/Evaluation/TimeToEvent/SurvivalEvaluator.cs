@@ -25,7 +25,7 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
     internal override int MetricRatios => Loss + 1;
 
     // For each third and each step of time: the rows at risk, and their events.
-    internal override SumVector CreateTally() =>
+    internal override SumVector CreateSumVector() =>
         SumVector.Create(2 * Steps * Thirds.Length, (MetricRatios + (_calibration?.Ratios ?? 0)) * RatioSums.Length);
 
     internal override void CountScores(Predictions rows, double[] histogram)
@@ -34,10 +34,10 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
             histogram[FindHazardBin(hazard)]++;
     }
 
-    internal override void Measure(Predictions rows, double[] histogram, SumVector vector)
+    internal override void Accumulate(Predictions rows, double[] histogram, SumVector vector)
     {
         var truth = rows.Truth;
-        MeasureMetrics(rows, Ranking.None, vector);
+        AccumulateMetrics(rows, Ranking.None, vector);
         var thirds = Divide(histogram, Thirds.Length);
         _calibration?.Measure(rows, FindThird, vector);
         var width = ChooseWidth();
@@ -76,7 +76,7 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
     }
 
     // Rows are compared only with those at the same place.
-    internal override void MeasureMetrics(Predictions rows, Ranking ranking, SumVector vector)
+    internal override void AccumulateMetrics(Predictions rows, Ranking ranking, SumVector vector)
     {
         var meanLoss = MeasureLoss(rows) / rows.Truth.Rows;
         var cutLoss = double.IsFinite(meanLoss) ? Math.Clamp(meanLoss, 0, MaxLoss) : MaxLoss;
@@ -84,7 +84,7 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
 
         var concordance = new Concordance(rows.Answers.Span, rows.Truth);
         RatioSums.Add(vector, Pairs, rows, row => concordance.Right[row], row => concordance.Pairs[row]);
-        RatioSums.AddShare(vector, Events, rows, _ => true, row => rows.Truth.Labels[row] == 1);
+        RatioSums.AddProportion(vector, Events, rows, _ => true, row => rows.Truth.Labels[row] == 1);
     }
 
     internal override EvaluatedMetrics ReadMetrics(SumVector vector, Ranks[] ranks)
@@ -93,11 +93,11 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
         return Concordance.ReadMetrics(rows, RatioSums.Read(vector, Pairs), RatioSums.Read(vector, Events).Patients);
     }
 
-    internal override EvaluatedMetrics AddCounts(EvaluatedMetrics metrics, SumVector vector) =>
+    internal override EvaluatedMetrics WithCounts(EvaluatedMetrics metrics, SumVector vector) =>
         metrics with { Events = RatioSums.Read(vector, Events).Denominator };
 
     internal override Metrics ReadRound(SumVector vector, Ranks[] ranks) =>
-        AddCounts(
+        WithCounts(
             ReadMetrics(vector, ranks), vector).ToPlain() with
         { PartialLogLoss = RatioSums.Read(vector, Loss).Value };
 
@@ -106,7 +106,7 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
     // Minus the log partial likelihood.
     private static double MeasureLoss(Predictions rows) =>
         RiskSets.Split(rows.Truth, rows.Truth.RiskOrder.ToArray())
-            .Sum(stratum => stratum.Weigh(Array.ConvertAll(stratum.Rows, row => rows.Answers.Span[row])).Loss);
+            .Sum(stratum => stratum.ComputePartialLikelihood(Array.ConvertAll(stratum.Rows, row => rows.Answers.Span[row])).Loss);
 
     // The curve ends where only a tenth of its patients are left. It falls by at least minimum-count events.
     private IEnumerable<RiskGroupPoint> TraceSurvival(double[] atRisk, double[] events, SmallCounts small)

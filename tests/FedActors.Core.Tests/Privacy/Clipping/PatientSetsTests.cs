@@ -44,7 +44,7 @@ public sealed class PatientSetsTests
     {
         var record = ((LedgerDecision.Allowed)Charge(New(), 1, sets)).Records[^1];
 
-        LedgerCodec.Read(LedgerCodec.Frame(record), out var read, out _);
+        LedgerCodec.Read(LedgerCodec.Serialize(record), out var read, out _);
 
         Assert.That(((LedgerEvent.Charged)read!.Event).Sets, Is.EqualTo(sets));
     }

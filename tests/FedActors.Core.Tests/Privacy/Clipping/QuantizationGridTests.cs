@@ -25,7 +25,7 @@ public sealed class QuantizationGridTests
         double[] start = [.. Enumerable.Range(0, Count).Select(_ => random.NextNormal())];
         var (moved, released, values) = (start.ToArray(), new long[Count], new double[Count]);
         // In two parts, as the tensors of a model are.
-        using (var noise = grid.Open(new SeededSource(Seed)))
+        using (var noise = grid.OpenNoiseStream(new SeededSource(Seed)))
         {
             grid.Step(sum, first: 0, maxUnits: 3, noise, moved.AsSpan(0, 500), keep: 0.999, rate: 0.01);
             grid.Step(sum, first: 500, maxUnits: 3, noise, moved.AsSpan(500), keep: 0.999, rate: 0.01);
@@ -190,7 +190,7 @@ public sealed class QuantizationGridTests
     [TestCase(1e9, 4)]
     public void The_grid_is_as_fine_as_the_sampler_can_follow(double noise, int bits)
     {
-        Assert.That(QuantizationGrid.BitsFor(noise), Is.EqualTo(bits));
+        Assert.That(QuantizationGrid.GetMaxBits(noise), Is.EqualTo(bits));
         Assert.DoesNotThrow(() => new QuantizationGrid(3, 1, noise, 1, bits, 10));
     }
 

@@ -213,7 +213,7 @@ public sealed class PrivacyLedgerTests
     [Test]
     public void A_record_that_was_changed_in_any_bit_is_not_read_as_whole()
     {
-        var frame = LedgerCodec.Frame(((LedgerDecision.Allowed)New().Charge("a", 1)).Records[0]);
+        var frame = LedgerCodec.Serialize(((LedgerDecision.Allowed)New().Charge("a", 1)).Records[0]);
         for (var bit = 0; bit < 8 * frame.Length; bit++)
         {
             frame[bit / 8] ^= (byte)(1 << bit % 8);
@@ -244,8 +244,8 @@ public sealed class PrivacyLedgerTests
         ];
         foreach (var @event in events)
         {
-            var record = LedgerCodec.Seal(5, Digest.Of([9]), @event);
-            Assert.That(LedgerCodec.Read(LedgerCodec.Frame(record), out var read, out _),
+            var record = LedgerCodec.CreateRecord(5, Digest.Of([9]), @event);
+            Assert.That(LedgerCodec.Read(LedgerCodec.Serialize(record), out var read, out _),
                 Is.EqualTo(LedgerCodec.Reading.Whole));
             Assert.That(read, Is.EqualTo(record));
         }
@@ -283,7 +283,7 @@ public sealed class PrivacyLedgerTests
     // The ledger after a record that closes the job's newest grant, if that grant is open.
     private static PrivacyLedger Closed(PrivacyLedger ledger, string job) =>
         ledger.Grants.LastOrDefault(grant => grant.Job == job) is { IsClosed: false } open
-            ? ledger.Apply(LedgerCodec.Seal(
+            ? ledger.Apply(LedgerCodec.CreateRecord(
                 ledger.Head.Sequence + 1, ledger.Head.Hash, new LedgerEvent.Closed(Now, open.Sequence)))
             : ledger;
 }

@@ -86,7 +86,7 @@ public sealed class DiscreteGaussianTests
         var table = OfSigma(sigma).Table;
         var words = new int[256];
         for (var word = 0; word < 1 << 16; word++)
-            words[table.Look(word)]++;
+            words[table.LookUp(word)]++;
         Assert.That(words, Is.EqualTo(table.Counts.ToArray()));
 
         var k = 1.0;
@@ -126,7 +126,7 @@ public sealed class DiscreteGaussianTests
             Needs.SkipWithoutHardware(GaussianBlock.IsAccelerated, "AVX-512");
         const ulong Seed = 11;
         var table = OfSigma(60).Table;
-        var (bits, values) = (new byte[3 * 8 * GaussianBlock.WordsOf(scaleBits)], new long[3 * GaussianBlock.Size]);
+        var (bits, values) = (new byte[3 * 8 * GaussianBlock.GetWordsPerBlock(scaleBits)], new long[3 * GaussianBlock.Size]);
         var marks = new (ulong OfRest, ulong MinusZero)[3];
         var source = new SeededSource(Seed);
         for (var run = 0; run < 200; run++)
@@ -136,12 +136,12 @@ public sealed class DiscreteGaussianTests
             (bits[5], bits[64 + 5], bits[128 + 10], bits[128 + 11]) = (0, 0, 0, (byte)(run << 7));
             if (scaleBits > 15)
                 (bits[256 + 10], bits[256 + 11]) = (0, 0);
-            GaussianBlock.Run(table, scaleBits, bits, values, marks, accelerated);
+            GaussianBlock.Fill(table, scaleBits, bits, values, marks, accelerated);
             for (var i = 0; i < values.Length; i++)
             {
                 var (block, lane) = (i / GaussianBlock.Size, i % GaussianBlock.Size);
-                var own = bits.AsSpan(block * 8 * GaussianBlock.WordsOf(scaleBits));
-                var x = table.Look(own[lane] << 8 | own[64 + lane]);
+                var own = bits.AsSpan(block * 8 * GaussianBlock.GetWordsPerBlock(scaleBits));
+                var x = table.LookUp(own[lane] << 8 | own[64 + lane]);
                 var upper = BitConverter.ToUInt16(own[(128 + 2 * lane)..]);
                 var y = scaleBits <= 15
                     ? upper & (1L << scaleBits) - 1
@@ -174,14 +174,14 @@ public sealed class DiscreteGaussianTests
             scaleBits++;
         var (k, twice) = (BigInteger.One << scaleBits, 2 * gaussian.Variance.Numerator);
         BigInteger Gamma(BigInteger x, BigInteger y) => y * (y + 2 * k * x) * gaussian.Variance.Denominator;
-        int WordOf(int x) => Enumerable.Range(0, 1 << 16).First(word => gaussian.Table.Look(word) == x);
+        int WordOf(int x) => Enumerable.Range(0, 1 << 16).First(word => gaussian.Table.LookUp(word) == x);
         var (rare, zero) = (WordOf(DyadicTable.Rest), (ulong)WordOf(0) << 48);
         var random = new SplitMix64(17);
         var (kept, undone, open) = (0, 0, 0);
         for (var run = 0; run < 20_000; run++)
         {
             // Script a block whose first lane falls in the remainder, then that draw and its coin, then a draw of 0.
-            var block = new ulong[GaussianBlock.WordsOf(scaleBits)];
+            var block = new ulong[GaussianBlock.GetWordsPerBlock(scaleBits)];
             (block[0], block[8]) = ((ulong)(rare >> 8), (ulong)(rare & 255));
             var (word, coin) = (random.NextUInt64(), random.NextUInt64());
             var guide = new ScriptedSource([0]);
@@ -226,7 +226,7 @@ public sealed class DiscreteGaussianTests
         var counts = gaussian.Table.Counts.ToArray();
         var threshold = ((weights[0] << 16) - counts[0] * total << 77) / (total * counts[255]);
         var (bits, rest) = ((ulong)(threshold >> 64), (ulong)(threshold & ulong.MaxValue));
-        var rare = Enumerable.Range(0, 1 << 16).First(word => gaussian.Table.Look(word) == DyadicTable.Rest);
+        var rare = Enumerable.Range(0, 1 << 16).First(word => gaussian.Table.LookUp(word) == DyadicTable.Rest);
         foreach (var (next, expected) in new[] { (0UL, 0L), (ulong.MaxValue, 1L) })
         {
             // Script a block whose first lane falls in the remainder. Then come the guide with sign 0, a coin, the 64

@@ -66,7 +66,7 @@ public sealed class PoissonSamplingTests
         var table = new PoissonSampling(rate).Table!;
         var words = new int[256];
         for (var word = 0; word < 1 << 16; word++)
-            words[table.Look(word)]++;
+            words[table.LookUp(word)]++;
         for (var gap = 0; gap <= 254; gap++)
         {
             var share = (gap < 254 ? rate : 1) * Math.Pow(1 - rate, gap) * 65536;

@@ -198,7 +198,7 @@ public sealed class PatientFolderTests
     }
 
     private static ModelMetadata ScriptFor(string target) =>
-        Script.With(new ModelDesign(new TargetPlan { Column = target, Kind = OutcomeKind.Binary })).ToFacts();
+        Script.With(new ModelDesign(new TargetPlan { Column = target, Kind = OutcomeKind.Binary })).ToMetadata();
 
     private static ModelPlan Script => new(ModelKind.Script, []);
 

@@ -15,7 +15,7 @@ public sealed class MetricSumsTests
     {
         // R: t.test(sleep$extra[sleep$group == 1])
         var hours = new Metric("hours", -24, 24, IsHigherBetter: true);
-        var sums = MetricSums.AddValues(hours, [0.7, -1.6, -0.2, -1.2, -0.1, 3.4, 3.7, 0.8, 0.0, 2.0]);
+        var sums = MetricSums.FromValues(hours, [0.7, -1.6, -0.2, -1.2, -0.1, 3.4, 3.7, 0.8, 0.0, 2.0]);
 
         var own = sums.Estimate(minPatients: 1)!;
 
@@ -31,18 +31,18 @@ public sealed class MetricSumsTests
             var counts = new double[MetricSums.Length];
             foreach (var values in hospitals)
             {
-                MetricSums.Write([MetricSums.AddValues(Dice, values)], counts);
+                MetricSums.Write([MetricSums.FromValues(Dice, values)], counts);
                 Assert.That(counts, Is.All.InRange(0.0, uint.MaxValue));
                 totals = [.. totals.Zip(counts, (total, count) => total + count)];
             }
-            var pooled = MetricSums.AddValues(Dice, [.. hospitals.SelectMany(values => values)]);
+            var pooled = MetricSums.FromValues(Dice, [.. hospitals.SelectMany(values => values)]);
             Assert.That(MetricSums.Read([Dice], totals)[0], Is.EqualTo(pooled));
         });
 
     [Test]
     public void A_patient_without_a_value_is_left_out()
     {
-        var sums = MetricSums.AddValues(Dice, [0.5, double.NaN, 0.7]);
+        var sums = MetricSums.FromValues(Dice, [0.5, double.NaN, 0.7]);
 
         Assert.That((sums.Tested, sums.Patients, sums.Estimate(2)!.Mean), Is.EqualTo((3L, 2L, 0.6)));
         Assert.That(sums.Estimate(minPatients: 3), Is.Null);
@@ -51,13 +51,13 @@ public sealed class MetricSumsTests
     [Test]
     public void A_value_outside_the_range_is_refused_and_not_cut(
         [Values(-0.01, 88, double.PositiveInfinity)] double value) =>
-        Assert.That(() => MetricSums.AddValues(Dice, [value]), Throws.TypeOf<FormatException>());
+        Assert.That(() => MetricSums.FromValues(Dice, [value]), Throws.TypeOf<FormatException>());
 
     [Test]
     public void Sums_that_no_patients_can_have_give_no_mean()
     {
         var counts = new double[MetricSums.Length];
-        MetricSums.Write([MetricSums.AddValues(Dice, [1, 1])], counts);
+        MetricSums.Write([MetricSums.FromValues(Dice, [1, 1])], counts);
         counts[4 * MetricSums.Length / 5 - 1]++;
 
         Assert.That(MetricSums.Read([Dice], counts)[0].Estimate(1), Is.Null);

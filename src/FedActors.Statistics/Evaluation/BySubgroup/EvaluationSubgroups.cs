@@ -11,7 +11,7 @@ namespace FedActors.Statistics.Evaluation.BySubgroup;
 
 /// <summary>The subgroups in which a job tests its model, with or without differential privacy. They follow from the
 /// job and its dictionary alone, so binding them reads no patient.</summary>
-public sealed class TestSubgroups
+public sealed class EvaluationSubgroups
 {
     /// <summary>The most variables of a job.</summary>
     public const int MaxVariables = 20;
@@ -26,7 +26,7 @@ public sealed class TestSubgroups
     /// <param name="outcome">The columns that the target reads.</param>
     /// <exception cref="FaultException">A text is no category, or it reads the target. Or there are too many.
     /// </exception>
-    public TestSubgroups(ImmutableArray<string> texts, string key, JobContext job, IEnumerable<string> outcome)
+    public EvaluationSubgroups(ImmutableArray<string> texts, string key, JobContext job, IEnumerable<string> outcome)
     {
         _job = job;
         Key = key;
@@ -73,9 +73,9 @@ public sealed class TestSubgroups
         var labels = new Labels(_job.Columns);
         foreach (var value in Variables.Select(variable => variable.Value))
         {
-            result = result.AddLabel(value.Name, labels.Name(value));
+            result = result.AddLabel(value.Name, labels.GetLabel(value));
             foreach (var (index, level) in value.Levels.Index())
-                result = result.AddLabel($"{value.Name}={level}", labels.NameLevel(value, index));
+                result = result.AddLabel($"{value.Name}={level}", labels.GetLevelLabel(value, index));
         }
         return result;
     }

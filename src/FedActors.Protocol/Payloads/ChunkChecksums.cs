@@ -13,10 +13,10 @@ using FedActors.Protocol.Cryptography;
 namespace FedActors.Protocol.Payloads;
 
 /// <summary>Lets the hub check and use a chunk of a file before the rest has arrived.</summary>
-public static class PieceChecksums
+public static class ChunkChecksums
 {
     /// <summary>The length of each chunk but the last.</summary>
-    public const int PieceBytes = 1 << 16;
+    public const int ChunkBytes = 1 << 16;
 
     private const int KeyBytes = SHA256.HashSizeInBytes;
     private const int NonceBytes = 12;
@@ -25,40 +25,40 @@ public static class PieceChecksums
     /// <summary>The key and the checksum of each chunk, on all cores.</summary>
     public static ByteString Compute(ReadOnlyMemory<byte> file)
     {
-        var checksums = new byte[Measure(file.Length)];
-        SHA256.HashData(file.Span[..Math.Min(PieceBytes, file.Length)], checksums);
+        var checksums = new byte[GetLength(file.Length)];
+        SHA256.HashData(file.Span[..Math.Min(ChunkBytes, file.Length)], checksums);
         ParallelChunks.Run(file.Length, (start, length) =>
         {
             using var gmac = new AesGcm(checksums.AsSpan(0, KeyBytes), ChecksumBytes);
-            for (var at = start; at < start + length; at += PieceBytes)
+            for (var index = start; index < start + length; index += ChunkBytes)
             {
-                var chunk = file.Span.Slice(at, Math.Min(PieceBytes, start + length - at));
-                Write(gmac, at, chunk, checksums.AsSpan(Locate(at), ChecksumBytes));
+                var chunk = file.Span.Slice(index, Math.Min(ChunkBytes, start + length - index));
+                ComputeChecksum(gmac, index, chunk, checksums.AsSpan(GetChecksumOffset(index), ChecksumBytes));
             }
         });
         return ByteString.Own(checksums);
     }
 
     /// <summary>The number of bytes that <see cref="Compute"/> returns for a file of this length.</summary>
-    public static long Measure(long length) => KeyBytes + (length + PieceBytes - 1) / PieceBytes * ChecksumBytes;
+    public static long GetLength(long length) => KeyBytes + (length + ChunkBytes - 1) / ChunkBytes * ChecksumBytes;
 
     /// <summary>Whether these bytes are the chunk that begins at this offset.</summary>
-    public static bool Match(ByteString checksums, long offset, ReadOnlySpan<byte> chunk)
+    public static bool IsValidChunk(ByteString checksums, long offset, ReadOnlySpan<byte> chunk)
     {
         using var gmac = new AesGcm(checksums.Span[..KeyBytes], ChecksumBytes);
         Span<byte> checksum = stackalloc byte[ChecksumBytes];
-        Write(gmac, offset, chunk, checksum);
-        return CryptographicOperations.FixedTimeEquals(checksum, checksums.Span.Slice(Locate(offset), ChecksumBytes));
+        ComputeChecksum(gmac, offset, chunk, checksum);
+        return CryptographicOperations.FixedTimeEquals(checksum, checksums.Span.Slice(GetChecksumOffset(offset), ChecksumBytes));
     }
 
     // GMAC is GCM that encrypts nothing.
-    private static void Write(AesGcm gmac, long offset, ReadOnlySpan<byte> chunk, Span<byte> checksum)
+    private static void ComputeChecksum(AesGcm gmac, long offset, ReadOnlySpan<byte> chunk, Span<byte> checksum)
     {
         Span<byte> nonce = stackalloc byte[NonceBytes];
         nonce.Clear();
-        BinaryPrimitives.WriteInt64LittleEndian(nonce, offset / PieceBytes);
+        BinaryPrimitives.WriteInt64LittleEndian(nonce, offset / ChunkBytes);
         gmac.Encrypt(nonce, plaintext: [], ciphertext: [], checksum, associatedData: chunk);
     }
 
-    private static int Locate(long offset) => KeyBytes + (int)(offset / PieceBytes) * ChecksumBytes;
+    private static int GetChecksumOffset(long offset) => KeyBytes + (int)(offset / ChunkBytes) * ChecksumBytes;
 }

@@ -6,7 +6,7 @@ namespace FedActors.Reports.Manuscripts;
 /// <summary>One planned job of a study, and how it has ended.</summary>
 /// <param name="Job">Its name in the plan.</param>
 /// <param name="Result">Null if the job has failed.</param>
-public sealed record Chapter(string Job, JobResult? Result)
+public sealed record ReportedJob(string Job, JobResult? Result)
 {
     /// <summary>Why the job has failed; null if it has a result.</summary>
     public Fault? Fault { get; init; }
