@@ -80,11 +80,11 @@ public sealed record DatasetRows(Table Table, PatientSource Source, DataDictiona
             return new Column(column.Name, Array.ConvertAll(rows, column.Number)) { Declared = column.Declared };
         var codes = Array.ConvertAll(rows, column.Code);
         if (column.Declared == ColumnType.Category)
-            return new Column(column.Name, codes, column.Words) { Declared = column.Declared };
+            return new Column(column.Name, codes, column.DistinctValues) { Declared = column.Declared };
         var used = codes.Where(code => code >= 0).Distinct().Order().ToArray();
         var renumbered = Array.ConvertAll(codes, code => code < 0 ? code : Array.BinarySearch(used, code));
         return new Column(
-            column.Name, renumbered, [.. used.Select(code => column.Words[code])])
+            column.Name, renumbered, [.. used.Select(code => column.DistinctValues[code])])
         { Declared = column.Declared };
     }
 }

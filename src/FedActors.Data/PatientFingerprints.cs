@@ -28,7 +28,7 @@ public sealed class PatientFingerprints(IReadOnlyDictionary<ulong, ushort> marks
         var rows = (ulong[])patientHashes.Clone();
         foreach (var column in all.Table.Columns.OrderBy(column => column.Name, StringComparer.Ordinal))
         {
-            var words = column.Words.Select(HashWord).ToArray();
+            var words = column.DistinctValues.Select(HashWord).ToArray();
             for (var row = 0; row < rows.Length; row++)
             {
                 var value = column.IsText

@@ -169,8 +169,8 @@ public sealed class Snapshot
             return;
         }
         WriteArray(writer, Array.ConvertAll(rows, column.Code));
-        writer.Write(column.Words.Length);
-        foreach (var level in column.Words)
+        writer.Write(column.DistinctValues.Length);
+        foreach (var level in column.DistinctValues)
             writer.Write(level);
     }
 

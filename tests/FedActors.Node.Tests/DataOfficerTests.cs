@@ -249,7 +249,7 @@ public sealed class DataOfficerTests : IDisposable
 
         var review = Officer.ReviewWithoutSnapshot("small");
 
-        Assert.That(review.Waiting.Count(), Is.EqualTo(waiting));
+        Assert.That(review.WaitingJobs.Count(), Is.EqualTo(waiting));
         Assert.That(PageSection.Clean($"{ApprovalPage.Describe(review, review.Read("extra"))[^1]}"),
             Does.Contain(AccessLevelText.SideChannels));
     }
@@ -535,7 +535,7 @@ public sealed class DataOfficerTests : IDisposable
         var review = upgraded.Decisions.Renew("second");
 
         Assert.That(review.Study.Approval!.UnknownJobs, Is.EqualTo((string[])["new"]));
-        var job = MadeUpStudy.Wrap(review.Plan.Jobs[0], review.Asked.Hash, "rita") with { Signature = Unchecked };
+        var job = MadeUpStudy.Wrap(review.Plan.Jobs[0], review.RequestedVersion.Hash, "rita") with { Signature = Unchecked };
         Add(new StudyEvent.JobReceived(Now, "second.new", job));
         var known = upgraded.ReviewWithoutSnapshot("second");
         Assert.That(new JobApprovalStatus(known.Reader, known.Study, known.Study.Jobs[0], null).IsPlanned, Is.False);

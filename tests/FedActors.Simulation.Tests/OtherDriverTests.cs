@@ -30,7 +30,7 @@ public sealed class OtherDriverTests
     {
         var table = Read(string.Join(" UNION ALL ", values.Split(", ").Select(value => $"SELECT {value} AS x")));
         var column = table.Columns[0];
-        return (column.HoldsWords ? "words " : "numbers ")
+        return (column.IsCategorical ? "words " : "numbers ")
             + string.Join(',', Enumerable.Range(0, table.Rows).Select(column.Text));
     }
 

@@ -120,8 +120,8 @@ public sealed class JobDraft
         var columns = _dictionary.Entries.Length;
         if (_table.Files is not { } files || columns > MaxBesideImages)
             return false;
-        var images = files.Words.Count(file =>
+        var images = files.DistinctValues.Count(file =>
             ReferencedFiles.ImageEndings.Contains(Path.GetExtension(file).ToLowerInvariant()));
-        return columns == 2 || 2 * images > files.Words.Length;
+        return columns == 2 || 2 * images > files.DistinctValues.Length;
     }
 }

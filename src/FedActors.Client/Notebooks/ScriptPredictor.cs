@@ -132,7 +132,7 @@ internal sealed class ScriptPredictor(NotebookRequest request, TrainedModel mode
             throw Refuse("The script's outcomes are not those of its rows, so nobody knows whose a prediction is.",
                 "In round 0, let it keep the order of patients.csv.");
         double[] answers = [.. Enumerable.Repeat(double.NaN, rows * test.Outputs)];
-        foreach (var (row, own) in test.TableRows.ToArray().Zip(test.Answers.ToArray().Chunk(test.Outputs)))
+        foreach (var (row, own) in test.TableRows.ToArray().Zip(test.Values.ToArray().Chunk(test.Outputs)))
             own.CopyTo(answers, row * test.Outputs);
         return model.Facts.Outcome == OutcomeKind.Real ? Array.ConvertAll(answers, Unscale) : answers;
     }

@@ -34,7 +34,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         var missing = allRows.Count(column.IsMissing);
         if (type is not null)
             return ProfileOtherType(column, allRows, missing, type);
-        return column.HoldsWords ? ProfileStrings(column, allRows, missing) : ProfileNumbers(column, allRows, missing);
+        return column.IsCategorical ? ProfileStrings(column, allRows, missing) : ProfileNumbers(column, allRows, missing);
     }
 
     private static ColumnProfile ProfileOtherType(Column column, int[] rows, int missing, string type)
@@ -50,7 +50,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
 
     private static string AdviseOnDates(Column column)
     {
-        if (!column.Words.Any(date => string.CompareOrdinal(date, InAYear) > 0))
+        if (!column.DistinctValues.Any(date => string.CompareOrdinal(date, InAYear) > 0))
             return $"Make it a number, for example date_diff('day', \"{column.Name}\", another_date).";
         var name = Sql.Name(column.Name);
         return "Some dates lie in the future, because their years have two digits. Write: "
@@ -91,7 +91,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
                 return concern;
             if (!column.IsText)
                 return "";
-            var nonNumericValues = column.Words.Where((_, k) => double.IsNaN(column.NumbersOfWords[k])).Take(3)
+            var nonNumericValues = column.DistinctValues.Where((_, k) => double.IsNaN(column.ParsedValues[k])).Take(3)
                 .ToList();
             if (nonNumericValues.Count == 0)
                 return "The numbers have commas. The range shows how they are read.";
@@ -102,7 +102,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
 
     private static ColumnProfile ProfileStrings(Column column, int[] rows, int missing)
     {
-        var values = column.Words;
+        var values = column.DistinctValues;
         var nonMissing = rows.Length - missing;
         if (values.Length > 0 && values.Count(value => DatePattern().IsMatch(value)) >= 0.9 * values.Length
             || ColumnChecks.LooksLikeDates(column))
@@ -185,7 +185,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         .Where(row => !column.IsMissing(row)).CountBy(column.Code)
         .OrderByDescending(pair => pair.Value).ThenBy(pair => pair.Key).Take(MaxValuesShown)
         .Select(pair =>
-            string.Create(CultureInfo.InvariantCulture, $"{Truncate(column.Words[pair.Key])} ({pair.Value:#,0})")));
+            string.Create(CultureInfo.InvariantCulture, $"{Truncate(column.DistinctValues[pair.Key])} ({pair.Value:#,0})")));
 
     private static string Truncate(string value)
     {

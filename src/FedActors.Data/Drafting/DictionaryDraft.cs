@@ -35,13 +35,13 @@ public static class DictionaryDraft
     /// <summary>Why a column gets no entry, and what to do; null if it gets one.</summary>
     public static string? ExplainUnusable(Column column, int rows)
     {
-        if (!column.HoldsWords || column.HoldsPaths)
+        if (!column.IsCategorical || column.HoldsPaths)
             return null;
         if (ColumnChecks.LooksLikeDates(column))
             return $"'{column.Name}' holds {ColumnChecks.GetDateKind(column)}s. {ColumnChecks.GetDateAdvice(column)}";
         var nonMissing = Enumerable.Range(0, rows).Count(row => !column.IsMissing(row));
-        if (column.Words.Length > MaxLevels || nonMissing >= MinRowsForCardinalityCheck && 2 * column.Words.Length > nonMissing)
-            return $"'{column.Name}' has {column.Words.Length:#,0} different words, as names, ids or numbers with a "
+        if (column.DistinctValues.Length > MaxLevels || nonMissing >= MinRowsForCardinalityCheck && 2 * column.DistinctValues.Length > nonMissing)
+            return $"'{column.Name}' has {column.DistinctValues.Length:#,0} different words, as names, ids or numbers with a "
                 + "unit have. Convert or group them in the query, or declare the column in a dictionary.";
         return null;
     }
@@ -50,7 +50,7 @@ public static class DictionaryDraft
     public static DeclaredColumn ProposeCategory(Column column, int rows)
     {
         var missing = ListValuesWhere(column, ColumnChecks.IsMissingMark);
-        var texts = column.IsText ? column.Words : Enumerable.Range(0, rows).Select(column.Text).OfType<string>();
+        var texts = column.IsText ? column.DistinctValues : Enumerable.Range(0, rows).Select(column.Text).OfType<string>();
         // As in R, the code 2 comes before 10.
         var values = texts.Except(missing).OrderBy(Column.ParseNumber)
             .ThenBy(text => text, StringComparer.OrdinalIgnoreCase).ThenBy(text => text, StringComparer.Ordinal);
@@ -93,9 +93,9 @@ public static class DictionaryDraft
         if (column.HoldsPaths)
             return new DeclaredColumn(column.Name, ColumnType.File);
         var missingMarkers = ListValuesWhere(column, ColumnChecks.IsMissingMark);
-        if (column.IsText && column.Words.Except(missingMarkers).All(text => !double.IsNaN(Table.ParseBoolean(text))))
+        if (column.IsText && column.DistinctValues.Except(missingMarkers).All(text => !double.IsNaN(Table.ParseBoolean(text))))
             return new DeclaredColumn(column.Name, ColumnType.Boolean) { Missing = missingMarkers };
-        return column.HoldsWords ? ProposeCategory(column, rows) : ProposeNumber(column, rows);
+        return column.IsCategorical ? ProposeCategory(column, rows) : ProposeNumber(column, rows);
     }
 
     private static DeclaredColumn ProposeNumber(Column column, int rows)
@@ -162,5 +162,5 @@ public static class DictionaryDraft
         double.Parse($"{(long)mantissa}e{power}", CultureInfo.InvariantCulture);
 
     private static ImmutableArray<string> ListValuesWhere(Column column, Func<string, bool> isWanted) =>
-        [.. column.Words.Where(isWanted).Order(StringComparer.Ordinal)];
+        [.. column.DistinctValues.Where(isWanted).Order(StringComparer.Ordinal)];
 }

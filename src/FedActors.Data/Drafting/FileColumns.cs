@@ -15,7 +15,7 @@ public static class FileColumns
         .Where(column => column.IsText && !PatientRoles.IsRole(column.Name) && NamesPaths(column, table.Rows, source))
         .Select(column => new DeclaredColumn(column.Name, ColumnType.File)
         {
-            Missing = [.. column.Words.Where(ColumnChecks.IsMissingMark).Order(StringComparer.Ordinal)],
+            Missing = [.. column.DistinctValues.Where(ColumnChecks.IsMissingMark).Order(StringComparer.Ordinal)],
         });
 
     // Most names are enough. The job then stops with a message about the missing files.
@@ -23,8 +23,8 @@ public static class FileColumns
     {
         // Images often lie in folders that are named after their labels. Such labels are no paths.
         var known = Enumerable.Range(0, rows).Count(row => !column.IsMissing(row));
-        var isDistinct = 2 * column.Words.Length > known;
-        var names = column.Words.Where(word => !ColumnChecks.IsMissingMark(word)).Take(Sample).ToList();
+        var isDistinct = 2 * column.DistinctValues.Length > known;
+        var names = column.DistinctValues.Where(word => !ColumnChecks.IsMissingMark(word)).Take(Sample).ToList();
         return 2 * names.Count(Exists) > names.Count;
 
         bool Exists(string name)

@@ -76,7 +76,7 @@ public sealed partial record QueryDraft(string From, Table Table)
         return PatientColumnNames.Select(Table.Find).FirstOrDefault(column => column is not null)
             ?? candidates.Find(
                 item => HospitalChecks.IsPatientIdName(item.Name) && CountDistinctValues(item) > Table.Rows / MaxRowsPerPatient)
-            ?? candidates.Find(candidate => !candidate.HadPoints && HospitalChecks.FindHiddenPatientId(candidate, Table, rows) is not null);
+            ?? candidates.Find(candidate => !candidate.HadDecimalPoints && HospitalChecks.FindHiddenPatientId(candidate, Table, rows) is not null);
     }
 
     // Whether most ids occur at several hospitals, which suggests that each hospital numbers its patients

@@ -21,7 +21,7 @@ public sealed partial class SuspiciousInputs(Table table, TargetPlan target)
 
     // Two times of one follow-up are equal for every patient without an event.
     private List<Column> OtherTimes => _otherTimes ??= Time is { } time
-        ? [.. table.Columns.Where(column => column != time && !column.HoldsWords && IsOftenEqual(column, time))]
+        ? [.. table.Columns.Where(column => column != time && !column.IsCategorical && IsOftenEqual(column, time))]
         : [];
 
     /// <summary>Whether a column may be the time of a follow-up, by its name.</summary>

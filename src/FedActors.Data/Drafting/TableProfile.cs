@@ -22,7 +22,7 @@ public sealed class TableProfile
         var result = PatientSqlQuery.ReadAny(_source, cancellationToken: cancellationToken);
         if (AreCsv)
             _missingMarkers.AddRange(
-                result.Table.Columns.SelectMany(column => column.Words).Where(ColumnChecks.IsMissingMark).Distinct());
+                result.Table.Columns.SelectMany(column => column.DistinctValues).Where(ColumnChecks.IsMissingMark).Distinct());
         if (_missingMarkers.Count > 0)
         {
             _source = _source with { Query = $"SELECT * FROM {TableFiles.BuildReaderCall(FullPaths, _missingMarkers)}" };
@@ -107,6 +107,6 @@ public sealed class TableProfile
         var query = "SELECT string_agg(column_name, chr(10)) FROM "
             + $"(DESCRIBE SELECT * FROM (\n{_source.Query}\n)) WHERE column_type IN ('DOUBLE', 'FLOAT')";
         var names = PatientSqlQuery.ReadAny(_source with { Query = query }).Table.Columns[0];
-        return [.. names.Words.SelectMany(text => text.Split('\n')).Where(QueryDraft.IsIdentifierColumn)];
+        return [.. names.DistinctValues.SelectMany(text => text.Split('\n')).Where(QueryDraft.IsIdentifierColumn)];
     }
 }

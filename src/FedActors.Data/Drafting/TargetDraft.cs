@@ -67,7 +67,7 @@ public sealed record TargetDraft(TargetPlan Plan, string? Condition)
                 : !hasTime && values.Length > 2;
             return isClear ? null : throw Ask($"Which value of '{entry.Name}' means the event?", choices);
         }
-        if (column.HadTruthValues && Table.ParseBoolean(value) is var answer and (0 or 1))
+        if (column.HadBooleans && Table.ParseBoolean(value) is var answer and (0 or 1))
             value = $"{answer}";
         if (!values.Contains(value))
             throw Ask($"No patient has '{value}' in '{entry.Name}'.", choices);

@@ -23,7 +23,7 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
     /// from another encoder.</exception>
     public Table Apply(DataDictionary dictionary)
     {
-        if (table.Columns.Count(column => column.Words.Contains(column.Name, StringComparer.OrdinalIgnoreCase)) > 1)
+        if (table.Columns.Count(column => column.DistinctValues.Contains(column.Name, StringComparer.OrdinalIgnoreCase)) > 1)
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 "The line with the names of the columns is repeated among the patients.", source.Where,
                 "Remove this line from the file."));
@@ -106,7 +106,7 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
     {
         if (ColumnChecks.LooksLikeDates(column))
             return ColumnChecks.GetDateAdvice(column);
-        if (column.Words.Any(Column.HasAmbiguousComma))
+        if (column.DistinctValues.Any(Column.HasAmbiguousComma))
             return "Say what a comma means: read_csv('FILE', decimal_separator = ','), or thousands = ','.";
         var plain = $"ltrim({Sql.Name(column.Name)}, '<>= ')";
         return "Let the query return plain numbers, without units or remarks. To take the limit as the value of <5, "
@@ -116,7 +116,7 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
     private CheckedColumn CheckBooleans(Column column, DeclaredColumn declared)
     {
         var isMissing = MissingCodes.FindMissingValues(column, declared.Missing);
-        double[] booleans = [.. column.Words.Select(Table.ParseBoolean)];
+        double[] booleans = [.. column.DistinctValues.Select(Table.ParseBoolean)];
         Func<int, double> read = column.IsText ? row => booleans[column.Code(row)] : column.Number;
         var condition = $"{Sql.Name(column.Name)} = VALUE";
         var fault = FindViolation(column, row => !isMissing(row) && read(row) is not (0 or 1),
@@ -131,11 +131,11 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
     {
         var isMissing = MissingCodes.FindMissingValues(column, declared.Missing);
         // The database reads the codes 1 and 2 as numbers, and a column with only F as false.
-        Func<string, double> read = column.HadTruthValues ? ReadTruth : MissingCodes.ReadCode;
+        Func<string, double> read = column.HadBooleans ? ReadTruth : MissingCodes.ReadCode;
         var byNumber = declared.Values.Index().GroupBy(value => read(value.Item))
             .Where(group => !double.IsNaN(group.Key) && group.Count() == 1)
             .ToDictionary(group => group.Key, group => group.Single().Index);
-        int[] codesOfStrings = [.. column.Words.Select(GetCodeOfString)];
+        int[] codesOfStrings = [.. column.DistinctValues.Select(GetCodeOfString)];
         int[] codes = [.. Enumerable.Range(0, table.Rows).Select(GetCodeOfRow)];
         var asText = $" To keep their spelling: read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}}).";
         var fault = FindViolation(column, row => codes[row] == Undeclared,

@@ -29,9 +29,9 @@ public sealed partial class EncoderCheck(Table table)
     /// </summary>
     public string? FindMostFrequentEncoder(Column column)
     {
-        if (!FeatureNamePattern().IsMatch(column.Name) || FindProvenanceColumn(column) is not { Words.IsEmpty: false } provenance)
+        if (!FeatureNamePattern().IsMatch(column.Name) || FindProvenanceColumn(column) is not { DistinctValues.IsEmpty: false } provenance)
             return null;
-        if (provenance.Words is [var soleEncoder])
+        if (provenance.DistinctValues is [var soleEncoder])
             return soleEncoder;
         return Enumerable.Range(0, table.Rows).Select(provenance.Text).OfType<string>().CountBy(encoder => encoder)
             .MaxBy(encoder => encoder.Value).Key;

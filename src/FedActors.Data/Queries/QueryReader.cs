@@ -389,8 +389,8 @@ internal static class QueryReader
 
         public override Column End() => new([.. _fullBlocks, _block], Name)
         {
-            HadPoints = type == typeof(double),
-            HadTruthValues = type == typeof(bool),
+            HadDecimalPoints = type == typeof(double),
+            HadBooleans = type == typeof(bool),
         };
 
         // 0.1 in single precision is 0.10000000149. Its shortest text is the number that was meant.

@@ -97,7 +97,7 @@ internal static partial class QueryRules
 
     // The meaning of a comma was inferred from all values if a value parses differently on its own.
     private static ParsingRisk? FindAmbiguousCommas(Column column) =>
-        column.NumbersOfWords.SequenceEqual(column.Words.Select(Column.ParseNumber))
+        column.ParsedValues.SequenceEqual(column.DistinctValues.Select(Column.ParseNumber))
             ? null
             : new ParsingRisk("commas that can mean decimals or thousands",
                 "Give read_csv the option decimal_separator = ',' or thousands = ','.");
@@ -121,7 +121,7 @@ internal static partial class QueryRules
                 SuggestCast(column, "BOOLEAN"));
         // Read as a number, 1.0 is the category 1. Read as text, it is a different category.
         var typeMatters = patientIds is null
-            || column.Words.Any(value => NumberPattern().IsMatch(value) && !Column.IsShortestNumber(value));
+            || column.DistinctValues.Any(value => NumberPattern().IsMatch(value) && !Column.IsShortestNumber(value));
         if (typeMatters && HasFewExceptions(NumberPattern()))
             return new ParsingRisk("a few other values among numbers", SuggestCast(column, "DOUBLE"));
         return null;
@@ -133,7 +133,7 @@ internal static partial class QueryRules
         // Whether the column would have the pattern's type, but for the values of a few patients.
         bool HasFewExceptions(Regex typePattern)
         {
-            bool[] matchesType = [.. column.Words.Select(value => typePattern.IsMatch(value))];
+            bool[] matchesType = [.. column.DistinctValues.Select(value => typePattern.IsMatch(value))];
             var exceptionRows = rowsWithValue.Where(row => !matchesType[column.Code(row)]);
             return rowsWithValue.Count(row => matchesType[column.Code(row)]) > MaxRowsOfOnePatient
                 && (AreFewPatients(exceptionRows) || AreFewPatients(exceptionRows.Concat(column.PaddedRows)));

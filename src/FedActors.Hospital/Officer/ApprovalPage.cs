@@ -24,7 +24,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
 
     public static ApprovalPage Create(StudyReview review)
     {
-        var description = CreateDescription(review, review.Asked);
+        var description = CreateDescription(review, review.RequestedVersion);
         PageSection[] sections =
         [
             description.Access.Describe(review.Amendment is null ? null : DescribeAccess(review, review.Study.Signed)),
@@ -37,7 +37,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             new(CommandsHeading, DescribeCommands(review)),
         ];
         return new ApprovalPage(
-            review.Plan.Name, review.Asked.Plan.Version, review.Word,
+            review.Plan.Name, review.RequestedVersion.Plan.Version, review.StatusText,
             [.. sections.Where(section => !section.IsEmpty())]);
     }
 
@@ -64,12 +64,12 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             .Where(planned => planned.Job.ShortName == job.Job.ShortName && planned.Run.Hash != job.Run.Hash).ToList();
         var refusal = review.CheckAccess(job) is { } accessFault ? $"{accessFault.Code}: {accessFault.What}" : null;
         string?[] warnings = [refusal, review.ReadSources(job.Run.Compiled).FindObstacle()];
-        var planning = $"Version {review.Asked.Plan.Version} plans ANOTHER job under this name";
+        var planning = $"Version {review.RequestedVersion.Plan.Version} plans ANOTHER job under this name";
         PageSection[] sections =
         [
             DescribeAccess(review, version, [job, .. namesakes]).Describe(before: description.Access),
             new(WarningsHeading, warnings.OfType<string>().Concat(review.ListFileObstacles(job.Run.Compiled))),
-            .. namesakes.SelectMany(planned => DescribeJob(planning, CreateDescription(review, review.Asked), planned)),
+            .. namesakes.SelectMany(planned => DescribeJob(planning, CreateDescription(review, review.RequestedVersion), planned)),
             .. DescribeJob(namesakes.Count == 0 ? "What the job asks" : "What the earlier job asks", description, job),
             new(RisksHeading, job.HasNoise ? [AccessLevelText.SideChannels] : []),
         ];
@@ -94,7 +94,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var unplanned = study.CountUnplanned();
         if (unplanned > 0 || study.WasApproved && review.Plan.UnplannedJobs > 0)
             yield return new("Unplanned jobs", $"{unplanned} used. The study allows {review.Plan.UnplannedJobs}.");
-        if (review.Asked.Plan.Budget is not { } budget)
+        if (review.RequestedVersion.Plan.Budget is not { } budget)
             yield break;
         var spent = StudyReader.ComputeTotalEpsilon([.. study.ListPrivateJobs(review.Reader)], budget.Delta);
         if (study.WasApproved)
@@ -167,7 +167,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     // Without an approval in force, the officer has last seen the version of the last decision.
     private static PageSection DescribeChanges(StudyReview review, StudyDescription description)
     {
-        var requested = review.Asked;
+        var requested = review.RequestedVersion;
         if (review.FindBaselineVersion() is not { } earlier)
             return new PageSection("", []);
         var versions = review.Study.Versions.Select(received => received.Study)
@@ -277,15 +277,15 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         }
         var keys = review.NewKeys.IsEmpty ? "" : $" --new-keys {review.NewKeysCode}";
         if (review.MayApprove)
-            yield return $"fedactors study approve {target} --study-version {review.Asked.Plan.Version}{keys}";
+            yield return $"fedactors study approve {target} --study-version {review.RequestedVersion.Plan.Version}{keys}";
         if (review.IsUndecided)
             yield return $"fedactors study refuse {target} --reason TEXT";
-        foreach (var job in review.Waiting)
+        foreach (var job in review.WaitingJobs)
         {
             yield return $"fedactors study show {target} --job {job.Signed.Job.Terms.Name}";
             yield return $"fedactors study approve {target} --job {job.Signed.Job.Terms.Name}";
         }
-        foreach (var job in review.Held)
+        foreach (var job in review.HeldJobs)
         {
             yield return $"The result of job {job.Signed.Job.Terms.Name} waits for you. Read it, and then release it:";
             yield return $"fedactors study show {target} --job {job.Signed.Job.Terms.Name}";

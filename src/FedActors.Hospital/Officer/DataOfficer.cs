@@ -98,7 +98,7 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
                 SnapshotCandidate.RequireColumns(Node, amendment.Plan);
             if (review.Verdict == Verdict.Ended || !review.NeedsSnapshot)
                 return review;
-            var candidate = SnapshotCandidate.Take(Node, review.StudyLog, review.Study, review.Asked.Plan, Snapshots);
+            var candidate = SnapshotCandidate.Take(Node, review.StudyLog, review.Study, review.RequestedVersion.Plan, Snapshots);
             return review with { Candidate = candidate };
         }
         catch (FaultException e)

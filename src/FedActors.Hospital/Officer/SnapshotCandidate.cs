@@ -126,7 +126,7 @@ public sealed record SnapshotCandidate(
                 + $"The study's snapshot has {before:#,0}.";
     }
 
-    private static int CountPatients(DatasetRows rows) => rows.Table.Find(PatientSource.PatientColumn)?.Words.Length ?? 0;
+    private static int CountPatients(DatasetRows rows) => rows.Table.Find(PatientSource.PatientColumn)?.DistinctValues.Length ?? 0;
 
     private static DatasetOptions FindDataset(HospitalNode node, string name)
     {

@@ -28,11 +28,11 @@ public sealed class StudyDecisions(DataOfficer officer)
     public StudyReview Approve(string name, bool acceptsDifference = false)
     {
         var review = officer.ReviewWithoutSnapshot(name);
-        var plan = review.Asked.Plan;
+        var plan = review.RequestedVersion.Plan;
         if (review.Verdict != Verdict.Ended)
         {
             _checks.RequireVersion(plan);
-            _checks.RequireAccess(review.Study, review.Asked);
+            _checks.RequireAccess(review.Study, review.RequestedVersion);
             _checks.RequireReadable(review.ReadSources());
         }
         var keys = _checks.AcceptKeys(review);
@@ -51,7 +51,7 @@ public sealed class StudyDecisions(DataOfficer officer)
                 NominalPatients = _checks.CheckPatients(plan, review.Study.Approval.Patients),
                 Warnings = "",
                 Keys = keys,
-                UnknownJobs = ListUnshownJobs(review.Study, review.Asked),
+                UnknownJobs = ListUnshownJobs(review.Study, review.RequestedVersion),
             });
         return officer.Review(plan.Name);
     }
@@ -84,7 +84,7 @@ public sealed class StudyDecisions(DataOfficer officer)
     public void Release(string name, string job)
     {
         var review = officer.ReviewWithoutSnapshot(name);
-        var entry = review.Held.FirstOrDefault(held => held.Name == $"{name}.{job}");
+        var entry = review.HeldJobs.FirstOrDefault(held => held.Name == $"{name}.{job}");
         if (entry?.Held is null || new ResultStore(officer.Node.Data).Identify(entry.Name) != entry.Held.Result)
             throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
                 $"No result of job '{job}' waits for you, or this hospital lacks its copy.", name,
@@ -160,7 +160,7 @@ public sealed class StudyDecisions(DataOfficer officer)
             Warnings = string.Join(' ', candidate.Warnings),
             OptOuts = candidate.OptOuts.Hash,
             Keys = keys,
-            UnknownJobs = ListUnshownJobs(study, isRenewal ? study.Signed : review.Asked),
+            UnknownJobs = ListUnshownJobs(study, isRenewal ? study.Signed : review.RequestedVersion),
         };
         RecordIfUnchanged(study, () =>
         {

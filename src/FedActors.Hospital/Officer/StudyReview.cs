@@ -57,7 +57,7 @@ public sealed record StudyReview(
     public SignedStudy? Amendment => HasApproval ? Study.Amendment : null;
 
     /// <summary>The version that an approval would approve.</summary>
-    public SignedStudy Asked => Amendment ?? Study.Signed;
+    public SignedStudy RequestedVersion => Amendment ?? Study.Signed;
 
     /// <summary>Whether the study or an amendment lacks a decision. The policy may forbid an approval.</summary>
     public bool IsUndecided => Verdict == Verdict.Pending || Amendment is not null || NeedsCount;
@@ -67,10 +67,10 @@ public sealed record StudyReview(
 
     /// <summary>The access level of the version that an approval would approve.</summary>
     public AccessLevel Level => StudyAccess.Derive(
-        Asked.Plan, Study.ListJobsForAccessLevel(Asked, Reader), (Limits ?? PolicyFile.DefaultUpdates).MinimumCount).Level;
+        RequestedVersion.Plan, Study.ListJobsForAccessLevel(RequestedVersion, Reader), (Limits ?? PolicyFile.DefaultUpdates).MinimumCount).Level;
 
     /// <summary>Why the policy forbids the version that an approval would approve; null if it does not.</summary>
-    public Fault? AccessFault => Verdict == Verdict.Ended ? null : CheckAccess(Asked);
+    public Fault? AccessFault => Verdict == Verdict.Ended ? null : CheckAccess(RequestedVersion);
 
     /// <summary>Whether the policy stops a study that would otherwise run, or wait for the officer.</summary>
     public bool IsAbovePolicy =>
@@ -82,7 +82,7 @@ public sealed record StudyReview(
 
     /// <summary>Whether an approval would take a snapshot: the first one, or one with an amendment's new columns.
     /// </summary>
-    internal bool NeedsSnapshot => !HasApproval || !Asked.Plan.Columns.All(Plan.Covers);
+    internal bool NeedsSnapshot => !HasApproval || !RequestedVersion.Plan.Columns.All(Plan.Covers);
 
     /// <summary>The incidents that this study's jobs have caused, oldest first.</summary>
     public IEnumerable<Incident> Incidents => StudyLog.Incidents.All.Where(incident => incident.Study == Plan.Name);
@@ -94,7 +94,7 @@ public sealed record StudyReview(
     public bool HasStoppedExploring => HasApproval && Study.Approval!.StopsExploring && Plan.Explore.Jobs > 0;
 
     /// <summary>Where the study stands, for people.</summary>
-    public string Word => this switch
+    public string StatusText => this switch
     {
         { NeedsDecision: true } => EnumText.Of(Verdict.Pending),
         { IsAbovePolicy: true } => EnumText.Of(Verdict.Refused),
@@ -127,17 +127,17 @@ public sealed record StudyReview(
     };
 
     /// <summary>The planned jobs that this node knows.</summary>
-    public ImmutableArray<StudyJob> Planned => Reader.ReadPlanned(Asked).Known;
+    public ImmutableArray<StudyJob> Planned => Reader.ReadPlanned(RequestedVersion).Known;
 
     /// <summary>The planned jobs with an analysis or a setting that this node does not know.</summary>
-    public ImmutableArray<UnknownJob> Unknown => Reader.ReadPlanned(Asked).Unknown;
+    public ImmutableArray<UnknownJob> Unknown => Reader.ReadPlanned(RequestedVersion).Unknown;
 
     /// <summary>The jobs whose result waits for the officer.</summary>
-    public IEnumerable<JobEntry> Held =>
+    public IEnumerable<JobEntry> HeldJobs =>
         Study.Jobs.Where(job => HasApproval && job.AwaitsReview && !Study.IsOutdated(job));
 
     /// <summary>The jobs that wait for the officer.</summary>
-    public IEnumerable<JobEntry> Waiting => Study.Jobs.Where(IsWaiting);
+    public IEnumerable<JobEntry> WaitingJobs => Study.Jobs.Where(IsWaiting);
 
     // The jobs that wait until the officer has seen another job, by that job's name.
     private ILookup<string?, JobEntry> WarmStartsFromUnseen => field ??= Study.Jobs
@@ -175,7 +175,7 @@ public sealed record StudyReview(
         _ => name,
     };
 
-    /// <summary>The version with which the officer should compare <see cref="Asked"/>; null if there is none.</summary>
+    /// <summary>The version with which the officer should compare <see cref="RequestedVersion"/>; null if there is none.</summary>
     public SignedStudy? FindBaselineVersion()
     {
         if (Amendment is not null)
@@ -210,7 +210,7 @@ public sealed record StudyReview(
             return $"{accessFault.Code}: Your policy stops this approved study. {accessFault.What} The study runs "
                 + "again if you raise the policy. To end it, and to delete its snapshot, withdraw.";
         return AccessFault is { } accessProblem
-            ? $"{accessProblem.Code}: Version {Asked.Plan.Version} cannot be approved. {accessProblem.What} "
+            ? $"{accessProblem.Code}: Version {RequestedVersion.Plan.Version} cannot be approved. {accessProblem.What} "
                 + "The researchers read this reason."
             : null;
     }
@@ -229,7 +229,7 @@ public sealed record StudyReview(
     public string ComputeStamp(JobEntry? job = null)
     {
         var missingSource = job is null ? null : ReadSources(job.Signed.Job).FindMissing();
-        var seen = $"{Study.Decisions.Count} {Asked.Hash} {job?.Decision?.At:O} {job?.Held?.Result} "
+        var seen = $"{Study.Decisions.Count} {RequestedVersion.Hash} {job?.Decision?.At:O} {job?.Held?.Result} "
             + $"{Candidate?.IsRenewal == true} {missingSource} "
             + string.Join('\n', ListWarnings());
         return $"{Digest.Of(Encoding.UTF8.GetBytes(seen))}";
@@ -240,12 +240,12 @@ public sealed record StudyReview(
     /// <inheritdoc cref="FindJob"/>
     public StudyJob Read(string job) => StudyLog.FindJob($"{Plan.Name}.{job}") is { } arrived
         ? Read(arrived)
-        : Reader.ReadJob(Asked, FindJob(job), job);
+        : Reader.ReadJob(RequestedVersion, FindJob(job), job);
 
     /// <summary>A job as it is signed. A job that has arrived wins over a planned job of the same name.</summary>
     /// <exception cref="FaultException">FA-7093: the study has no such job.</exception>
     public CompiledJob FindJob(string job) => StudyLog.FindJob($"{Plan.Name}.{job}")?.Signed.Job
-        ?? Asked.Plan.Jobs.FirstOrDefault(planned => planned.Terms.Name == job)
+        ?? RequestedVersion.Plan.Jobs.FirstOrDefault(planned => planned.Terms.Name == job)
         ?? throw new FaultException(new Fault(
             JobFaults.UnknownJob, $"The study has no job '{job}'.", Plan.Name, "'study show' lists its jobs."));
 
@@ -272,14 +272,14 @@ public sealed record StudyReview(
         var warnings = new List<string>();
         if (ExplainAccess() is { } accessProblem)
             warnings.Add(accessProblem);
-        var minPatients = Math.Max(Asked.Plan.MinimumCount, StudyPlan.DefaultMinimumCount);
+        var minPatients = Math.Max(RequestedVersion.Plan.MinimumCount, StudyPlan.DefaultMinimumCount);
         if (Patients < minPatients && Level > AccessLevel.Private)
             warnings.Add($"This hospital has fewer than {minPatients} patients. "
                 + "Any figure that is its own then describes single patients.");
         warnings.AddRange(Incidents.Select(incident => incident.Summarise()));
         warnings.AddRange(Unknown.Select(DescribeUnknown));
         warnings.AddRange(DescribeOtherRevisions());
-        warnings.AddRange(ListFileObstacles(Asked.Plan.Jobs.Concat(Study.Jobs.Select(job => job.Signed.Job))));
+        warnings.AddRange(ListFileObstacles(RequestedVersion.Plan.Jobs.Concat(Study.Jobs.Select(job => job.Signed.Job))));
         if (MayApprove && ReadSources().FindObstacle() is { } sourceObstacle)
             warnings.Add($"The study cannot be approved now. {sourceObstacle}");
         warnings.AddRange(Obstacles.Select(fault => $"The study cannot be approved now. {FormatFault(fault)}"));
@@ -302,12 +302,12 @@ public sealed record StudyReview(
         try
         {
             var policy = Node.ReadPolicy();
-            foreach (var job in Planned.Concat(Waiting.Select(Read)))
+            foreach (var job in Planned.Concat(WaitingJobs.Select(Read)))
             {
                 var name = job.Job.ShortName;
                 warnings.AddRange(FindRefusals(job, policy).Select(why => $"The node will refuse job {name}. {why}"));
             }
-            if (Asked.Plan.Budget is { } budget && policy is not null)
+            if (RequestedVersion.Plan.Budget is { } budget && policy is not null)
                 warnings.AddRange(ListBudgetWarnings(budget, policy));
         }
         catch (FaultException e)
@@ -321,7 +321,7 @@ public sealed record StudyReview(
     internal ScriptSources ReadSources()
     {
         var approved = Amendment is null ? [] : Plan.Jobs.ExceptBy(Study.Approval!.UnknownJobs, job => job.Terms.Name);
-        return new ScriptSources(new FileStore(Node.Data), Plan.Name, Asked.Plan.Jobs, [.. approved]);
+        return new ScriptSources(new FileStore(Node.Data), Plan.Name, RequestedVersion.Plan.Jobs, [.. approved]);
     }
 
     /// <summary>The whole script of one job.</summary>
@@ -344,7 +344,7 @@ public sealed record StudyReview(
 
     private IEnumerable<string> DescribeOtherRevisions()
     {
-        foreach (var job in Reader.ReadPlanned(Asked).Known)
+        foreach (var job in Reader.ReadPlanned(RequestedVersion).Known)
         {
             var hasBegun = Study.Jobs.Exists(run => run.Begun is not null && run.Signed.Job.Hash == job.Hash);
             if (!hasBegun && job.Run.CheckRevision() is { } revisionFault)
@@ -454,7 +454,7 @@ public sealed record StudyReview(
             yield return $"{mismatch}";
         if (policy is not null)
         {
-            foreach (var refusal in PolicyTest.ListRefusals(policy, job, Asked.Plan.Hospitals.Length))
+            foreach (var refusal in PolicyTest.ListRefusals(policy, job, RequestedVersion.Plan.Hospitals.Length))
                 yield return $"{refusal}";
             yield break;
         }

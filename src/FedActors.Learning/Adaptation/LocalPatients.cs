@@ -33,7 +33,7 @@ internal sealed class LocalPatients
         if (roles.PatientColumn is null)
             Notes.Add("Each row counts as one patient. If a patient has several rows, add a column named patient. "
                 + "Otherwise the adapted and the own model look too good.");
-        if (roles.HospitalColumn is { Words.Length: > 1 and var hospitals })
+        if (roles.HospitalColumn is { DistinctValues.Length: > 1 and var hospitals })
             Notes.Add($"The table names {hospitals:#,0} hospitals, and the model is adapted to all of them together. "
                 + "Select one with --query.");
     }

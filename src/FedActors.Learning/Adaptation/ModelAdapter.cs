@@ -114,7 +114,7 @@ public sealed class ModelAdapter
         {
             var fold = folds[position];
             losses[position] = headFit.ComputeLoss(rows.Select(fold.Test), weights);
-            var foldPredictions = regression.Predict(weights, rows).Answers.ToArray();
+            var foldPredictions = regression.Predict(weights, rows).Values.ToArray();
             // A relative hazard has no intercept. The folds need a common zero before their patients are compared.
             var meanLogHazard = Truth.Kind == OutcomeKind.Survival ? foldPredictions.Average() : 0;
             foreach (var index in fold.Test.SelectMany(row => Enumerable.Range(row * outputs, outputs)))

@@ -28,7 +28,7 @@ internal sealed class MissingValueCountStage(TrainingJob job) : IAnalysis
 
     public MaxVectorLengths MaxVectorLengths => new(Inputs.Length);
 
-    private Variable[] Inputs => field ??= job.Model.Design.Columns.IsEmpty ? [] : [.. job.Model.Design.Matrix.Filled];
+    private Variable[] Inputs => field ??= job.Model.Design.Columns.IsEmpty ? [] : [.. job.Model.Design.Matrix.ImputedVariables];
 
     private double Weight => 1 / Math.Sqrt(Inputs.Length);
 

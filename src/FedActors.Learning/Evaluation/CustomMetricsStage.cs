@@ -99,7 +99,7 @@ internal sealed class CustomMetricsStage(TrainingJob asSigned, Func<AnalysisStat
                 return;
             var predictions = await FinalPredictions.GetAsync(patients, Job, Weights, cancellationToken);
             answer.Span[Length - 1] = predictions is null ? 1 : 0;
-            MetricSums.Write(predictions?.Own ?? [], answer.Span);
+            MetricSums.Write(predictions?.CustomMetricSums ?? [], answer.Span);
         }
     }
 }

@@ -71,7 +71,7 @@ internal static class FinalPredictions
             if ((await trainer.PrepareAsync(job, cancellationToken)).Fault is { } fault)
                 throw new FaultException(fault);
             var rows = await trainer.PredictAsync(weights.As(job.Model.Layout).ParameterBytes(), cancellationToken);
-            return Array.TrueForAll(rows.Answers.ToArray(), double.IsFinite) ? rows : null;
+            return Array.TrueForAll(rows.Values.ToArray(), double.IsFinite) ? rows : null;
         }
         catch (FaultException e) when (e is not HospitalFailedException)
         {

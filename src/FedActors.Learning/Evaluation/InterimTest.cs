@@ -57,7 +57,7 @@ internal sealed class InterimTest(TrainingJob job, GlobalModel weights) : ITable
     public void Count(Predictions rows, Span<double> answer)
     {
         answer[PatientsAt] = rows.CountPatients(rows.Truth.Rows);
-        MetricSums.Write(rows.Own, answer[OwnAt..]);
+        MetricSums.Write(rows.CustomMetricSums, answer[OwnAt..]);
         if (rows.Truth.Rows > 0)
             _evaluator?.ComputeInterimSums(rows).Write(answer[TallyAt..]);
     }

@@ -8,7 +8,7 @@ namespace FedActors.Learning.Export;
 internal sealed class OnnxDesign(OnnxGraph graph, ModelDesign design)
 {
     private readonly DesignMatrix _matrix = design.Matrix;
-    private readonly OnnxExpressions _expressions = new(graph, design.Matrix.Asked.Binder, design.Variables);
+    private readonly OnnxExpressions _expressions = new(graph, design.Matrix.RequestedFormula.Binder, design.Variables);
 
     /// <summary>Adds the imputed and standardised features, [patients, features]. A row that cannot be predicted is
     /// NaN.</summary>
@@ -35,7 +35,7 @@ internal sealed class OnnxDesign(OnnxGraph graph, ModelDesign design)
     // Sets a patient's whole row to NaN if a category is missing, or has a level that the model was not trained on.
     private string MaskUnknownLevels(string columns)
     {
-        foreach (var category in _matrix.Asked.Variables.Where(variable => variable.HasLevels))
+        foreach (var category in _matrix.RequestedFormula.Variables.Where(variable => variable.HasLevels))
             columns = _expressions.PropagateMissing(columns, AddLevelIndex(category));
         return columns;
     }
@@ -61,7 +61,7 @@ internal sealed class OnnxDesign(OnnxGraph graph, ModelDesign design)
     // 1 where the indicator's input is missing or has an unknown level, else 0.
     private string AddMissingIndicator(Variable indicator)
     {
-        var input = _matrix.Asked.Variables.First(variable => DesignMatrix.GetMissingIndicatorName(variable) == indicator.Name);
+        var input = _matrix.RequestedFormula.Variables.First(variable => DesignMatrix.GetMissingIndicatorName(variable) == indicator.Name);
         var value = input.HasLevels ? AddLevelIndex(input) : AddValue(input);
         return graph.ToDouble(graph.Add("IsNaN", value));
     }

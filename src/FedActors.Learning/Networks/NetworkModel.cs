@@ -140,8 +140,8 @@ public sealed class NetworkModel(INetworkRunner runner, ModelMetadata model)
         {
             Patients = records.Patients,
             TableRows = records.Rows,
-            Own = [MetricSums.FromValues(Metric.Dice, values)],
-            OwnValues = [values],
+            CustomMetricSums = [MetricSums.FromValues(Metric.Dice, values)],
+            CustomMetricValues = [values],
         };
     }
 

@@ -76,7 +76,7 @@ internal sealed record ModelQuestion(TrainingJob Job, int Length, Func<IPatientQ
     /// features.</summary>
     public ModelQuestion ForImputedInputs()
     {
-        var filled = Job.Model.Design.Matrix.Filled.Select(input => input.Value);
+        var filled = Job.Model.Design.Matrix.ImputedVariables.Select(input => input.Value);
         return this with { Columns = Columns with { Design = null, Features = [], Values = [.. filled] } };
     }
 

@@ -29,7 +29,7 @@ internal sealed class FeatureMoments(ModelDesign draft)
 
     private readonly Design _design = draft.Matrix.Design;
     private readonly Variable[] _inputs =
-        draft.FillsMissing && !draft.HasFixedTerms ? [.. draft.Matrix.Asked.Variables] : [];
+        draft.FillsMissing && !draft.HasFixedTerms ? [.. draft.Matrix.RequestedFormula.Variables] : [];
 
     /// <summary>The patients who lack each input, then the sums of each column, and then those of the target.</summary>
     public int Length => _inputs.Length + (_design.Columns.Length + 1) * ColumnSums.Length;

@@ -101,7 +101,7 @@ public sealed class TrainableModel(TrainingJob plan)
             return network.Terms.IsEmpty ? null : new TrainableModel(plan.With(estimatedDesign));
         var rows = Enumerable.Range(0, table.Rows);
         var imputesAny =
-            estimatedDesign.Matrix.Filled.Any(input => rows.Select(input.Value.Bind(table)).Any(double.IsNaN));
+            estimatedDesign.Matrix.ImputedVariables.Any(input => rows.Select(input.Value.Bind(table)).Any(double.IsNaN));
         return imputesAny ? new TrainableModel(plan.With(estimatedDesign)) : null;
     }
 

@@ -80,9 +80,9 @@ internal sealed class CalibrationStage
         if (IsSurvival)
         {
             var truth = rows.Truth.Rows > 0 ? rows.Truth : Outcomes.Survival([], []);
-            return new PatientTable(["slope"], rows.Answers.ToArray(), truth, patients);
+            return new PatientTable(["slope"], rows.Values.ToArray(), truth, patients);
         }
-        var linearPredictors = Array.ConvertAll(rows.Answers.ToArray(), prediction => IsBinary
+        var linearPredictors = Array.ConvertAll(rows.Values.ToArray(), prediction => IsBinary
             ? new BinomialDistribution().Link(Math.Clamp(prediction, MinRisk, 1 - MinRisk))
             : Unscale(prediction));
         var outcomes = Outcomes.Real(

@@ -114,7 +114,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
     public JobResult Finish(AnalysisState state, JobResult result)
     {
         var matrix = _design.Matrix;
-        foreach (var input in _design.FillsMissing && !_job.Model.IsScript ? matrix.Asked.Variables : [])
+        foreach (var input in _design.FillsMissing && !_job.Model.IsScript ? matrix.RequestedFormula.Variables : [])
         {
             var column = input.Value.Column!;
             if (!(_dictionary.Find(column.Name) ?? column).Values.Except(_design.ListValues(column)).Any())

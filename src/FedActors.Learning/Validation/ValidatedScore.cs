@@ -109,7 +109,7 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
         else
             selection.Need("target", _survival);
         selection.Outcome = _target;
-        selection.Require("prediction", _predictions.Select(part => part with { Reason = "no prediction" }));
+        selection.Require("prediction", _predictions.Select(part => part with { ExclusionReason = "no prediction" }));
         if (_survival is null)
             selection.Count(new Grouping("target", new Variable(_target)) { Role = GroupRole.Outcome });
         if (Outcome == OutcomeKind.Class)

@@ -26,10 +26,10 @@ internal sealed class WaitingApprovals(NodeOptions node, TimeProvider clock) : I
         if (review.NeedsDecision)
             yield return new Alert(Study, name, review.Study.Versions[^1].At,
                 $"Study {name} of {review.Study.Newest.Author} waits for the data officer. {advice}");
-        foreach (var job in review.Waiting)
+        foreach (var job in review.WaitingJobs)
             yield return new Alert(Job, job.Name, job.ReceivedAt,
                 $"The job {job.Name} of {job.Signed.Author} waits for the data officer. {advice}");
-        foreach (var job in review.Held)
+        foreach (var job in review.HeldJobs)
             yield return new Alert(Job, job.Name, job.Held!.At,
                 $"The result of job {job.Name} waits for the data officer. {advice}");
         foreach (var incident in review.Incidents.Where(incident => incident.Acknowledgement is null))

@@ -51,7 +51,7 @@ public sealed record ComparedMetrics : EvaluatedMetrics
     {
         var hasCases = predictions.Truth.Rows > 0;
         var builtInMetrics = hasCases ? new ComparedMetrics(Evaluator.Estimate(predictions, threshold)) : null;
-        var all = Metrics.WithCustomMetrics(builtInMetrics, predictions.Own, minPatients: 1);
+        var all = Metrics.WithCustomMetrics(builtInMetrics, predictions.CustomMetricSums, minPatients: 1);
         if (all is null)
             return null;
         return all as ComparedMetrics ?? new ComparedMetrics(all);

@@ -72,7 +72,7 @@ public sealed class ImageGallery
 
     private (int Class, double Probability, double Confidence) GetPrediction(int row)
     {
-        var predictions = _predictions.Answers.Span;
+        var predictions = _predictions.Values.Span;
         if (_classes.IsEmpty)
             return (predictions[row] >= _threshold ? 1 : 0, predictions[row], Math.Abs(predictions[row] - _threshold));
         var predictedClass = _predictions.FindMostProbable(row);

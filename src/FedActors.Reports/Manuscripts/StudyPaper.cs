@@ -15,7 +15,7 @@ namespace FedActors.Reports.Manuscripts;
 public sealed record PaperSection(string Job, string Title)
 {
     /// <summary>Prespecified or amended, with the date. Empty in a simulation, and in the supplement.</summary>
-    public string Mark { get; init; } = "";
+    public string StatusText { get; init; } = "";
 
     public ImmutableArray<string> Paragraphs { get; init; } = [];
 
@@ -124,7 +124,7 @@ public sealed class StudyPaper
         var section = new PaperSection(reportedJob.Job, $"The job {reportedJob.Job}");
         Results = Results.Add(section with
         {
-            Mark = statusText,
+            StatusText = statusText,
             Cautions = [$"The planned job “{reportedJob.Job}” has no result. The supplement says why."],
         });
         Supplement = Supplement.Add(section with { Cautions = [$"{reportedJob.Fault}"] });
@@ -141,7 +141,7 @@ public sealed class StudyPaper
             [introduction, content.Summarise() is { } summary ? $"{summary} (Table {_main.Tables})." : null];
         Results = Results.Add(section with
         {
-            Mark = statusText,
+            StatusText = statusText,
             Paragraphs = [.. paragraphs.OfType<string>()],
             Cautions = [.. result.Warnings.Select(warning => $"Warning {warning}")],
             Methods = DescribeMethods(result, reportedJob.ShowsHospitals),

@@ -101,7 +101,7 @@ public sealed class HospitalsTable
         double ReadValue(int row) => column.IsText ? column.Code(row) : column.Number(row);
 
         string Name(double value) =>
-            column.IsText ? column.Words[(int)value] : value.ToString(CultureInfo.InvariantCulture);
+            column.IsText ? column.DistinctValues[(int)value] : value.ToString(CultureInfo.InvariantCulture);
     }
 
     private IEnumerable<CountAndShare> CountProportions(Func<int, bool> predicate, int[] nonMissingCounts) =>

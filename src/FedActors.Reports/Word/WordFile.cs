@@ -62,11 +62,11 @@ public sealed class WordFile
         foreach (var text in section.Paragraphs)
             AddParagraph(text);
         foreach (var table in section.Tables)
-            Add(table with { Note = $"{section.Mark} {table.Note}" });
+            Add(table with { Note = $"{section.StatusText} {table.Note}" });
         if (section.Methods.Length > 0)
             _body.Append(CreateParagraph(section.Methods, NoteStyle));
         foreach (var caution in section.Cautions)
-            AddParagraph(section.Tables.IsEmpty ? $"{caution} {section.Mark}" : caution);
+            AddParagraph(section.Tables.IsEmpty ? $"{caution} {section.StatusText}" : caution);
         foreach (var figure in section.Figures)
             Add(figure);
     }

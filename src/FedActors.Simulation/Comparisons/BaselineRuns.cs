@@ -145,9 +145,9 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
         if (localPredictions.Exists(
             predictions => predictions.Truth.Rows != data.Test.Rows || predictions.Match != OutcomeMatch.SameRows))
             return CreateFailedMetrics("The script did not send a prediction and the outcome of patients.csv, row by row.");
-        var mean = new double[localPredictions[0].Answers.Length];
+        var mean = new double[localPredictions[0].Values.Length];
         foreach (var predictions in localPredictions)
-            TensorPrimitives.Add(mean, predictions.Answers.Span, mean);
+            TensorPrimitives.Add(mean, predictions.Values.Span, mean);
         TensorPrimitives.Divide(mean, localPredictions.Count, mean);
         return ComparedMetrics.Evaluate(
             new Predictions(mean, localPredictions[0].Truth) { Patients = data.Test.UnitOfRow }, threshold)!;

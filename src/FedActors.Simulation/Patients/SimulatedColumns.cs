@@ -38,7 +38,7 @@ internal sealed class SimulatedColumns
     /// </exception>
     public SimulatedColumns(JobFile file, JobContext job, Table table, PatientSource source)
     {
-        _job = job.WithHospitals(table.Find(PatientRoles.Hospital)?.Words ?? []);
+        _job = job.WithHospitals(table.Find(PatientRoles.Hospital)?.DistinctValues ?? []);
         var listed = file.WithFileInFaults(() => AnalysisCatalog.BuiltIn.FindListed(job));
         _listsInputs = listed is not null;
         RequestedColumns = listed ?? ListColumns(file.FinishedModel?.Design ?? ModelDesign.None);
@@ -150,7 +150,7 @@ internal sealed class SimulatedColumns
     private bool IsUnusedAndOutOfRange(Column column, int rows)
     {
         var isDeclared = _dictionary.Find(column.Name) is not null && !IsInferred(column.Name);
-        if (isDeclared || IsRequested(column.Name) || PatientRoles.IsRole(column.Name) || column.HoldsWords)
+        if (isDeclared || IsRequested(column.Name) || PatientRoles.IsRole(column.Name) || column.IsCategorical)
             return false;
         var (min, max) = column.GetRange(rows);
         return min < -Cohort.MaxValue || max > Cohort.MaxValue;
@@ -241,7 +241,7 @@ internal sealed class SimulatedColumns
             if (!cohort.HasPatientIds
                 && HospitalChecks.FindHiddenPatientId(column, cohort.Table, rows) is { } identifiesPatients)
                 return identifiesPatients;
-            if (column.Words.Length > MaxLevels)
+            if (column.DistinctValues.Length > MaxLevels)
                 return $"has more than {MaxLevels} different words";
             if (hasSingleRows)
                 return null;

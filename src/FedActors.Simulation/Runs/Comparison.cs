@@ -131,7 +131,7 @@ internal sealed class Comparison : IDisposable
         var testPredictions = await TestPredictions.RunAsync(_job, model.Weights, Folder.Trainers, cancellationToken);
 
         // A script may send neither predictions nor metrics. Then there is nothing to compare.
-        var isMeasured = testPredictions.All.Truth.Rows > 0 || testPredictions.All.Own.Any(sums => sums.Patients > 0);
+        var isMeasured = testPredictions.All.Truth.Rows > 0 || testPredictions.All.CustomMetricSums.Any(sums => sums.Patients > 0);
         var compares = IsComparisonRequested && isMeasured;
         var baselines = compares
             ? await TrainBaselinesAsync(cancellationToken).WaitAsync(cancellationToken)
@@ -208,9 +208,9 @@ internal sealed class Comparison : IDisposable
                 + "nodes. So its figures here look too good. For a fair test, set evaluation.always-hold-out = on.";
         if (result.KeptRound is { } keptRound)
             yield return $"The job keeps the model of round {keptRound:#,0} of {summary.Rounds:#,0}.";
-        if (!testPredictions.All.Undeclared.IsEmpty)
+        if (!testPredictions.All.UndeclaredMetrics.IsEmpty)
             yield return "The job does not declare these metrics of the script, so they stay at the hospitals: "
-                + $"{UntrustedText.Safe(string.Join(", ", testPredictions.All.Undeclared))}. "
+                + $"{UntrustedText.Safe(string.Join(", ", testPredictions.All.UndeclaredMetrics))}. "
                 + "Declare them in evaluation.metrics.";
     }
 

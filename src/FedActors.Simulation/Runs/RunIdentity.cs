@@ -50,7 +50,7 @@ internal sealed class RunIdentity
         {
             foreach (var row in Enumerable.Range(0, table.Rows))
                 writer.Text(column.Text(row) ?? "");
-            var paths = folders.SelectMany(folder => column.Words.Select(name => Path.Combine(folder, name)));
+            var paths = folders.SelectMany(folder => column.DistinctValues.Select(name => Path.Combine(folder, name)));
             var archives = folders.SelectMany(folder => ListFiles(folder, "*.zip"));
             foreach (var path in paths.SelectMany(path => ListFiles(path, "*")).Concat(archives).Where(File.Exists))
                 writer.Text($"{new FileInfo(path).Length} {File.GetLastWriteTimeUtc(path).Ticks}");

@@ -146,7 +146,7 @@ internal static class RunMetrics
 
     private static SensitivityAt ComputeSensitivity(Predictions predictions, double specificity)
     {
-        var point = RocCurve.Of(predictions.Answers.Span, predictions.Truth.Labels).At(specificity);
+        var point = RocCurve.Of(predictions.Values.Span, predictions.Truth.Labels).At(specificity);
         return new SensitivityAt(point.Specificity, point.Sensitivity, point.Threshold);
     }
 

@@ -177,7 +177,7 @@ public abstract class Evaluator
     private protected static void AccumulateCalibration(
         Predictions rows, int[] bins, int[] groups, SumVector vector, int first)
     {
-        var predictions = rows.Answers.ToArray();
+        var predictions = rows.Values.ToArray();
         var labels = rows.Truth.Labels.ToArray();
         foreach (var group in groups.Distinct())
         {
@@ -200,7 +200,7 @@ public abstract class Evaluator
 
     private static void RequireFinite(Predictions rows)
     {
-        if (!TensorPrimitives.IsFiniteAll(rows.Answers.Span))
+        if (!TensorPrimitives.IsFiniteAll(rows.Values.Span))
             throw new FaultException(new Fault(JobFaults.NotFinite, "The model's answers are not finite.", "job.model",
                 "Its weights or inputs are too large. Check the scale of the inputs, and declare placeholders such as "
                     + "999999 as missing. If a training has diverged, take shorter steps."));

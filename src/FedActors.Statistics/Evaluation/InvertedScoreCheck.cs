@@ -18,7 +18,7 @@ internal static class InvertedScoreCheck
     /// <returns>Null unless the outcomes contradict the model.</returns>
     public static LocalFinding? Run(Predictions rows, JobPatients hospital, string outcome)
     {
-        if (rows.Truth.Kind == OutcomeKind.Nothing || rows.Answers.Length < rows.Truth.Rows * rows.Outputs)
+        if (rows.Truth.Kind == OutcomeKind.Nothing || rows.Values.Length < rows.Truth.Rows * rows.Outputs)
             return null;
         var finding = Enumerable.Range(0, rows.Outputs).Select(output => CompareOutput(rows, output))
             .FirstOrDefault(dataFinding => dataFinding is not null)?.DescribeOutcome(outcome.Length > 0 ? outcome : "outcome", outcome);
@@ -48,7 +48,7 @@ internal static class InvertedScoreCheck
         var hasClasses = rows.Truth.Kind is OutcomeKind.Class or OutcomeKind.Labels;
         for (var row = 0; row < scores.Length; row++)
         {
-            scores[row] = rows.Answers.Span[row * rows.Outputs + output];
+            scores[row] = rows.Values.Span[row * rows.Outputs + output];
             outcomes[row] = hasClasses ? Convert.ToDouble(rows.Truth.HasLabel(row, output)) : rows.Truth.Labels[row];
         }
         var chance = new SignificanceLevel(ManyComparisons);

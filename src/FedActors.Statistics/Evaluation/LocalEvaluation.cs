@@ -22,7 +22,7 @@ public sealed record LocalEvaluation(
         var hasOutcomes = rows.Truth.Kind != OutcomeKind.Nothing && rows.Truth.Rows > 0;
         // No leading metric depends on the threshold.
         var ofOutcomes = hasOutcomes ? Evaluator.Estimate(rows) : null;
-        var metrics = Metrics.WithCustomMetrics(ofOutcomes, rows.Own, minPatients: 1) ?? new Metrics();
+        var metrics = Metrics.WithCustomMetrics(ofOutcomes, rows.CustomMetricSums, minPatients: 1) ?? new Metrics();
         var figures = metrics.ListLeading().Where(metric => double.IsFinite(metrics.GetValue(metric)))
             .Select(metric => new MetricValue(metric.Name, metrics.GetValue(metric), metrics.FindInterval(metric)));
         var patients = hasOutcomes ? rows.CountPatients(rows.Truth.Rows) : (int)metrics.N;

@@ -18,14 +18,14 @@ public sealed record Predictions
     /// <exception cref="ArgumentException">The number of answers does not fit the number of cases.</exception>
     public Predictions(ReadOnlyMemory<double> answers, Outcomes truth)
     {
-        Answers = answers;
+        Values = answers;
         Truth = truth;
         if (answers.Length != truth.Rows * Outputs)
             throw new ArgumentException(
                 $"{truth.Rows} cases need {truth.Rows * Outputs} answers, not {answers.Length}.", nameof(answers));
     }
 
-    public ReadOnlyMemory<double> Answers { get; }
+    public ReadOnlyMemory<double> Values { get; }
 
     public Outcomes Truth { get; }
 
@@ -46,17 +46,17 @@ public sealed record Predictions
 
     /// <summary>The custom metrics that a script computed: one entry for each metric that the job declares. Such a
     /// script need not send predictions, and then there are no cases.</summary>
-    public ImmutableArray<MetricSums> Own { get; init; } = [];
+    public ImmutableArray<MetricSums> CustomMetricSums { get; init; } = [];
 
-    /// <summary>For each entry of <see cref="Own"/>: the value of each patient. Empty if the script sent none.
+    /// <summary>For each entry of <see cref="CustomMetricSums"/>: the value of each patient. Empty if the script sent none.
     /// </summary>
-    public ImmutableArray<double[]> OwnValues { get; init; } = [];
+    public ImmutableArray<double[]> CustomMetricValues { get; init; } = [];
 
     /// <summary>How a script's outcomes fit the target's column. Metrics always use the script's outcomes.</summary>
     public OutcomeMatch Match { get; init; }
 
     /// <summary>The names of the metrics that a script sent and that the job does not declare.</summary>
-    public ImmutableArray<string> Undeclared { get; init; } = [];
+    public ImmutableArray<string> UndeclaredMetrics { get; init; } = [];
 
     /// <summary>The predictions for the patients of all parts, one part after the other.</summary>
     /// <param name="parts">At least one, all of the same job.</param>
@@ -69,14 +69,14 @@ public sealed record Predictions
             for (var cases = 1; cases <= part.Truth.Rows; cases++)
                 patients.Add(patientOffset + part.CountPatients(cases) - 1);
         }
-        double[] answers = [.. parts.SelectMany(part => part.Answers.ToArray())];
-        var metrics = parts.SelectMany(part => part.Own).GroupBy(sums => sums.Metric);
+        double[] answers = [.. parts.SelectMany(part => part.Values.ToArray())];
+        var metrics = parts.SelectMany(part => part.CustomMetricSums).GroupBy(sums => sums.Metric);
         return new Predictions(answers, Outcomes.Concat([.. parts.Select(part => part.Truth)]))
         {
             Patients = patients.ToArray(),
-            Own = [.. metrics.Select(metric => metric.Aggregate((total, sums) => total.Add(sums)))],
+            CustomMetricSums = [.. metrics.Select(metric => metric.Aggregate((total, sums) => total.Add(sums)))],
             Match = parts.Max(part => part.Match),
-            Undeclared = [.. parts.SelectMany(part => part.Undeclared).Distinct()],
+            UndeclaredMetrics = [.. parts.SelectMany(part => part.UndeclaredMetrics).Distinct()],
         };
     }
 
@@ -84,13 +84,13 @@ public sealed record Predictions
     public static double ComputeLoss(double probability) => -Math.Log(Math.Max(probability, MinProbability));
 
     /// <summary>One of the <see cref="Outputs"/> of a case.</summary>
-    public double GetValue(int row, int output) => Answers.Span[row * Outputs + output];
+    public double GetValue(int row, int output) => Values.Span[row * Outputs + output];
 
     /// <summary>For probabilities: whether the event whose probability is this output has happened.</summary>
     public bool IsPositive(int row, int output) => Truth.HasLabel(row, Truth.Kind == OutcomeKind.Binary ? 1 : output);
 
     /// <summary>For classes: the first one with the highest probability.</summary>
-    public int FindMostProbable(int row) => FindMostProbable(Answers.Span.Slice(row * Outputs, Outputs));
+    public int FindMostProbable(int row) => FindMostProbable(Values.Span.Slice(row * Outputs, Outputs));
 
     /// <summary>The first class with the highest of these probabilities.</summary>
     public static int FindMostProbable(ReadOnlySpan<double> probabilities) =>
@@ -133,7 +133,7 @@ public sealed record Predictions
         var patients = new int[cases.Length];
         foreach (var (index, row) in cases.Index())
         {
-            Answers.Span.Slice(row * Outputs, Outputs).CopyTo(answers.AsSpan(index * Outputs));
+            Values.Span.Slice(row * Outputs, Outputs).CopyTo(answers.AsSpan(index * Outputs));
             if (index == 0)
                 continue;
             var isSamePatient = CountPatients(row + 1) == CountPatients(cases[index - 1] + 1);

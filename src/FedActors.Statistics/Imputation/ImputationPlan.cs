@@ -145,7 +145,7 @@ internal sealed class ImputationPlan
             else
                 selection.Count(grouping);
         }
-        selection.Further = new ExtraCounts(
+        selection.AdditionalCounts = new ExtraCounts(
             Targets.Length, records => [.. Targets.Select(target => target.Evaluate(records).Count(double.IsNaN))]);
     }
 

@@ -76,7 +76,7 @@ internal sealed class ImputationWarnings(
             var value = variable.Value;
             if (variable.Spline is not null || value.Columns.Any(own => columns.Count(other => other == own) > 1))
                 return true;
-            var isFunction = value is { Kind: ValueKind.Number, Columns.Length: 1, Outcomes: null };
+            var isFunction = value is { Kind: ValueKind.Number, Columns.Length: 1, PossibleValues: null };
             return isFunction && !InvertibleTransform.IsInvertible(value, formula.Binder);
         }
     }

@@ -10,9 +10,9 @@ internal readonly record struct NoisyEstimate(double Value, double SamplingVaria
 {
     public double Variance => SamplingVariance + NoiseVariance;
 
-    public double Error => Math.Sqrt(Variance);
+    public double StandardError => Math.Sqrt(Variance);
 
-    public Interval Interval => Interval.Wald(Value, Error);
+    public Interval Interval => Interval.Wald(Value, StandardError);
 
     /// <summary>The share of the interval's width that the noise has added, from 0 to 1.</summary>
     public double NoiseShare => 1 - Math.Sqrt(SamplingVariance / Variance);
@@ -32,7 +32,7 @@ internal readonly record struct NoisyEstimate(double Value, double SamplingVaria
     /// <summary>Adds a row for each estimate to <see cref="NoiseRow.Table"/>.</summary>
     internal static JobResult AddShares(JobResult result, IEnumerable<NamedEstimate> estimates)
     {
-        var rows = estimates.Select(estimate => new NoiseRow(estimate.Name, estimate.Estimate.Error, estimate.Estimate.NoiseShare))
+        var rows = estimates.Select(estimate => new NoiseRow(estimate.Name, estimate.Estimate.StandardError, estimate.Estimate.NoiseShare))
             .ToList();
         return rows.Count == 0 ? result : result.Add(NoiseRow.Table.Write(rows));
     }
@@ -42,12 +42,12 @@ internal readonly record struct NoisyEstimate(double Value, double SamplingVaria
     internal (double Value, double Low, double High) ClampInterval(ValueRange range)
     {
         var value = Math.Clamp(Value, range.Low, range.High);
-        var (low, high) = Interval.Wald(value, Error);
+        var (low, high) = Interval.Wald(value, StandardError);
         return (value, Math.Max(low, range.Low), Math.Min(high, range.High));
     }
 
     /// <summary>The estimate with its Wald interval and its p-value.</summary>
-    internal JobResult.Term Publish(string name) => Significance.Describe(name, Value, Error);
+    internal JobResult.Term Publish(string name) => Significance.Describe(name, Value, StandardError);
 }
 
 internal sealed record NamedEstimate(string Name, NoisyEstimate Estimate)

@@ -93,7 +93,7 @@ internal sealed class NoisyEffects
     private static JobResult.Term PublishRisk(NamedEstimate risk)
     {
         var (value, low, high) = risk.Estimate.ClampInterval(ValueRange.YesOrNo);
-        return new JobResult.Term(risk.Name, value, risk.Estimate.Error, low, high, null);
+        return new JobResult.Term(risk.Name, value, risk.Estimate.StandardError, low, high, null);
     }
 
     // Null if a cell is too small for the delta method.

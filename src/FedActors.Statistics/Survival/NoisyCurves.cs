@@ -176,7 +176,7 @@ internal sealed class NoisyCurves
             var (value, low, high) = smooth.ClampInterval(ValueRange.YesOrNo);
             var atRisk = PublishedCount.Unrounded(Math.Round(cells[(2 * k)..].Sum()));
             var remaining = PublishedCount.Unrounded(Math.Round(cells[(2 * k + 2)..].Sum()));
-            return new SurvivalPoint(_grid.Times[k], value, point.Error, low, high, atRisk, remaining, atRisk);
+            return new SurvivalPoint(_grid.Times[k], value, point.StandardError, low, high, atRisk, remaining, atRisk);
         });
         return [.. points];
     }

@@ -62,7 +62,7 @@ public static class DataIndependentDefaults
     /// </summary>
     public static double GetMaxSquaredNorm(ModelDesign scaled)
     {
-        var requestedTerms = scaled.Matrix.Asked.Terms.ToHashSet();
+        var requestedTerms = scaled.Matrix.RequestedFormula.Terms.ToHashSet();
         var terms = scaled.Matrix.Design.Columns.GroupBy(column => column.Term!)
             .Where(grouping => requestedTerms.Contains(grouping.Key));
         return Math.Max(1, terms.Sum(columns => columns.First().IsIndicator ? 1 : MaxScaledValue * MaxScaledValue * columns.Count()));
@@ -116,7 +116,7 @@ public static class DataIndependentDefaults
             && column is { Minimum: <= 0, Maximum: > 0 and var max }
             ? column with { Minimum = MinPositiveFraction * max }
             : column);
-        var positive = (design with { Columns = [.. columns] }).Matrix.Asked;
+        var positive = (design with { Columns = [.. columns] }).Matrix.RequestedFormula;
         return positive.Variables.First(variable => variable.Name == number.Name).Value.Range;
     }
 }

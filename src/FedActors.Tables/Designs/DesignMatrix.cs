@@ -24,7 +24,7 @@ public sealed class DesignMatrix
     }
 
     /// <summary>The terms that the job requests, without those dropped because of small groups.</summary>
-    public Formula Asked =>
+    public Formula RequestedFormula =>
         field ??= _design.Bind(JobVariables.Declare(_design.Variables, new DataDictionary(_design.Columns)));
 
     /// <summary>The requested terms plus the missing-value indicators. Each offset becomes a final term with the fixed
@@ -38,8 +38,8 @@ public sealed class DesignMatrix
     public bool HasNoTerms => Formula.Variables.Contains(Placeholder);
 
     /// <summary>The numeric variables whose missing values are imputed.</summary>
-    public List<Variable> Filled =>
-        field ??= [.. Asked.Variables.Where(variable => _design.FillsMissing && !variable.HasLevels)];
+    public List<Variable> ImputedVariables =>
+        field ??= [.. RequestedFormula.Variables.Where(variable => _design.FillsMissing && !variable.HasLevels)];
 
     /// <summary>The rows for which the model has a prediction.</summary>
     public Selection Predictable => field ??= RequireDeclaredValues(RequireTerms(new Selection()));
@@ -83,7 +83,7 @@ public sealed class DesignMatrix
     {
         foreach (var category in _design.Categories.Where(category => !category.Small.IsEmpty))
         {
-            if (Asked.Variables.FirstOrDefault(variable => variable.Name == category.Name) is { } categoryVariable)
+            if (RequestedFormula.Variables.FirstOrDefault(variable => variable.Name == category.Name) is { } categoryVariable)
                 selection.LeaveOutLevels(categoryVariable.Value, category.Small);
         }
         foreach (var column in _design.Files)
@@ -118,8 +118,8 @@ public sealed class DesignMatrix
     {
         if (_design.FillsMissing)
             return selection;
-        selection.Require(Asked.Key, Asked.Variables.Select(variable => variable.Value).Concat(Asked.Offsets));
-        foreach (var category in Asked.Variables.Where(variable => variable.Value.Kind == ValueKind.Category))
+        selection.Require(RequestedFormula.Key, RequestedFormula.Variables.Select(variable => variable.Value).Concat(RequestedFormula.Offsets));
+        foreach (var category in RequestedFormula.Variables.Where(variable => variable.Value.Kind == ValueKind.Category))
             selection.Keep($"a value of '{category.Name}' that the model does not know",
                 CreateMissingIndicator(category).ToCondition(isUnknown => isUnknown == 0), warns: true);
         return selection;
@@ -141,14 +141,14 @@ public sealed class DesignMatrix
     private Formula AddTerms()
     {
         var terms = new List<FormulaTerm>();
-        foreach (var term in Asked.Terms)
+        foreach (var term in RequestedFormula.Terms)
         {
             terms.Add(term);
             if (term.Variables is [var input] && HasMissingIndicator(input))
                 terms.Add(new FormulaTerm([new Variable(CreateMissingIndicator(input) with { Name = GetMissingIndicatorName(input) })]));
         }
-        terms.AddRange(Asked.Offsets.Select(offset => new FormulaTerm([new Variable(offset with { Levels = [] })])));
-        var formula = Asked with { Terms = [.. terms], Offsets = [] };
+        terms.AddRange(RequestedFormula.Offsets.Select(offset => new FormulaTerm([new Variable(offset with { Levels = [] })])));
+        var formula = RequestedFormula with { Terms = [.. terms], Offsets = [] };
         return CreateDesign(formula).Columns.IsEmpty ? formula with { Terms = [new([Placeholder])] } : formula;
     }
 }

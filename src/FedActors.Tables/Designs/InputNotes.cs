@@ -17,7 +17,7 @@ public sealed class InputNotes(ModelDesign design, PatientRecords records)
     {
         if (!design.FillsMissing || design.Features.IsEmpty)
             yield break;
-        foreach (var input in Matrix.Asked.Variables.Where(variable => variable.HasLevels))
+        foreach (var input in Matrix.RequestedFormula.Variables.Where(variable => variable.HasLevels))
         {
             var name = input.Value.Column!.Name;
             var substitute = Matrix.HasMissingIndicator(input) ? "missing" : $"'{Matrix.GetReferenceLevelName(input)}'";
@@ -36,7 +36,7 @@ public sealed class InputNotes(ModelDesign design, PatientRecords records)
         .. ColumnChecks.ListNonNumericWarnings(design.Columns, records),
         .. Matrix.Predictable.CountLeftOut(records)
             .Select(reason => $"Rows with {reason.Key}: {reason.Value:#,0}. They get no prediction."),
-        .. Matrix.Filled.SelectMany(DescribeNumber),
+        .. Matrix.ImputedVariables.SelectMany(DescribeNumber),
         .. ListUnknownWords(),
     ];
 

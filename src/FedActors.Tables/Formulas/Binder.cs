@@ -35,7 +35,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
         Expression.Combine(ValueKind.Number, _ => double.PositiveInfinity) with
         {
             Range = new ValueRange(double.PositiveInfinity, double.PositiveInfinity),
-            IsOwn = true,
+            HasInlineComputation = true,
         };
 
     // Maps each comparison operator to its equivalent with swapped operands.
@@ -65,18 +65,18 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
             return cached;
         var expression = syntax.IsCall ? BindCall(syntax) : BindLeaf(syntax);
         var computes = syntax.IsCall && syntax.Token.Text is not ("(" or "I" or "factor" or "as.factor" or "relevel");
-        return _cache[syntax] = expression with { Name = $"{syntax}", IsOwn = expression.IsOwn || computes };
+        return _cache[syntax] = expression with { Name = $"{syntax}", HasInlineComputation = expression.HasInlineComputation || computes };
     }
 
     /// <summary>An expression or a spline.</summary>
     public Variable BindTerm(Syntax syntax)
     {
         if (syntax.IsName && dictionary.Find(syntax.Token.Text) is DerivedColumn { Spline: { } namedSpline } named)
-            return new Variable(named.Value with { Name = $"{syntax}", IsOwn = false }, namedSpline);
+            return new Variable(named.Value with { Name = $"{syntax}", HasInlineComputation = false }, namedSpline);
         if (!syntax.Calls("ns"))
             return new Variable(Bind(syntax));
         var (input, spline) = BindSpline(syntax);
-        return new Variable(input with { Name = $"{syntax}", IsOwn = true }, spline);
+        return new Variable(input with { Name = $"{syntax}", HasInlineComputation = true }, spline);
     }
 
     /// <summary>The value of <c>ifelse</c>.</summary>
@@ -112,7 +112,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
     }
 
     /// <summary>An expression with levels. The levels of a number are the multiples of its step.</summary>
-    public Expression BindCategory(Syntax syntax) => MakeCategory(Bind(syntax), syntax.At);
+    public Expression BindCategory(Syntax syntax) => MakeCategory(Bind(syntax), syntax.Position);
 
     /// <inheritdoc cref="BindCategory"/>
     /// <param name="index">The expression's place in the text.</param>
@@ -122,7 +122,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
             return expression with { Kind = ValueKind.Category, Levels = ["0", "1"], Column = null };
         if (expression.Kind != ValueKind.Number)
             return expression;
-        var values = expression.Outcomes ?? CutPoints.ListValues(expression.Column, MaxLevels)
+        var values = expression.PossibleValues ?? CutPoints.ListValues(expression.Column, MaxLevels)
             ?? throw source.Refuse(index,
             $"'{expression.Name}' is a number, but a category is needed here.",
             "Write I(age >= 80) or cut(age, c(0, 60, 120)). Or declare it with a range of at most "
@@ -198,8 +198,8 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
         return Expression.Combine(ValueKind.Number, _ => constant) with
         {
             Range = new ValueRange(constant, constant),
-            Outcomes = leaf.IsName ? [] : [constant],
-            IsOwn = true,
+            PossibleValues = leaf.IsName ? [] : [constant],
+            HasInlineComputation = true,
         };
     }
 
@@ -251,13 +251,13 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
         Syntax call, int arguments, Func<double[], double> function, bool selectsArgument = false)
     {
         var parts = Array.ConvertAll(RequireArguments(call, arguments), part => BindNumber(part).AsOperand());
-        var steps = parts.Where(part => part.Outcomes is null).Select(part => part.Step).Distinct().ToList();
+        var steps = parts.Where(part => part.PossibleValues is null).Select(part => part.Step).Distinct().ToList();
         return Expression.Combine(ValueKind.Number, function, parts) with
         {
             HasArithmetic = true,
             Range = ValueRange.Follow(function, Array.ConvertAll(parts, part => part.Range)),
             Step = selectsArgument && steps is [var only] ? only : null,
-            Outcomes = ListPossibleValues(function, parts),
+            PossibleValues = ListPossibleValues(function, parts),
         };
     }
 
@@ -265,12 +265,12 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
     // rounded results could give different level names on different platforms.
     private static double[]? ListPossibleValues(Func<double[], double> function, Expression[] parts)
     {
-        if (Array.Exists(parts, part => part.Outcomes is null))
+        if (Array.Exists(parts, part => part.PossibleValues is null))
             return null;
         IEnumerable<double[]> cases = [[]];
         foreach (var part in parts)
             cases = cases.SelectMany(
-                _ => part.Outcomes!.Append(double.NaN), double[] (before, next) => [.. before, next]);
+                _ => part.PossibleValues!.Append(double.NaN), double[] (before, next) => [.. before, next]);
         double[] values = [.. cases.Select(function).Where(value => !double.IsNaN(value)).Distinct().Order()];
         var areExact = Array.TrueForAll(values, value => double.IsFinite(value) && value == (float)value);
         return values.Length <= MaxLevels && areExact ? values : null;
@@ -296,7 +296,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
         if (!int.TryParse(arguments[1].Token.Text, out var column) || column < 1 || column > spline.Columns)
             throw source.Refuse(arguments[1], $"The spline has the columns 1 to {spline.Columns}.");
         var value = Expression.Combine(ValueKind.Number, x => spline.Evaluate(x[0])[column - 1], input);
-        return value with { Size = value.Size + spline.AllKnots.Length };
+        return value with { OperationCount = value.OperationCount + spline.AllKnots.Length };
     }
 
     // Three-valued logic: an operand with the decisive value (0 for and, 1 for or) decides, even if the other is

@@ -15,7 +15,7 @@ internal sealed class CallPattern(string written, string here)
         if (!call.Calls(Written.Token.Text))
             return null;
         var arguments = new Dictionary<string, Syntax>();
-        return Match(Written, call, arguments) ? Fill(Here, arguments, call.At) : null;
+        return Match(Written, call, arguments) ? Fill(Here, arguments, call.Position) : null;
     }
 
     private static Syntax Parse(string text) => Parser.ParseAsWritten(new ExpressionSource(text, Key: "", Example: ""));

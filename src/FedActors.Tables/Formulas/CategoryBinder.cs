@@ -61,16 +61,16 @@ internal sealed class CategoryBinder(Binder binder)
         var category = binder.BindCategory(input.WithoutLabel);
         var first = reference.Token.Text;
         var reordered = Reorder(category, [first, .. category.Levels.Remove(first)], reference);
-        return category.Guessed == GuessedLevels.None
+        return category.LevelsWithInferredOrder == GuessedLevels.None
             ? reordered
-            : reordered with { Guessed = GuessedLevels.AllButFirst };
+            : reordered with { LevelsWithInferredOrder = GuessedLevels.AllButFirst };
     }
 
     /// <summary>As in R, the levels are in alphabetical order.</summary>
     public Expression BindTexts(Syntax choice)
     {
         ImmutableArray<string> levels = [.. ListTexts(choice).Distinct().Order(StringComparer.OrdinalIgnoreCase)];
-        return BindTexts(choice, levels) with { Guessed = GuessedLevels.All };
+        return BindTexts(choice, levels) with { LevelsWithInferredOrder = GuessedLevels.All };
     }
 
     private Expression Reorder(Expression category, ImmutableArray<string> levels, Syntax list)
@@ -86,9 +86,9 @@ internal sealed class CategoryBinder(Binder binder)
         return ordered with
         {
             Levels = levels,
-            Origin = category.Origin,
+            SourceColumn = category.SourceColumn,
             HasArithmetic = true,
-            IsOwn = ordered.IsOwn || dropsLevel,
+            HasInlineComputation = ordered.HasInlineComputation || dropsLevel,
         };
     }
 

@@ -26,7 +26,7 @@ internal sealed record DerivedColumn(NamedExpression Definition, Expression Valu
             return column with { Values = value.Levels, Labels = ListLabels(value) };
         if (value.Kind != ValueKind.Number)
             return column;
-        var isWhole = value.Outcomes is { } outcomes && Array.TrueForAll(outcomes, double.IsInteger);
+        var isWhole = value.PossibleValues is { } outcomes && Array.TrueForAll(outcomes, double.IsInteger);
         column = column with { Unit = definition.Unit, Step = definition.Step ?? (isWhole ? 1 : value.Step) };
         return value.Range.Width > 0
             ? column with { Minimum = Widen(value.Range.Low, -1), Maximum = Widen(value.Range.High, 1) }
@@ -45,7 +45,7 @@ internal sealed record DerivedColumn(NamedExpression Definition, Expression Valu
     }
 
     private static ImmutableArray<string> ListLabels(Expression category) =>
-        category.Origin is { Labels.IsEmpty: false } origin
+        category.SourceColumn is { Labels.IsEmpty: false } origin
             ? [.. category.Levels.Select(level => origin.Labels[origin.Values.IndexOf(level)])]
             : [];
 

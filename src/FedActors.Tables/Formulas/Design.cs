@@ -112,7 +112,7 @@ public sealed class Design
     public static string FormatMembershipCondition(Variable variable, IEnumerable<int> levels)
     {
         var value = variable.Value;
-        var isText = value.Column is not null || value.HasArithmetic || value.IsOwn;
+        var isText = value.Column is not null || value.HasArithmetic || value.HasInlineComputation;
         var names = levels.Select(level => value.Levels[level])
             .Select(member => isText ? Syntax.QuoteText(member) : member);
         var column = isText ? value.Name : Syntax.QuoteName(value.Columns[0]);

@@ -35,7 +35,7 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> CreateR
     public string Name { get; init; } = "";
 
     /// <summary>Why a row without a value is left out; null to name the expression.</summary>
-    public string? Reason { get; init; }
+    public string? ExclusionReason { get; init; }
 
     /// <summary>The names of the values of a category or a condition; else empty.</summary>
     public ImmutableArray<string> Levels { get; init; } = [];
@@ -51,7 +51,7 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> CreateR
 
     /// <summary>The levels whose order was inferred, not declared. <see cref="LevelOrder"/> restricts their
     /// use.</summary>
-    public GuessedLevels Guessed { get; init; }
+    public GuessedLevels LevelsWithInferredOrder { get; init; }
 
     /// <summary>The columns that it reads, as the dictionary spells them.</summary>
     public ImmutableArray<string> Columns { get; init; } = [];
@@ -60,7 +60,7 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> CreateR
     public DeclaredColumn? Column { get; init; }
 
     /// <summary>The column that supplies the levels and their labels, even if the expression reorders them.</summary>
-    public DeclaredColumn? Origin
+    public DeclaredColumn? SourceColumn
     {
         get => Column ?? field;
         init;
@@ -72,10 +72,10 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> CreateR
 
     /// <summary>Whether the expression's text itself contains a constant, a comparison or arithmetic. False for a
     /// reference to a named variable, whatever the definition of that variable contains.</summary>
-    public bool IsOwn { get; init; }
+    public bool HasInlineComputation { get; init; }
 
     /// <summary>The number of operations needed to evaluate one row, including those of referenced variables.</summary>
-    public long Size { get; init; } = 1;
+    public long OperationCount { get; init; } = 1;
 
     /// <summary>The declared step (resolution) of the columns, if the expression only selects among columns and
     /// constants, as pmin and ifelse do. Otherwise null.</summary>
@@ -83,7 +83,7 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> CreateR
 
     /// <summary>All possible values in ascending order, if the expression depends only on conditions and constants.
     /// Otherwise null.</summary>
-    public double[]? Outcomes
+    public double[]? PossibleValues
     {
         get => IsYesOrNo ? [0, 1] : field;
         init;
@@ -114,10 +114,10 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> CreateR
             _ => new Expression(ValueKind.Number, table => ValueReader.ReadNumbers(Find(table))),
         };
         expression = declared is DerivedColumn { Value: var value }
-            ? value with { Kind = expression.Kind, IsOwn = false, HasArithmetic = true }
+            ? value with { Kind = expression.Kind, HasInlineComputation = false, HasArithmetic = true }
             : expression with { Columns = [declared.Name] };
         if (declared.IsOrderGuessed)
-            expression = expression with { Guessed = GuessedLevels.All };
+            expression = expression with { LevelsWithInferredOrder = GuessedLevels.All };
         return expression with
         {
             Name = Syntax.QuoteName(declared.Name),
@@ -139,8 +139,8 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> CreateR
             Levels = kind == ValueKind.Condition ? ["FALSE", "TRUE"] : [],
             Columns = [.. parts.SelectMany(part => part.Columns).Distinct()],
             HasArithmetic = parts.Any(part => part.HasArithmetic),
-            IsOwn = parts.Any(part => part.IsOwn),
-            Size = 1 + parts.Sum(part => part.Size),
+            HasInlineComputation = parts.Any(part => part.HasInlineComputation),
+            OperationCount = 1 + parts.Sum(part => part.OperationCount),
         };
 
         ValueReader CreateCombinedReader(Table table) =>

@@ -15,5 +15,5 @@ public sealed record ExpressionSource(string Text, string Key, string Example)
         UntrustedText.Safe(fix ?? Example)));
 
     /// <inheritdoc cref="Refuse(int, string, string?)"/>
-    public FaultException Refuse(Syntax at, string what, string? fix = null) => Refuse(at.At, what, fix);
+    public FaultException Refuse(Syntax at, string what, string? fix = null) => Refuse(at.Position, what, fix);
 }

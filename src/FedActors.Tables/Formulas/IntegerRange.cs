@@ -28,7 +28,7 @@ public sealed record IntegerRange(long From, long To)
             return [item];
         return Enumerable.Range(0, (int)(range.Highest - range.Lowest) + 1)
             .Select(k => range.From + k * Math.Sign(range.To - range.From))
-            .Select(number => WriteConstant(number, item.At));
+            .Select(number => WriteConstant(number, item.Position));
     }
 
     private static int? ReadEnd(Syntax end) =>

@@ -46,7 +46,7 @@ public sealed class Labels(DataDictionary dictionary)
     public string GetLevelLabel(Expression value, int level)
     {
         ParsingBudget.Check();
-        var declared = value.Columns is [var only] && !value.HasArithmetic ? dictionary.Find(only) : value.Origin;
+        var declared = value.Columns is [var only] && !value.HasArithmetic ? dictionary.Find(only) : value.SourceColumn;
         var isYesOrNo = value.IsYesOrNo || value.Levels is ["0", "1"] && IsBoolean(value.Name);
         if (isYesOrNo)
             return level == 1 ? "yes" : "no";

@@ -30,14 +30,14 @@ public static class LevelOrder
     internal static bool HasRanks(Expression category)
     {
         double[] codes = [.. category.Levels.Select(Column.ParseNumber)];
-        return category.Guessed == GuessedLevels.None || codes.Zip(codes.Skip(1)).All(two => two.First < two.Second);
+        return category.LevelsWithInferredOrder == GuessedLevels.None || codes.Zip(codes.Skip(1)).All(two => two.First < two.Second);
     }
 
     /// <summary>Checks the status of a survival time, whose first level means censored.</summary>
     /// <exception cref="Protocol.Faults.FaultException">FA-1070: only sorting has made it the first.</exception>
     internal static void RequireCensored(ExpressionSource source, Syntax at, Expression status)
     {
-        if (status.Guessed != GuessedLevels.All || HasRanks(status) && status.Levels[0] == "0")
+        if (status.LevelsWithInferredOrder != GuessedLevels.All || HasRanks(status) && status.Levels[0] == "0")
             return;
         throw source.Refuse(at, $"Nothing says which value of '{status.Name}' means censored. {DescribeGuess(status)}",
             $"For one event, write {status.Name} == \"VALUE\". For competing causes, make the censored value the "

@@ -23,7 +23,7 @@ public sealed partial record Syntax(Token Token)
     public int Height { get; private init; } = 1;
 
     /// <summary>The zero-based position of the first character in the source text.</summary>
-    public int At => IsCall && Arguments is [var first, ..] ? Math.Min(Token.At, first.At) : Token.At;
+    public int Position => IsCall && Arguments is [var first, ..] ? Math.Min(Token.At, first.Position) : Token.At;
 
     public bool IsName => !IsCall && Token.Kind == TokenKind.Name;
 
@@ -60,7 +60,7 @@ public sealed partial record Syntax(Token Token)
     internal Syntax? FindArgument(string label) => Arguments.FirstOrDefault(syntax => syntax.Label == label)?.WithoutLabel;
 
     /// <summary>The same in brackets, if it needs them to be an operand.</summary>
-    internal Syntax Parenthesize() => IsOperator ? Call(new Token(TokenKind.Symbol, "(", At), this) : this;
+    internal Syntax Parenthesize() => IsOperator ? Call(new Token(TokenKind.Symbol, "(", Position), this) : this;
 
     /// <summary>The text as R's <c>deparse</c> writes it. R names coefficients in this way.</summary>
     public override string ToString() => Format(KeepAll);

@@ -156,7 +156,7 @@ internal sealed class TermReader(Binder binder, Syntax response)
             return existingIndex;
         if (name.Equals($"{response}", StringComparison.OrdinalIgnoreCase))
             throw binder.Source.Refuse(syntax, $"'{name}' is the outcome, so it cannot be a term.", "Remove the term.");
-        var variable = binder.BindTerm(syntax) with { At = syntax.At };
+        var variable = binder.BindTerm(syntax) with { At = syntax.Position };
         if (variable.Value.Columns.IsEmpty)
             throw binder.Source.Refuse(syntax, $"The term '{name}' reads no column.");
         _variables.Add(variable);

@@ -232,7 +232,7 @@ public sealed class CohortCountStage : IAnalysis
         }
         foreach (var rule in counts.Losses.Where(loss => loss.Rule.Warns && loss.Patients > 0).Select(ruleLoss => ruleLoss.Rule))
             Warn(rule.Keeps, $"Some patients are left out, because {rule.Reason}. {rule.Advice}".TrimEnd());
-        foreach (var (value, _) in Selection.Needed.Zip(counts.Uncomputable).Where(item => item.Second > 0))
+        foreach (var (value, _) in Selection.Required.Zip(counts.Uncomputable).Where(item => item.Second > 0))
             Warn(value, $"'{Shorten(value.Name)}' has no value for some patients who have all its columns, as with "
                 + "the logarithm of 0, or a category that a model does not know. These rows are left out.");
         return result;

@@ -79,18 +79,18 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     /// <summary>For each rule for values: the patients who break it.</summary>
     public double[] Violations => numbers[ViolationsAt..CellsAt];
 
-    /// <inheritdoc cref="Selection.Further"/>
+    /// <inheritdoc cref="Selection.AdditionalCounts"/>
     public double[] AdditionalCounts => numbers[FurtherAt..HoldersAt];
 
     private int UncomputableAt => LossesAt + CountsOfRule * selection.RowRules.Count;
 
-    private int ViolationsAt => UncomputableAt + selection.Needed.Count;
+    private int ViolationsAt => UncomputableAt + selection.Required.Count;
 
     private int CellsAt => ViolationsAt + selection.ValueRules.Count;
 
     private int FurtherAt => CellsAt + selection.Cells;
 
-    private int HoldersAt => FurtherAt + selection.Further.Length;
+    private int HoldersAt => FurtherAt + selection.AdditionalCounts.Length;
 
     private int WatchedAt => HoldersAt + selection.Partial.Count;
 
@@ -117,10 +117,10 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
             selection.Keep(heldOut).Count, 1, Math.Min(1, used.Count), isExcluded ? 1 : 0,
             selection.Keep(patients.Validation).Count,
             .. CountLosses(selection, candidates, [heldOut, patients.Validation], isRemoved: used.Count == 0),
-            .. selection.Needed.Select(value => CountUncomputable(candidates, value)),
+            .. selection.Required.Select(value => CountUncomputable(candidates, value)),
             .. selection.ValueRules.Select(rule => rule.IsViolated.Filter(used).Count),
             .. CountGroupings(selection, used),
-            .. selection.Further.Count(used),
+            .. selection.AdditionalCounts.Count(used),
             .. selection.Partial.Select(value => Array.TrueForAll(value.Evaluate(used), double.IsNaN) ? 0 : 1),
             .. watched.SelectMany(counts => counts),
         ];

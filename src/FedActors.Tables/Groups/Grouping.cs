@@ -63,7 +63,7 @@ public sealed record Grouping(string Key, params Variable[] Variables)
     }
 
     private static ValueRange? FindOnlyValues(Expression number) =>
-        (number.Outcomes ?? CutPoints.ListValues(number.Column, max: 1)) is [var low, var high]
+        (number.PossibleValues ?? CutPoints.ListValues(number.Column, max: 1)) is [var low, var high]
             ? new ValueRange(low, high)
             : null;
 

@@ -46,7 +46,7 @@ public sealed class Selection
     private RowRule? _hospitalRule;
     private int _minPatientsPerHospital;
 
-    public IReadOnlyList<Expression> Needed => _needed;
+    public IReadOnlyList<Expression> Required => _needed;
 
     /// <summary>In order. The first rule that a row breaks is its reason.</summary>
     public IReadOnlyList<RowRule> RowRules => _rowRules;
@@ -78,7 +78,7 @@ public sealed class Selection
     public Variable? Causes { get; set; }
 
     /// <summary>What the analysis counts beside the groups.</summary>
-    public ExtraCounts Further { get; set; } = new(0, _ => []);
+    public ExtraCounts AdditionalCounts { get; set; } = new(0, _ => []);
 
     /// <summary>The values that a used row may lack, although some sum holds only the rows that have them. The first
     /// sum counts the hospitals that have each one, because such a sum needs as many hospitals as any other.</summary>
@@ -99,7 +99,7 @@ public sealed class Selection
     public ImmutableArray<string> Columns => [.. _accessed.SelectMany(value => value.Columns).Distinct()];
 
     /// <summary>The <see cref="RowRule.Reason"/> for the rows that lack a needed value.</summary>
-    public static string DescribeMissing(Expression value) => value.Reason ?? $"no value in '{value.Name}'";
+    public static string DescribeMissing(Expression value) => value.ExclusionReason ?? $"no value in '{value.Name}'";
 
     /// <param name="key">The key of the job that reads these values.</param>
     public void Require(string key, params IEnumerable<Expression> values)

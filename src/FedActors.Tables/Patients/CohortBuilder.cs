@@ -57,13 +57,13 @@ internal sealed class CohortBuilder(
                 "The query has no column 'hospital', which says whose patient each row is.", where,
                 "Name the hospital of each row: SELECT *, ward AS hospital. To try a table without hospitals, "
                 + "deal the rows to three: SELECT *, 'h' || (row_number() OVER () % 3 + 1) AS hospital."));
-        if (!column.Words.All(HospitalId.IsValid))
+        if (!column.DistinctValues.All(HospitalId.IsValid))
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"A name in the column hospital has a line break, a tab, or more than {HospitalId.Longest} characters.",
                 where,
                 "Check that the column holds the names of hospitals. Correct the name in the file or the query."));
         _notes.CheckHospitals(column);
-        return [.. column.Words.Select(word => new HospitalId(word))];
+        return [.. column.DistinctValues.Select(word => new HospitalId(word))];
     }
 
     private void CheckNumbers()
@@ -74,7 +74,7 @@ internal sealed class CohortBuilder(
 
         Fault? FindFault(Column column)
         {
-            if (PatientRoles.IsRole(column.Name) || column.HoldsWords
+            if (PatientRoles.IsRole(column.Name) || column.IsCategorical
                 || column.GetRange(table.Rows) is ( >= -MaxMagnitude, <= MaxMagnitude))
                 return null;
             for (var row = 0; row < table.Rows; row++)
@@ -96,7 +96,7 @@ internal sealed class CohortBuilder(
         _patientOf = new int[table.Rows];
         for (var row = 0; row < _patientOf.Length; row++)
             _patientOf[row] = _roles.PatientColumn?.Code(row) ?? row;
-        _patientCount = _roles.PatientColumn?.Words.Length ?? table.Rows;
+        _patientCount = _roles.PatientColumn?.DistinctValues.Length ?? table.Rows;
         if (_roles.PatientColumn is null || _patientCount < table.Rows)
             _rowKeys = RowHashes.OfRows(table);
     }
@@ -124,7 +124,7 @@ internal sealed class CohortBuilder(
             return _ => false;
         if (_roles.HeldOutColumn is { } column)
             return row => column.Number(row) == 1;
-        var isHeldOut = _roles.PatientColumn is { } ids ? holdout.HoldsOut(ids.Words) : holdout.HoldsOut(_rowKeys!);
+        var isHeldOut = _roles.PatientColumn is { } ids ? holdout.HoldsOut(ids.DistinctValues) : holdout.HoldsOut(_rowKeys!);
         return row => isHeldOut[_patientOf[row]];
     }
 
@@ -191,7 +191,7 @@ internal sealed class CohortBuilder(
     private ulong[] HashPatients()
     {
         var patientHashes = _roles.PatientColumn is { } ids
-            ? holdout.HashPatients(ids.Words)
+            ? holdout.HashPatients(ids.DistinctValues)
             : holdout.HashPatients(_rowKeys!);
         return Array.ConvertAll(_patientOf, patient => patientHashes[patient]);
     }
@@ -203,13 +203,13 @@ internal sealed class CohortBuilder(
     {
         if (_roles.PatientColumn is not { } ids)
             return Array.ConvertAll(orderKeys!, key => unchecked((byte)key));
-        var keys = RowHashes.OfWords(ids.Words);
+        var keys = RowHashes.OfWords(ids.DistinctValues);
         return Array.ConvertAll(_patientOf, patient => unchecked((byte)keys[patient]));
     }
 
     private double[] PlaceRows()
     {
-        var places = _roles.PatientColumn is { } ids ? holdout.Place(ids.Words) : holdout.Place(_rowKeys!);
+        var places = _roles.PatientColumn is { } ids ? holdout.Place(ids.DistinctValues) : holdout.Place(_rowKeys!);
         return Array.ConvertAll(_patientOf, patient => places[patient]);
     }
 }

@@ -27,12 +27,12 @@ internal sealed class CohortNotes(Table table)
 
     public void CheckHospitals(Column column)
     {
-        if (ColumnChecks.GetCaseAdvice(column.Name, column.Words) is { } advice)
+        if (ColumnChecks.GetCaseAdvice(column.Name, column.DistinctValues) is { } advice)
             _notes.Add($"Hospitals: {advice}");
-        else if (column.Words.GroupBy(word => string.Concat(word.Where(letter => !char.IsWhiteSpace(letter))))
+        else if (column.DistinctValues.GroupBy(word => string.Concat(word.Where(letter => !char.IsWhiteSpace(letter))))
             .FirstOrDefault(same => same.Count() > 1)?.ToList() is [var one, var other, ..])
             _notes.Add($"Hospitals: '{one}' and '{other}' differ only in spaces, but count as two hospitals.");
-        if (column.Words.FirstOrDefault(word => word.Length > 1 && ColumnChecks.IsMissingMark(word)) is { } mark)
+        if (column.DistinctValues.FirstOrDefault(word => word.Length > 1 && ColumnChecks.IsMissingMark(word)) is { } mark)
             _notes.Add($"Hospitals: '{mark}' counts as a hospital. If it means unknown, leave these rows out.");
     }
 
@@ -91,7 +91,7 @@ internal sealed class CohortNotes(Table table)
     public void CheckIdSpellings(Column? ids)
     {
         // With very many ids, this check would take too long.
-        if (ids is not { Words: { Length: <= MaxSpellings } words })
+        if (ids is not { DistinctValues: { Length: <= MaxSpellings } words })
             return;
         var people = words.Select(id => id.TrimStart('0')).Distinct(StringComparer.OrdinalIgnoreCase).Count();
         var nearDuplicates = words.Length - people;

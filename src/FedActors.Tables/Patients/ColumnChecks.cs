@@ -99,7 +99,7 @@ public static partial class ColumnChecks
         if (column.IsText || texts is [])
             return null;
         // 191.500 has become 191.5.
-        var hasThreeDigits = column.HadPoints;
+        var hasThreeDigits = column.HadDecimalPoints;
         var hasValues = false;
         for (var row = 0; row < table.Rows; row++)
         {
@@ -113,7 +113,7 @@ public static partial class ColumnChecks
         }
         // Most columns end above, so that the words of all other columns are rarely read.
         return hasThreeDigits && hasValues && texts.Exists(other =>
-            other.Words.Any(word => word.Contains(',', StringComparison.Ordinal)) && !other.HoldsWords)
+            other.DistinctValues.Any(word => word.Contains(',', StringComparison.Ordinal)) && !other.IsCategorical)
             ? "Other columns have decimal commas, so points in this column probably separate thousands. Then write: "
                 + "read_csv('FILE', thousands = '.', decimal_separator = ',')."
             : null;
@@ -129,10 +129,10 @@ public static partial class ColumnChecks
 
     /// <summary>Whether a column holds dates, also as text among years or other words.</summary>
     public static bool LooksLikeDates(Column column) => column.HoldsDates
-        || 2 * column.Words.Take(SampleSize).Count(DatePattern().IsMatch) > Math.Min(SampleSize, column.Words.Length);
+        || 2 * column.DistinctValues.Take(SampleSize).Count(DatePattern().IsMatch) > Math.Min(SampleSize, column.DistinctValues.Length);
 
     /// <summary>For a column that <see cref="LooksLikeDates"/>: "time" for values such as 2:15, else "date".</summary>
-    public static string GetDateKind(Column column) => column.Words is [[_, _, ':', ..], ..] ? "time" : "date";
+    public static string GetDateKind(Column column) => column.DistinctValues is [[_, _, ':', ..], ..] ? "time" : "date";
 
     /// <summary>What to do about a column of dates or times.</summary>
     public static string GetDateAdvice(Column column)
@@ -203,7 +203,7 @@ public static partial class ColumnChecks
             return null;
         if (HoldsNames(column))
             return PersonNamesWarning;
-        if (!column.HoldsWords && LooksLikePatientId(column, rows) || FindPatientIdWarning(column, rowsByHospital) is not null)
+        if (!column.IsCategorical && LooksLikePatientId(column, rows) || FindPatientIdWarning(column, rowsByHospital) is not null)
             return PatientIdWarning;
         var labels = target.Column.Length + target.Event.Length > 0
             ? table.Find(target.Column.Length > 0 ? target.Column : target.Event)
@@ -216,7 +216,7 @@ public static partial class ColumnChecks
         var numbers = target.Kind is null or OutcomeKind.Real ? labels : null;
         if (target.Time.Length > 0)
             numbers = table.Find(target.Time);
-        if (numbers is not { HoldsWords: false } || column.HoldsWords)
+        if (numbers is not { IsCategorical: false } || column.IsCategorical)
             return null;
         var pairs = SamplePairs(column, numbers, rows);
         if (IsLinearFunction(pairs))
@@ -228,7 +228,7 @@ public static partial class ColumnChecks
 
     private static string? FindLabelLeakage(Column column, TargetPlan target, Column? labels, int[] rows)
     {
-        var hasClasses = target.Kind == OutcomeKind.Class || target.Kind is null && labels is { HoldsWords: true };
+        var hasClasses = target.Kind == OutcomeKind.Class || target.Kind is null && labels is { IsCategorical: true };
         if (labels is null || !hasClasses && (labels.IsText || target.Kind == OutcomeKind.Real))
             return null;
         // The label of each row that has one, as a number.
@@ -236,7 +236,7 @@ public static partial class ColumnChecks
             .Select(row => (Row: row, Label: labels.IsText ? labels.Code(row) : labels.Number(row)))
             .Where(item => hasClasses ? !labels.IsMissing(item.Row) : item.Label is 0 or 1);
         var predictsTarget = !hasClasses && MissingnessPredictsTarget(column, labels, rows)
-            || (column.HoldsWords ? LevelsPredictTarget(column, labelled, rows.Length) : ThresholdsSeparateLabels(column, labelled));
+            || (column.IsCategorical ? LevelsPredictTarget(column, labelled, rows.Length) : ThresholdsSeparateLabels(column, labelled));
         return predictsTarget
             ? $"alone tells '{labels.Name}' without an error, so it probably repeats the target"
             : null;
@@ -253,7 +253,7 @@ public static partial class ColumnChecks
         var equal = 0;
         var unequal = 0;
         var positive = 0;
-        var hasWords = column.HoldsWords;
+        var hasWords = column.IsCategorical;
         foreach (var row in rows.Where(row => !column.IsMissing(row) && labels.Number(row) is 0 or 1))
         {
             var value = hasWords ? column.Code(row) : column.Number(row);
@@ -276,7 +276,7 @@ public static partial class ColumnChecks
     /// <param name="rowsByHospital">For each hospital, one row of each patient.</param>
     public static string? FindPatientIdWarning(Column column, params IReadOnlyList<int[]> rowsByHospital)
     {
-        if (column.HoldsWords)
+        if (column.IsCategorical)
             return null;
         var largeHospitals = rowsByHospital.Where(rows => rows.Length >= MinRecords).ToList();
         var isId = largeHospitals.Count > 0 && largeHospitals.TrueForAll(rows => LooksLikePatientId(column, rows));
@@ -285,7 +285,7 @@ public static partial class ColumnChecks
 
     // A column 'name' with a few words holds something else, such as the names of drugs.
     private static bool HoldsNames(Column column) =>
-        column.HoldsWords && column.Words.Length > MinRecords / 2 && PersonNamePattern().IsMatch(column.Name);
+        column.IsCategorical && column.DistinctValues.Length > MinRecords / 2 && PersonNamePattern().IsMatch(column.Name);
 
     /// <summary>Returns a warning for each of a hospital's columns that is empty, constant, or an identifier.</summary>
     public static IEnumerable<string> ListUselessColumnWarnings(PatientRecords records)
@@ -301,8 +301,8 @@ public static partial class ColumnChecks
                 0 => "has no value",
                 1 => "has the same value for all patients",
                 _ when HoldsNames(column) => PersonNamesWarning,
-                _ when column.HoldsWords && !column.HoldsDates
-                    && column.Words.Length > Math.Max(MinRecords / 2, records.Count / 2) =>
+                _ when column.IsCategorical && !column.HoldsDates
+                    && column.DistinctValues.Length > Math.Max(MinRecords / 2, records.Count / 2) =>
                     "has another word for most patients, so it looks like a name or an id",
                 _ => FindPatientIdWarning(column, firstRows),
             };
@@ -337,7 +337,7 @@ public static partial class ColumnChecks
             if (words > 0)
                 yield return $"Words in '{input.Name}': {words:#,0}. "
                     + "The job needs numbers, so they count as missing."
-                    + (!column.Words.Any(word => word is ['<' or '>', ..]) ? ""
+                    + (!column.DistinctValues.Any(word => word is ['<' or '>', ..]) ? ""
                         : " Some begin with < or >. To take the limit as the value, write: " + Sql.Replacing(
                             column.Name, $"TRY_CAST({limit} AS DOUBLE)") + ".");
         }

@@ -88,18 +88,18 @@ public static partial class HospitalChecks
     {
         if (!column.IsText)
             return FindInconsistentNumericCoding(column, hospitals);
-        if (column.Words.Length < 2)
+        if (column.DistinctValues.Length < 2)
             return null;
         var codes = hospitals.Where(item => item.Rows.Length >= MinRows)
             .Select(item => (item.Hospital, Codes: item.Rows.Select(column.Code).Where(code => code >= 0).ToHashSet()))
             .Where(item => item.Codes.Count > 0).ToList();
-        var numericHospitals = codes.FindAll(item => item.Codes.All(code => !double.IsNaN(column.NumbersOfWords[code])));
+        var numericHospitals = codes.FindAll(item => item.Codes.All(code => !double.IsNaN(column.ParsedValues[code])));
         // A spreadsheet program turns 7.4 into 07. Apr, but leaves 45.2 alone.
         var textHospitals = codes.FindAll(item => IsMostlyText(item.Codes));
         if (numericHospitals.Count > 0 && textHospitals.Count > 0)
             return $"'{column.Name}' has numbers at {FormatNames(numericHospitals)}, "
                 + $"and words at {FormatNames(textHospitals)}. {FormatRecodingAdvice(column)}";
-        if (column.Words.Length > MaxLevels)
+        if (column.DistinctValues.Length > MaxLevels)
             return null;
 
         var disjointHospitals = codes.FindAll(item =>
@@ -115,13 +115,13 @@ public static partial class HospitalChecks
 
         bool IsMostlyText(HashSet<int> localCodes)
         {
-            var nonNumeric = localCodes.Count(code => double.IsNaN(column.NumbersOfWords[code]));
+            var nonNumeric = localCodes.Count(code => double.IsNaN(column.ParsedValues[code]));
             return nonNumeric == localCodes.Count || nonNumeric > MaxLevels;
         }
 
         bool HasUniqueValue(HashSet<int> localCodes) => localCodes.Any(code => CountHospitalsWith(code) == 1);
 
-        bool LacksCommonValue(HashSet<int> localCodes) => Enumerable.Range(0, column.Words.Length)
+        bool LacksCommonValue(HashSet<int> localCodes) => Enumerable.Range(0, column.DistinctValues.Length)
             .Any(code => !localCodes.Contains(code) && CountHospitalsWith(code) == codes.Count - 1);
 
         int CountHospitalsWith(int code) => codes.Count(item => item.Codes.Contains(code));

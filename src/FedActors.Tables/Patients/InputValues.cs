@@ -18,7 +18,7 @@ public static class InputValues
         if (column.IsText)
         {
             var indexByString = IndexValues(values);
-            double[] levels = [.. column.Words.Select(word => indexByString.GetValueOrDefault(word, NoLevel))];
+            double[] levels = [.. column.DistinctValues.Select(word => indexByString.GetValueOrDefault(word, NoLevel))];
             return ValueReader.ReadWords(column, levels);
         }
         var indexByNumber = IndexValues(values.Select(Column.ParseNumber));

@@ -29,7 +29,7 @@ public static partial class NumberChecks
     /// null. A large table is sampled.</summary>
     public static string? FindWarning(Column column, int rows)
     {
-        if (PatientRoles.IsRole(column.Name) || column.HoldsWords)
+        if (PatientRoles.IsRole(column.Name) || column.IsCategorical)
             return null;
         var name = Sql.Name(column.Name);
         var values = column.GetSortedSample(rows);

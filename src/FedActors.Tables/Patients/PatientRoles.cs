@@ -44,12 +44,12 @@ public sealed partial class PatientRoles
                     "The column held_out must be true or false in every row.", where,
                     "Write a condition, for example year >= 2020 AS held_out, or leave the column out."));
         }
-        if (PatientColumn?.Words.Take(Glance).Any(Rounded().IsMatch) == true)
+        if (PatientColumn?.DistinctValues.Take(Glance).Any(Rounded().IsMatch) == true)
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 "The column patient has numbers such as 4.5E+15. "
                 + "A spreadsheet has rounded them, so several people can have the same one.",
                 where, "Export the patients again, with this column as text."));
-        if (PatientColumn?.Words.FirstOrDefault(id => id.Length <= 4 && ColumnChecks.IsMissingMark(id)) is { } mark)
+        if (PatientColumn?.DistinctValues.FirstOrDefault(id => id.Length <= 4 && ColumnChecks.IsMissingMark(id)) is { } mark)
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"The column patient has the value '{mark}'. All records with it would count as one person.", where,
                 $"Fill in the patients, or leave the rows out: WHERE patient <> {Sql.Text(mark)}."));

@@ -49,7 +49,7 @@ internal static class RowHashes
     {
         var columns = table.Columns.Where(column => !PatientRoles.IsRole(column.Name))
             .OrderBy(column => column.Name, StringComparer.Ordinal)
-            .Select(column => (Column: column, Words: OfWords(column.Words))).ToArray();
+            .Select(column => (Column: column, Words: OfWords(column.DistinctValues))).ToArray();
         var keys = new UInt128[table.Rows];
         Parallel.For(0, keys.Length, () => (Hash: NewHash(), Values: new long[columns.Length]), (row, _, own) =>
         {

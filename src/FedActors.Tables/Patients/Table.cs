@@ -108,19 +108,19 @@ public sealed partial class Column
 
     /// <param name="blocks">One number for each row, and then anything; NaN if it is missing. Each block but the last
     /// has <see cref="RowsInBlock"/> rows. Owned by the column from now on.</param>
-    public Column(double[][] blocks, string name) => (Name, _numbers, Words) = (name, blocks, []);
+    public Column(double[][] blocks, string name) => (Name, _numbers, DistinctValues) = (name, blocks, []);
 
     /// <param name="codes">The index of each row's word; -1 if it is missing. Owned by the column from now on.</param>
     /// <param name="words">All different words.</param>
     public Column(string name, int[] codes, ImmutableArray<string> words) =>
-        (Name, _codes, Words) = (name, codes, words);
+        (Name, _codes, DistinctValues) = (name, codes, words);
 
     public static int RowsInBlock => 1 << BlockBits;
 
     public string Name { get; }
 
     /// <summary>Whether the database read numbers with a point, even if they are whole.</summary>
-    public bool HadPoints { get; init; }
+    public bool HadDecimalPoints { get; init; }
 
     /// <summary>The first rows whose word had spaces around it. The database may take such a word for
     /// text.</summary>
@@ -141,7 +141,7 @@ public sealed partial class Column
     public ColumnType? Declared { get; init; }
 
     /// <summary>Whether the database returned true and false. It also reads yes, no, T and F in this way.</summary>
-    public bool HadTruthValues { get; init; }
+    public bool HadBooleans { get; init; }
 
     /// <summary>Whether the database returned text.</summary>
     public bool IsText => _numbers is null;
@@ -150,7 +150,7 @@ public sealed partial class Column
     /// many distinct values are numbers, or if the database chose text only because of spaces or missing-value markers.
     /// Text that consists entirely of plain numbers is categorical, because the query must have cast it on
     /// purpose.</summary>
-    public bool HoldsWords
+    public bool IsCategorical
     {
         get
         {
@@ -158,41 +158,41 @@ public sealed partial class Column
                 return false;
             if (Declared is not null)
                 return true;
-            var nonNumericCount = Words.Where((word, k) => double.IsNaN(NumbersOfWords[k]) && !HasAmbiguousComma(word))
+            var nonNumericCount = DistinctValues.Where((word, k) => double.IsNaN(ParsedValues[k]) && !HasAmbiguousComma(word))
                 .Count();
-            if (_isGuessedText && (nonNumericCount > 0 || PaddedRows.Count > 0) && nonNumericCount < Words.Length
+            if (_isGuessedText && (nonNumericCount > 0 || PaddedRows.Count > 0) && nonNumericCount < DistinctValues.Length
                 && HasOnlyNumbersOrMissing)
                 return false;
             return nonNumericCount > 0
-                ? nonNumericCount > Words.Length / 10 || Words.Length <= MaxCodeLevels
-                : !Words.Any(word => word.Contains(',', StringComparison.Ordinal) || HasOtherThousands(word));
+                ? nonNumericCount > DistinctValues.Length / 10 || DistinctValues.Length <= MaxCodeLevels
+                : !DistinctValues.Any(word => word.Contains(',', StringComparison.Ordinal) || HasOtherThousands(word));
         }
     }
 
     // Beside a short scale, a dash can mean no. Zeros at the front, or a few large numbers, suggest codes.
-    private bool HasOnlyNumbersOrMissing => Words.Zip(NumbersOfWords).All(item => double.IsNaN(item.Second)
+    private bool HasOnlyNumbersOrMissing => DistinctValues.Zip(ParsedValues).All(item => double.IsNaN(item.Second)
         ? ColumnChecks.IsMissingMark(item.First)
-            || ColumnChecks.IsMissingAmongNumbers(item.First) && Words.Length > ShortScale
-        : !HasLeadingZero(item.First) && (Words.Length > MaxCodeLevels || Math.Abs(item.Second) <= 100));
+            || ColumnChecks.IsMissingAmongNumbers(item.First) && DistinctValues.Length > ShortScale
+        : !HasLeadingZero(item.First) && (DistinctValues.Length > MaxCodeLevels || Math.Abs(item.Second) <= 100));
 
     /// <summary>Whether each word spells another number, and none has a zero at the front.</summary>
     public bool HasOnlyPlainNumbers =>
-        NumbersOfWords.Where(double.IsFinite).Distinct().Count() == Words.Length && !Words.Any(HasLeadingZero);
+        ParsedValues.Where(double.IsFinite).Distinct().Count() == DistinctValues.Length && !DistinctValues.Any(HasLeadingZero);
 
     private static bool HasLeadingZero(string word) => word is ['0', >= '0' and <= '9', ..];
 
     /// <summary>The different words of a text column.</summary>
-    public ImmutableArray<string> Words { get; }
+    public ImmutableArray<string> DistinctValues { get; }
 
-    /// <summary>The number that each of <see cref="Words"/> spells; NaN if it spells none.</summary>
-    public IReadOnlyList<double> NumbersOfWords => _numbersOfWords ??= ParseNumbers(Words);
+    /// <summary>The number that each of <see cref="DistinctValues"/> spells; NaN if it spells none.</summary>
+    public IReadOnlyList<double> ParsedValues => _numbersOfWords ??= ParseNumbers(DistinctValues);
 
     /// <summary>Returns a copy that records that the database inferred the type text, and the query did not request
     /// it.</summary>
     public Column AsInferredText() =>
-        new(Name, _codes, Words) { _isGuessedText = true, HoldsDates = HoldsDates, PaddedRows = PaddedRows };
+        new(Name, _codes, DistinctValues) { _isGuessedText = true, HoldsDates = HoldsDates, PaddedRows = PaddedRows };
 
-    /// <summary>The index of a row's word in <see cref="Words"/>; -1 if it is missing. Only for text.</summary>
+    /// <summary>The index of a row's word in <see cref="DistinctValues"/>; -1 if it is missing. Only for text.</summary>
     public int Code(int row) => _codes[row];
 
     /// <summary>The number in a row; NaN if it is missing. A word counts as the number that it spells.</summary>
@@ -200,7 +200,7 @@ public sealed partial class Column
     public double Number(int row) =>
         _numbers is not null ? _numbers[row >> BlockBits][row & (RowsInBlock - 1)] : GetParsedValue(row);
 
-    private double GetParsedValue(int row) => _codes[row] < 0 ? double.NaN : NumbersOfWords[_codes[row]];
+    private double GetParsedValue(int row) => _codes[row] < 0 ? double.NaN : ParsedValues[_codes[row]];
 
     /// <summary>The numbers in some rows, as <see cref="Number"/> gives them.</summary>
     /// <param name="destination">As long as <paramref name="rows"/>; overwritten.</param>
@@ -219,7 +219,7 @@ public sealed partial class Column
             return _range;
         var min = double.NaN;
         var max = double.NaN;
-        foreach (var (k, block) in (_numbers ?? [[.. NumbersOfWords]]).Index())
+        foreach (var (k, block) in (_numbers ?? [[.. ParsedValues]]).Index())
         {
             var numbers = block.AsSpan(0, Math.Min(block.Length, rowCount - k * RowsInBlock));
             foreach (var value in numbers)
@@ -250,7 +250,7 @@ public sealed partial class Column
     public string? Text(int row)
     {
         if (_numbers is null)
-            return _codes[row] < 0 ? null : Words[_codes[row]];
+            return _codes[row] < 0 ? null : DistinctValues[_codes[row]];
         if (IsMissing(row))
             return null;
         return Number(row).ToString("R", CultureInfo.InvariantCulture);
@@ -265,12 +265,12 @@ public sealed partial class Column
             return new Column(Name, Array.ConvertAll(rows, Number))
             {
                 Declared = Declared,
-                HadPoints = HadPoints,
-                HadTruthValues = HadTruthValues,
+                HadDecimalPoints = HadDecimalPoints,
+                HadBooleans = HadBooleans,
             };
         int[] used = [.. rows.Select(Code).Where(code => code >= 0).Distinct().Order()];
         var codes = Array.ConvertAll(rows, row => Math.Max(-1, Array.BinarySearch(used, Code(row))));
-        return new Column(Name, codes, [.. used.Select(code => Words[code])])
+        return new Column(Name, codes, [.. used.Select(code => DistinctValues[code])])
         {
             _isGuessedText = _isGuessedText,
             Declared = Declared,
@@ -282,8 +282,8 @@ public sealed partial class Column
     /// <summary>The same column, in which these words are missing.</summary>
     public Column WithMissingValues(IReadOnlySet<string> words)
     {
-        var codes = Array.ConvertAll(_codes, code => code < 0 || words.Contains(Words[code]) ? -1 : code);
-        return new Column(Name, codes, Words) { Declared = Declared };
+        var codes = Array.ConvertAll(_codes, code => code < 0 || words.Contains(DistinctValues[code]) ? -1 : code);
+        return new Column(Name, codes, DistinctValues) { Declared = Declared };
     }
 
     /// <summary>The same column with other words.</summary>
@@ -291,7 +291,7 @@ public sealed partial class Column
     public Column MapValues(Func<string, string?> map)
     {
         var newCodes = new OrderedDictionary<string, int>();
-        int[] codes = [.. Words.Select(map).Select(Number)];
+        int[] codes = [.. DistinctValues.Select(map).Select(Number)];
         return new Column(Name, Array.ConvertAll(_codes, code => code < 0 ? code : codes[code]), [.. newCodes.Keys]);
 
         int Number(string? word)

@@ -58,8 +58,8 @@ public static class TableRules
     }
 
     private static bool HasOnlyWords(Column column) =>
-        column.IsText && column.NumbersOfWords.All(double.IsNaN)
-            && !column.Words.All(ColumnChecks.IsMissingAmongNumbers);
+        column.IsText && column.ParsedValues.All(double.IsNaN)
+            && !column.DistinctValues.All(ColumnChecks.IsMissingAmongNumbers);
 
     private static Fault Refuse(string what, string fix) => new(AnalysisFaults.HospitalUnfit, what, "job.inputs", fix);
 }

@@ -62,7 +62,7 @@ public abstract class ValueReader
     public static ValueReader ReadNumbers(Column column) => new Numbers(column);
 
     /// <summary>Reads a number that stands for each word of a column of text.</summary>
-    /// <param name="ofWords">One for each of <see cref="Column.Words"/>.</param>
+    /// <param name="ofWords">One for each of <see cref="Column.DistinctValues"/>.</param>
     public static ValueReader ReadWords(Column column, double[] ofWords) => new Words(column, ofWords);
 
     /// <summary>Reads what a function computes from the number of a row.</summary>

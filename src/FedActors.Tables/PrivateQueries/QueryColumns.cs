@@ -55,7 +55,7 @@ public sealed record QueryColumns(JobContext Job)
     public IEnumerable<Fault> FindFaults()
     {
         var variables = Job.Columns.Entries.OfType<DerivedColumn>().Select(variable => variable.Value);
-        var functions = Expressions.Concat(variables).Sum(expression => expression.Size);
+        var functions = Expressions.Concat(variables).Sum(expression => expression.OperationCount);
         var operations = OperationsOfFunction * functions + Factors.Count() + ModelOperations;
         if (operations > MaxOperations)
             yield return new Fault(JobFaults.RowTooCostly,

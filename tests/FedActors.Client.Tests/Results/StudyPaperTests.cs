@@ -24,7 +24,7 @@ public sealed class StudyPaperTests
 
     [Test]
     public void Each_result_is_marked_by_the_version_that_has_last_changed_its_job() =>
-        Assert.That(Write(Tell([First, Second])).Results.Select(section => section.Mark), Is.EqualTo(
+        Assert.That(Write(Tell([First, Second])).Results.Select(section => section.StatusText), Is.EqualTo(
         [
             "Prespecified; run on 2027-03-08, on the corrected data of paris. It replaces 1 earlier run.",
             "Amended in version 2, after 3 jobs had read patients; run on 2027-03-08, on the corrected data of paris. "
@@ -54,7 +54,7 @@ public sealed class StudyPaperTests
 
         var paper = Write(Tell([First, Second], new() { [Hospitals[0]] = WriteTimeline(1), [Hospitals[1]] = honest }));
 
-        Assert.That(paper.Results[^1].Mark, Does.StartWith("Exploring, because it ran before the study planned it"));
+        Assert.That(paper.Results[^1].StatusText, Does.StartWith("Exploring, because it ran before the study planned it"));
     }
 
     [TestCase("anything", Prespecification.Exploring)]

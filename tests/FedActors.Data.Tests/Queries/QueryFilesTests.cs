@@ -161,7 +161,7 @@ public sealed class QueryFilesTests
         _files.Write("crp.csv", $"id{mark}crp\n"
             + string.Concat(Enumerable.Range(1, 40).Select(i => $"{i}{mark}{form.Replace("{0}", $"{i}")}\n")));
         var column = _files.Read("SELECT *, id / 4 AS quarter FROM 'crp.csv'").Find("crp")!;
-        Assert.That((column.HoldsWords, column.Number(2)), Is.EqualTo((false, third)));
+        Assert.That((column.IsCategorical, column.Number(2)), Is.EqualTo((false, third)));
     }
 
     [TestCase("p (1).csv")]
@@ -371,7 +371,7 @@ public sealed class QueryFilesTests
         var all = $"FROM {Declare("wards/*.csv", Latin)} WHERE name = 'Müller'";
         Assert.That($"{FaultOf(all)}", Does.Contain("a.csv is in utf-8").And.Contain("UNION ALL BY NAME"));
         var table = _files.Read($"FROM 'wards/a.csv' UNION ALL BY NAME FROM read_csv('wards/b.csv', {Latin})");
-        Assert.That((table.Rows, table.Columns[0].Words.Single()), Is.EqualTo((2, "Müller")));
+        Assert.That((table.Rows, table.Columns[0].DistinctValues.Single()), Is.EqualTo((2, "Müller")));
         _files.Write("wards/a.csv", "name\nMiller\n");
         Assert.That(_files.Read(all).Rows, Is.EqualTo(1), "a.csv fits both");
     }
@@ -401,7 +401,7 @@ public sealed class QueryFilesTests
     public void Codes_that_are_equal_as_numbers_stay_different_as_text(string query)
     {
         _files.Write("icd.csv", "icd,age\n250.0,1\n250.00,2\n428.10,3\n");
-        Assert.That(_files.Read(query).Columns[0].Words, Is.EqualTo(new[] { "250.0", "250.00", "428.10" }));
+        Assert.That(_files.Read(query).Columns[0].DistinctValues, Is.EqualTo(new[] { "250.0", "250.00", "428.10" }));
     }
 
     [TestCase("SELECT icd::text AS icd FROM 'icd.csv' WHERE 200 < icd")]
@@ -493,7 +493,7 @@ public sealed class QueryFilesTests
         _files.Write("a.csv", "town,n\nKöln,1\n");
         _files.Write("encoding.csv", Encoding.Latin1.GetBytes("town,n\nZürich,2\n"));
         var table = _files.Read($"FROM 'a.csv' UNION ALL FROM {Declare("encoding.csv", Latin)}");
-        Assert.That(table.Columns[0].Words, Is.EquivalentTo(new[] { "Köln", "Zürich" }));
+        Assert.That(table.Columns[0].DistinctValues, Is.EquivalentTo(new[] { "Köln", "Zürich" }));
     }
 
     [Test]
@@ -810,7 +810,7 @@ public sealed class QueryFilesTests
     public void A_JSON_field_with_numbers_and_texts_has_no_quotes()
     {
         _files.Write("mixed.json", """[{"id":7,"of":{"sex":"F","JSON":1}}, {"id":"7","of":{"sex":9}}]""");
-        Assert.That(_files.Read("SELECT id AS patient, m.of.sex FROM 'mixed.json' m").Columns.Select(one => one.Words),
+        Assert.That(_files.Read("SELECT id AS patient, m.of.sex FROM 'mixed.json' m").Columns.Select(one => one.DistinctValues),
             Is.EqualTo(new[] { ["7"], new[] { "F", "9" } }));
     }
 
@@ -905,7 +905,7 @@ public sealed class QueryFilesTests
     {
         WriteParquet("a.parquet", "SELECT '7' AS patient, 1 AS age");
         WriteParquet("b.parquet", "SELECT 0.25::DOUBLE AS age, '007' AS patient");
-        Assert.That((SumOf("FROM '*.parquet'"), _files.Read("FROM '*.parquet'").Find("patient")!.Words.Length),
+        Assert.That((SumOf("FROM '*.parquet'"), _files.Read("FROM '*.parquet'").Find("patient")!.DistinctValues.Length),
             Is.EqualTo((1.25, 2)));
 
         WriteParquet("c.parquet", "SELECT '8' AS patient, 1 AS age, 3 AS crp");

@@ -41,7 +41,7 @@ public sealed class QueryReaderTests
     public bool A_space_or_a_mark_for_a_missing_value_does_not_make_words_of_numbers(string cell, string columns)
     {
         _files.Write("p.csv", $"k,x\n1,3\n2,{cell}\n3,15\n4,7\n");
-        return _files.Read($"SELECT {columns} FROM 'p.csv'").Find("x")!.HoldsWords;
+        return _files.Read($"SELECT {columns} FROM 'p.csv'").Find("x")!.IsCategorical;
     }
 
     [Test]
@@ -80,7 +80,7 @@ public sealed class QueryReaderTests
     public void Hexadecimal_ids_keep_their_spelling()
     {
         _files.Write("p.csv", "patient,age\n0x1F,50\n31,60\n0x001F,70\n");
-        Assert.That(_files.Read("FROM 'p.csv'").Find("patient")!.Words, Is.EqualTo(new[] { "0x1F", "31", "0x001F" }));
+        Assert.That(_files.Read("FROM 'p.csv'").Find("patient")!.DistinctValues, Is.EqualTo(new[] { "0x1F", "31", "0x001F" }));
     }
 
     [TestCase("age;crea;y\n", "\n")]
@@ -180,7 +180,7 @@ public sealed class QueryReaderTests
         var table = _files.Read("SELECT unnest([' Müller', 'Mu\u0308ller ', '  ', NULL]) AS name");
         var name = table.Columns.Single();
         Assert.That(Enumerable.Range(0, 4).Select(name.Text), Is.EqualTo(new[] { "Müller", "Müller", null, null }));
-        Assert.That(name.Words, Has.Length.EqualTo(1));
+        Assert.That(name.DistinctValues, Has.Length.EqualTo(1));
     }
 
     [TestCase("1.5", 1.5)]
@@ -200,7 +200,7 @@ public sealed class QueryReaderTests
     {
         var thousands = Enumerable.Range(0, others.Length == 0 ? 30 : 0).Select(i => $"{i + 1},{100 + i}");
         var column = MadeUpColumns.Words("x", [word, .. others, .. thousands]);
-        Assert.That((column.Number(0), column.HoldsWords), Is.EqualTo((number, false)));
+        Assert.That((column.Number(0), column.IsCategorical), Is.EqualTo((number, false)));
     }
 
     [TestCase("950,\"1,194\",870", double.NaN, "")]

@@ -171,7 +171,7 @@ internal sealed class SoakJobs(ProcessFederation federation)
         foreach (var hospital in Hospitals.Where(hospital => !_approvals.Contains(new Approval(hospital, job))))
         {
             var officer = new DataOfficer(ReadNode(hospital), "officer", TimeProvider.System);
-            if (officer.ReviewWithoutSnapshot(federation.Study.Name).Waiting.Any(waiting => waiting.Name == job))
+            if (officer.ReviewWithoutSnapshot(federation.Study.Name).WaitingJobs.Any(waiting => waiting.Name == job))
             {
                 officer.Decisions.DecideJob(federation.Study.Name, job.Split('.')[1], isApproved: true, reason: "");
                 _approvals.Enqueue(new Approval(hospital, job));

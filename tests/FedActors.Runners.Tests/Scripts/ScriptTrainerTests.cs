@@ -107,11 +107,11 @@ public sealed class ScriptTrainerTests
         var (model, update) = (BytesOf(1, 2, 3, 4), new byte[4 * sizeof(double)]);
         await trainer.TrainAsync(new TrainingTask(job, 1, model, 7), update, cancellationToken);
         var predictions = await trainer.PredictAsync(model, cancellationToken);
-        Assert.That(predictions.Answers.ToArray(), Is.EqualTo(new double[] { 0.4, 0.5 }));
+        Assert.That(predictions.Values.ToArray(), Is.EqualTo(new double[] { 0.4, 0.5 }));
         Assert.That(predictions.Truth.Labels.ToArray(), Is.EqualTo(new double[] { 1, 0 }));
         predictions = await trainer.PredictAsync(BytesOf(1, 2, 3, 6), cancellationToken);
         Assert.That(
-            predictions.Answers.ToArray(), Is.EqualTo(new double[] { 0.6, 0.5 }), "another model needs another run");
+            predictions.Values.ToArray(), Is.EqualTo(new double[] { 0.6, 0.5 }), "another model needs another run");
     }
 
     [Test]
@@ -279,7 +279,7 @@ public sealed class ScriptTrainerTests
 
         Assert.That((await trainer.PrepareAsync(Plan, cancellationToken)).Fault, Is.Null);
         Assert.That(await TrainAsync(trainer, 1, cancellationToken), Is.All.Zero);
-        Assert.That((await trainer.PredictAsync(BytesOf(1, 2, 3, 1), cancellationToken)).Answers.Length, Is.Zero);
+        Assert.That((await trainer.PredictAsync(BytesOf(1, 2, 3, 1), cancellationToken)).Values.Length, Is.Zero);
     }
 
     private ScriptWorkspace Site => new(

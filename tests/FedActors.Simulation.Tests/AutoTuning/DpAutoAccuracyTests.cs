@@ -44,8 +44,8 @@ public sealed class DpAutoAccuracyTests
         var runs = await TrainAsync(federation);
 
         Assert.That(Tell(runs, run => run.Metrics.Auroc!.Value), Is.AtLeast(min));
-        var pooled = federation.PredictPooled().Answers.ToArray().Average();
-        Assert.That(Tell(runs, run => run.Tested.Answers.ToArray().Average() / pooled), Is.InRange(0.9, 1.1));
+        var pooled = federation.PredictPooled().Values.ToArray().Average();
+        Assert.That(Tell(runs, run => run.Tested.Values.ToArray().Average() / pooled), Is.InRange(0.9, 1.1));
     }
 
     [TestCase("skin", 1, 0.795)]
@@ -124,7 +124,7 @@ public sealed class DpAutoAccuracyTests
         var runs = await TrainAsync(cases.OpenReluNetwork(), runs: 5);
 
         Assert.That(Tell(runs, run => run.Metrics.Auroc!.Value), Is.AtLeast(0.74));
-        Assert.That(Tell(runs, run => run.Tested.Answers.ToArray().Average()), Is.InRange(0.08, 0.12));
+        Assert.That(Tell(runs, run => run.Tested.Values.ToArray().Average()), Is.InRange(0.08, 0.12));
     }
 
     [Test]

@@ -98,8 +98,8 @@ public sealed class DpAutoTests
 
         var trained = await federation.TrainAsync(seed: 2);
 
-        var pooled = federation.PredictPooled().Answers.ToArray().Average();
-        Assert.That(trained.Tested.Answers.ToArray().Average(), Is.EqualTo(pooled).Within(10).Percent);
+        var pooled = federation.PredictPooled().Values.ToArray().Average();
+        Assert.That(trained.Tested.Values.ToArray().Average(), Is.EqualTo(pooled).Within(10).Percent);
     }
 
     // The middle of the declared range lies 30 standard deviations from the mean.
@@ -134,7 +134,7 @@ public sealed class DpAutoTests
 
         var wrong = await Open("logistic-regression", "died", factor).TrainAsync(seed: 3);
 
-        Assert.That(wrong.Tested.Answers.ToArray(), Is.EqualTo(right.Tested.Answers.ToArray()).Within(1e-4));
+        Assert.That(wrong.Tested.Values.ToArray(), Is.EqualTo(right.Tested.Values.ToArray()).Within(1e-4));
     }
 
     [TestCase("logistic-regression", "coin")]

@@ -51,7 +51,7 @@ internal sealed record Resampling(string Family, string Formula, string Table, i
     {
         int[] rows = [.. Enumerable.Range(0, count).Select(_ => all.Rows[(int)(uniform() * all.Rows.Length)])];
         var columns = all.Table.Columns.Select(column => column.IsText
-            ? new Column(column.Name, Array.ConvertAll(rows, column.Code), column.Words)
+            ? new Column(column.Name, Array.ConvertAll(rows, column.Code), column.DistinctValues)
             : new Column(column.Name, Array.ConvertAll(rows, column.Number)));
         int[] numbers = [.. Enumerable.Range(0, count)];
         var records = new PatientRecords(new Table([.. columns], count), numbers, numbers);

@@ -110,7 +110,7 @@ public class TableCountsTests
 
     private static PatientStatistics Describe(TargetPlan target, PatientRecords records)
     {
-        var words = records.Table.Find("x")!.Words;
+        var words = records.Table.Find("x")!.DistinctValues;
         var input = new DeclaredColumn("x", words.IsEmpty ? ColumnType.Number : ColumnType.Category) { Values = words };
         var table = new TableCounts([input], target.AsInput());
         var quantiles = new TableQuantiles(table, table.Read(table.Count(records)));

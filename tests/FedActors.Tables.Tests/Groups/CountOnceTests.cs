@@ -18,7 +18,7 @@ public sealed class CountOnceTests
         var outcomesRead = 0;
         var selection = new Selection
         {
-            Further = new ExtraCounts(1, _ => [Interlocked.Increment(ref counts)]),
+            AdditionalCounts = new ExtraCounts(1, _ => [Interlocked.Increment(ref counts)]),
             Outcome = new Expression(ValueKind.Boolean, _ => ValueReader.ReadEach(ReadOutcome)),
         };
         var run = Plans.Small(features: 1).Open(job =>

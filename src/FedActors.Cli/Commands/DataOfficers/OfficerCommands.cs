@@ -145,15 +145,15 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         var documents = studies.Select(review => new
         {
             Study = review.Plan.Name,
-            review.Asked.Plan.Version,
-            Verdict = review.Word,
+            review.RequestedVersion.Plan.Version,
+            Verdict = review.StatusText,
             Access = EnumText.Of(review.Level),
-            review.Asked.Author,
+            review.RequestedVersion.Author,
             review.Plan.Dataset,
             Snapshot = review.SnapshotState,
             review.Plan.Ends,
             WaitingJobs = ListWaitingJobs(review),
-            WaitingResults = review.Held.Select(job => job.Signed.Job.Terms.Name).ToList(),
+            WaitingResults = review.HeldJobs.Select(job => job.Signed.Job.Terms.Name).ToList(),
         }).ToList();
         var rows = documents.Select(document => (string[])
             [document.Study, document.Verdict, document.Access, document.Author, PageSection.Clean(document.Dataset), document.Snapshot,
@@ -185,7 +185,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         var resultStore = new ResultStore(review.Node.Data);
         var result = resultStore.Find($"{study}.{job}");
         var failure = resultStore.FindFailure($"{study}.{job}");
-        var isHeld = review.Held.Any(held => held.Name == $"{study}.{job}");
+        var isHeld = review.HeldJobs.Any(held => held.Name == $"{study}.{job}");
         var document = new
         {
             Study = study,
@@ -314,7 +314,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     }
 
     private static List<string> ListWaitingJobs(StudyReview review) =>
-        [.. review.Waiting.Select(job => job.Signed.Job.Terms.Name)];
+        [.. review.WaitingJobs.Select(job => job.Signed.Job.Terms.Name)];
 
     private DataOfficer CreateDataOfficer(ParseResult parsed) => Open(parsed.GetValue(_config)!, RequireText(parsed, _officer));
 

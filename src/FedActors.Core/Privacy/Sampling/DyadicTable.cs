@@ -47,10 +47,10 @@ internal sealed class DyadicTable
     }
 
     /// <summary>For each column, the number of words that stand for the column's own value.</summary>
-    public ReadOnlySpan<byte> Below => _thresholds;
+    public ReadOnlySpan<byte> Thresholds => _thresholds;
 
     /// <summary>For each column, the value of its other words.</summary>
-    public ReadOnlySpan<byte> Other => _aliases;
+    public ReadOnlySpan<byte> Aliases => _aliases;
 
     /// <summary>The number of words out of 65,536 for each value and for the rest.</summary>
     public ReadOnlySpan<int> Counts => _counts;

@@ -27,7 +27,7 @@ internal static class EvaluatedWeights
 
     /// <summary>Whether the script measured anything.</summary>
     public static bool HasFigures(Predictions test) =>
-        test.Answers.Length > 0 || test.Own.Any(sums => sums.Patients > 0);
+        test.Values.Length > 0 || test.CustomMetricSums.Any(sums => sums.Patients > 0);
 
     /// <summary>Null if the returned weights are the sent ones, apart from rounding.</summary>
     public static Fault? CheckReturned(ModelLayout layout, ReadOnlySpan<byte> sent, ReadOnlySpan<byte> returned)
@@ -46,11 +46,11 @@ internal static class EvaluatedWeights
     /// <summary>Null if two tests of the same weights agree. The order of the predictions may differ.</summary>
     public static Fault? CheckControl(Predictions test, Predictions control)
     {
-        var answers = test.Answers.ToArray().Order();
-        var others = control.Answers.ToArray().Order();
-        var haveSameAnswers = test.Answers.Length == control.Answers.Length
+        var answers = test.Values.ToArray().Order();
+        var others = control.Values.ToArray().Order();
+        var haveSameAnswers = test.Values.Length == control.Values.Length
             && answers.Zip(others).All(pair => Math.Abs(pair.First - pair.Second) <= Slack);
-        if (haveSameAnswers && test.Own.Zip(control.Own).All(pair => pair.First.IsNear(pair.Second, Slack)))
+        if (haveSameAnswers && test.CustomMetricSums.Zip(control.CustomMetricSums).All(pair => pair.First.IsNear(pair.Second, Slack)))
             return null;
         return new Fault(DataFaults.TrainerTestsAnotherModel,
             "The script tested the same weights twice, with different results. So its "

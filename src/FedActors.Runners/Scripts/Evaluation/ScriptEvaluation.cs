@@ -47,15 +47,15 @@ internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
             .ToList();
         return ExcludePatients(excludedPatients, allPredictions) with
         {
-            Own = [.. job.Metrics.Zip(values, SumMetric)],
-            OwnValues = [.. values],
-            Undeclared = [.. sent.Keys.Except(job.Metrics.Select(metric => metric.Name))],
+            CustomMetricSums = [.. job.Metrics.Zip(values, SumMetric)],
+            CustomMetricValues = [.. values],
+            UndeclaredMetrics = [.. sent.Keys.Except(job.Metrics.Select(metric => metric.Name))],
         };
     }
 
     private HashSet<int> FindPatientsWithoutPrediction(Predictions allPredictions)
     {
-        var nonFinite = allPredictions.Answers.ToArray().Index().Where(prediction => !double.IsFinite(prediction.Item));
+        var nonFinite = allPredictions.Values.ToArray().Index().Where(prediction => !double.IsFinite(prediction.Item));
         var excludedPatients =
             nonFinite.Select(prediction => heldOut.Patients[prediction.Index / allPredictions.Outputs]).ToHashSet();
         if (excludedPatients.Count > 1 && 2 * excludedPatients.Count > heldOut.Count)

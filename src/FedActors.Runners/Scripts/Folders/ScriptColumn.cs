@@ -7,7 +7,7 @@ namespace FedActors.Runners.Scripts.Folders;
 /// <summary>A column as a training script reads it.</summary>
 internal sealed class ScriptColumn(Column column)
 {
-    private readonly bool _holdsWords = column.HoldsWords;
+    private readonly bool _holdsWords = column.IsCategorical;
 
     public string Name { get; } = column.NamesFiles ? PatientSource.FileColumn : column.Name;
 

@@ -36,7 +36,7 @@ internal sealed class CustomSubgroupQuestion(
     // Group after group, and in each group metric after metric.
     private IEnumerable<MetricSums> ListSums(Predictions rows, JobPatients patients)
     {
-        if (rows.Own.IsEmpty)
+        if (rows.CustomMetricSums.IsEmpty)
             yield break;
         foreach (var (variable, own) in subgroups.Variables.Zip(levels))
         {
@@ -56,7 +56,7 @@ internal sealed class CustomSubgroupQuestion(
 
     private MetricSums Add(Predictions rows, int metric, int[] patients)
     {
-        var values = rows.OwnValues[metric];
+        var values = rows.CustomMetricValues[metric];
         if (values.Length == 0)
             return new MetricSums(metrics[metric], patients.Length);
         return MetricSums.FromValues(metrics[metric], Array.ConvertAll(patients, patient => values[patient]));

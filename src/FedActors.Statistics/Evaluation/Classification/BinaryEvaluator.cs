@@ -64,7 +64,7 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
 
     internal override void Accumulate(Predictions rows, double[] histogram, SumVector vector)
     {
-        var risks = rows.Answers.ToArray();
+        var risks = rows.Values.ToArray();
         var ranking = Rank(rows, histogram);
         int[] bins = [.. risks.Select((_, row) => ranking.FindBin(row, 0))];
         AccumulateMetrics(rows, ranking, vector);
@@ -122,7 +122,7 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
         var pairs = labels.Sum() * (labels.Length - labels.Sum());
         if (pairs == 0)
             return;
-        var exact = Ranks.ComputeAuroc(rows.Answers.Span, labels);
+        var exact = Ranks.ComputeAuroc(rows.Values.Span, labels);
         var binned = Ranks.ComputeAuroc(Array.ConvertAll(bins, bin => (double)bin), labels);
         vector.Reals[BinningAt * RatioSums.Length] = (exact - binned) * labels.Length;
         vector.Reals[BinningAt * RatioSums.Length + 1] = labels.Length;
@@ -130,7 +130,7 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
 
     private static double[] CountDecision(Predictions rows, double threshold)
     {
-        var above = Enumerable.Range(0, rows.Truth.Rows).Where(row => rows.Answers.Span[row] >= threshold).ToList();
+        var above = Enumerable.Range(0, rows.Truth.Rows).Where(row => rows.Values.Span[row] >= threshold).ToList();
         var cases = above.Count(row => rows.Truth.Labels[row] == 1);
         return [cases, above.Count - cases];
     }

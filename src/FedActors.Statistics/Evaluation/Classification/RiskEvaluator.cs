@@ -22,7 +22,7 @@ internal abstract class RiskEvaluator(int outputs, int bins, double threshold = 
 
     internal override void CheckPredictions(Predictions rows)
     {
-        if (TensorPrimitives.Min(rows.Answers.Span) < 0 || TensorPrimitives.Max(rows.Answers.Span) > 1)
+        if (TensorPrimitives.Min(rows.Values.Span) < 0 || TensorPrimitives.Max(rows.Values.Span) > 1)
             throw new ArgumentException("A score is not a probability.", nameof(rows));
     }
 

@@ -52,7 +52,7 @@ internal sealed class NumberEvaluator(EvaluationGoal goal) : Evaluator
     {
         // Near the mean of the labels, their variance keeps its digits.
         var centre = _labels.Mean;
-        RatioSums.AddMean(vector, Errors, rows, row => Square(rows.Answers.Span[row] - rows.Truth.Labels[row]));
+        RatioSums.AddMean(vector, Errors, rows, row => Square(rows.Values.Span[row] - rows.Truth.Labels[row]));
         RatioSums.AddMean(vector, Distances, rows, row => rows.Truth.Labels[row] - centre);
         RatioSums.AddMean(vector, Squares, rows, row => Square(rows.Truth.Labels[row] - centre));
     }
@@ -75,5 +75,5 @@ internal sealed class NumberEvaluator(EvaluationGoal goal) : Evaluator
     private static double Square(double value) => value * value;
 
     private int[] ListBins(Predictions rows) =>
-        Array.ConvertAll(rows.Answers.ToArray(), answer => FindBin((answer - _labels.Mean) / _labels.Deviation));
+        Array.ConvertAll(rows.Values.ToArray(), answer => FindBin((answer - _labels.Mean) / _labels.Deviation));
 }

@@ -55,10 +55,10 @@ public sealed class OutcomeRangeStage(JobContext job, Func<AnalysisState, Predic
     {
         var truth = rows?.Truth ?? Outcomes.None(0);
         var values = (truth.Kind == OutcomeKind.Survival ? truth.Times : truth.Labels).ToArray();
-        var risks = truth.Kind == OutcomeKind.Binary ? rows!.Answers.ToArray() : [];
+        var risks = truth.Kind == OutcomeKind.Binary ? rows!.Values.ToArray() : [];
         var logits = Array.ConvertAll(risks, risk => Math.Clamp(Evaluator.Logit(risk), -MaxLogit, MaxLogit));
         if (truth.Kind == OutcomeKind.Survival)
-            logits = rows!.Answers.ToArray();
+            logits = rows!.Values.ToArray();
         return [values.Length, values.Sum(), values.Sum(x => x * x), logits.Sum(), logits.Sum(x => x * x)];
     }
 }

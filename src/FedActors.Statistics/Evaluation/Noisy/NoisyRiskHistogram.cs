@@ -97,7 +97,7 @@ internal sealed record NoisyAuroc(NoisyEstimate Estimate, double Ties, double Cl
     {
         get
         {
-            var (low, high) = Interval.Wald(Value, Estimate.Error);
+            var (low, high) = Interval.Wald(Value, Estimate.StandardError);
             return new Interval(Math.Max(0, low), Math.Min(1, high + Ties));
         }
     }

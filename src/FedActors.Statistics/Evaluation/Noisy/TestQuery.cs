@@ -10,7 +10,7 @@ public interface IRowPredictor
     /// <inheritdoc cref="IPatientQuery.ScratchLength"/>
     int ScratchLength { get; }
 
-    /// <summary>One case of <see cref="Predictions.Answers"/>. It may lie in the scratch.</summary>
+    /// <summary>One case of <see cref="Predictions.Values"/>. It may lie in the scratch.</summary>
     ReadOnlySpan<double> Predict(PatientRow row, Span<double> scratch);
 }
 

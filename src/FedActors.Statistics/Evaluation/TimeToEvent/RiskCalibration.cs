@@ -31,7 +31,7 @@ internal sealed class RiskCalibration(BaselineHazard baseline, string[] groups, 
         var truth = rows.Truth;
         if (truth.Entries.ToArray().Any(entry => entry > 0) || rows.CountPatients(truth.Rows) < truth.Rows)
             return;
-        var risks = Array.ConvertAll(rows.Answers.ToArray(), baseline.PredictRisks);
+        var risks = Array.ConvertAll(rows.Values.ToArray(), baseline.PredictRisks);
         foreach (var (k, time) in baseline.Times.Index())
         {
             if (ListPseudoValues(truth, time) is not { } observed)

@@ -30,7 +30,7 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
 
     internal override void CountScores(Predictions rows, double[] histogram)
     {
-        foreach (var hazard in rows.Answers.Span)
+        foreach (var hazard in rows.Values.Span)
             histogram[FindHazardBin(hazard)]++;
     }
 
@@ -55,7 +55,7 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
                 counts[step]++;
         }
 
-        int FindThird(int row) => thirds[FindHazardBin(rows.Answers.Span[row])];
+        int FindThird(int row) => thirds[FindHazardBin(rows.Values.Span[row])];
 
         int RoundUp(double time) => (int)Math.Clamp(Math.Ceiling(time / width - 1e-9), 0, Steps + 1);
     }
@@ -82,7 +82,7 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
         var cutLoss = double.IsFinite(meanLoss) ? Math.Clamp(meanLoss, 0, MaxLoss) : MaxLoss;
         RatioSums.AddMean(vector, Loss, rows, _ => cutLoss);
 
-        var concordance = new Concordance(rows.Answers.Span, rows.Truth);
+        var concordance = new Concordance(rows.Values.Span, rows.Truth);
         RatioSums.Add(vector, Pairs, rows, row => concordance.Right[row], row => concordance.Pairs[row]);
         RatioSums.AddProportion(vector, Events, rows, _ => true, row => rows.Truth.Labels[row] == 1);
     }
@@ -106,7 +106,7 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
     // Minus the log partial likelihood.
     private static double MeasureLoss(Predictions rows) =>
         RiskSets.Split(rows.Truth, rows.Truth.RiskOrder.ToArray())
-            .Sum(stratum => stratum.ComputePartialLikelihood(Array.ConvertAll(stratum.Rows, row => rows.Answers.Span[row])).Loss);
+            .Sum(stratum => stratum.ComputePartialLikelihood(Array.ConvertAll(stratum.Rows, row => rows.Values.Span[row])).Loss);
 
     // The curve ends where only a tenth of its patients are left. It falls by at least minimum-count events.
     private IEnumerable<RiskGroupPoint> TraceSurvival(double[] atRisk, double[] events, SmallCounts small)
