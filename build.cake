@@ -156,7 +156,7 @@ Task("FalseAlarms").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActor
     EnvironmentVariables = { ["FEDACTORS_DEALS"] = "200" },
 }));
 
-// Measures dp-auto on real patients, draws the plots of docs/accuracy.md, and attacks it with 1,000 runs in each of two
+// Measures dp-auto on real patients, draws the plots of docs/research/accuracy.md, and attacks it with 1,000 runs in each of two
 // worlds. --features=DIR names a folder with skin/ and xray/. Each holds the encoder's features.parquet and the
 // index.csv of its images.
 Task("DpAuto").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
@@ -180,7 +180,7 @@ Task("Coverage").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.S
     EnvironmentVariables = { ["FEDACTORS_COVERAGE"] = "full" },
 }));
 
-// Writes the job settings into hocon/reference.conf, the commands into docs/commands.md, and the faults into docs/errors.md.
+// Writes the job settings into hocon/reference.conf, the commands into docs/reference/commands.md, and the faults into docs/reference/errors.md.
 Task("Reference").IsDependentOn("Build").Does(() => DotNetTest(solution, new DotNetTestSettings
 {
     Configuration = configuration,

@@ -1,5 +1,5 @@
 // dotnet cake --target=Pack [--systems=linux-x64,win-x64] [--signing-key=FILE] makes everything in artifacts/packages.
-// docs/install.md says what it needs. It runs no test. Two runs on one commit give the same bytes.
+// docs/start/install.md says what it needs. It runs no test. Two runs on one commit give the same bytes.
 
 var version = XmlPeek("Directory.Build.props", "//Version");
 var systems = Argument("systems", "linux-x64,linux-arm64,win-x64").Split(',');
@@ -46,7 +46,7 @@ Task("Encoder").IsDependentOn("PartsList").DoesForEach(systems, system =>
     Run("dotnet", "restore", "src/FedActors.Images", "--locked-mode");
     Compile("publish", "src/FedActors.Images", "--runtime", system, "--self-contained", "--output", $"{folder}/bin");
     Run("python3", "packaging/notices.py", $"{folder}/bin", $"{work}/bom.json", folder);
-    CopyFiles(["LICENSE", "docs/images.md"], folder);
+    CopyFiles(["LICENSE", "docs/research/images.md"], folder);
     Archive(name, system);
 });
 

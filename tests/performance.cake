@@ -1,4 +1,4 @@
-// dotnet cake --target=Performance writes docs/performance.md from one run. It takes about 45 minutes. Use a Linux
+// dotnet cake --target=Performance writes docs/reference/benchmarks.md from one run. It takes about 45 minutes. Use a Linux
 // machine that does nothing else, with Debian's python3-numpy and python3-pandas. With --keep, the target measures only
 // what artifacts/performance lacks.
 using System.Text.Json.Nodes;
@@ -14,7 +14,7 @@ Task("Performance").IsDependentOn("Build").Does(() =>
         System.IO.File.ReadAllText("tests/FedActors.Benchmarks/performance.template.txt"), @"\{\{(.+?) \| (\S+) \| (\S+)\}\}",
         hole => FormatFigure(Measure(hole.Groups[1].Value), hole.Groups[2].Value, hole.Groups[3].Value));
     page = page.Replace("{{day}}", $"{DateTime.UtcNow:yyyy-MM-dd}").Replace("{{cores}}", $"{Environment.ProcessorCount}");
-    System.IO.File.WriteAllText("docs/performance.md", page);
+    System.IO.File.WriteAllText("docs/reference/benchmarks.md", page);
 });
 
 // The formats "ms" and "µs" turn seconds into these units.

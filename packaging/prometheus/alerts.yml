@@ -1,5 +1,5 @@
 # Prometheus alert rules for hubs and hospitals. Name this file in rule_files, and call the scrape job "fedactors".
-# critical: wake somebody. warning: act on the next working day. See docs/operations.md, "Alerts".
+# critical: wake somebody. warning: act on the next working day. See docs/deploy/monitoring.md, "Alerts".
 # After a change, run: promtool test rules alerts.test.yml
 groups:
   - name: fedactors-nodes
@@ -22,7 +22,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: >-
-            {{ $labels.instance }} cannot do its work. Look up the numbers from /readyz in docs/errors.md, or run
+            {{ $labels.instance }} cannot do its work. Look up the numbers from /readyz in docs/reference/errors.md, or run
             'fedactors doctor'. Restart the node only if the reason says so.
       # 'fedactors doctor' warns at 2 GiB too. Below 200 MiB, the node is not ready.
       - alert: FedActorsDiskLow
@@ -87,7 +87,7 @@ groups:
         annotations:
           summary: >-
             The spent epsilon of {{ $labels.instance }} has fallen, so its ledger may be an old copy. Stop the node,
-            tell the data officer, and follow docs/backup.md.
+            tell the data officer, and follow docs/deploy/backup.md.
       - alert: FedActorsPrivacyBudgetLow
         expr: fedactors_privacy_epsilon_spent > 0.9 * fedactors_privacy_epsilon_limit
         labels: { severity: warning }

@@ -1,4 +1,4 @@
-"""private_study.py propose | report FINGERPRINT: a study with differential privacy, as in docs/python-and-r.md."""
+"""private_study.py propose | report FINGERPRINT: a study with differential privacy, as in docs/research/python-and-r.md."""
 
 import datetime
 import sys

@@ -10,9 +10,9 @@
         loss = train(model, task.data)
         fa.send(from_torch(model.state_dict()), patients=812, loss=loss)
 
-Without a node, the same script does one round on its own. docs/trainers.md of FedActors is the guide.
+Without a node, the same script does one round on its own. docs/research/scripts.md of FedActors is the guide.
 
-A researcher works as with statsmodels. docs/python-and-r.md is the guide::
+A researcher works as with statsmodels. docs/research/python-and-r.md is the guide::
 
     study = fa.simulation(frame, hospital="centre")      # or, in a federation: fa.study("heparin")
     study.glm("died ~ arm + age", family="binomial").summary()

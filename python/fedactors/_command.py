@@ -23,7 +23,7 @@ class JobError(RuntimeError):
     def __init__(self, exit_code: int, faults: Sequence[Mapping[str, str]]) -> None:
         super().__init__(exit_code, faults)
         self.exit_code = exit_code
-        """2: refused by a rule. 4: bad input. 5: no connection. 6: not verified. See docs/errors.md."""
+        """2: refused by a rule. 4: bad input. 5: no connection. 6: not verified. See docs/reference/errors.md."""
         self.faults = faults
         """Each has ``code``, ``what``, ``where`` and ``fix``."""
         self.code = faults[0]["code"]

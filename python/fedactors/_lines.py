@@ -1,4 +1,4 @@
-"""Two ways to exchange messages with the node. docs/trainers.md describes them."""
+"""Two ways to exchange messages with the node. docs/research/scripts.md describes them."""
 
 from __future__ import annotations
 

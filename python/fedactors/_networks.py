@@ -1,4 +1,4 @@
-"""Turns a job with a ``torch.nn.Module`` into one that names a network file. docs/networks.md is the guide."""
+"""Turns a job with a ``torch.nn.Module`` into one that names a network file. docs/research/pytorch.md is the guide."""
 
 from __future__ import annotations
 

@@ -26,7 +26,7 @@ class JobWarning(UserWarning):
 
     @property
     def code(self) -> str:
-        """Its number in docs/errors.md, such as ``FA-4108``."""
+        """Its number in docs/reference/errors.md, such as ``FA-4108``."""
         return str(self).partition(":")[0]
 
 

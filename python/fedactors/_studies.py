@@ -1,4 +1,4 @@
-"""Runs jobs on a DataFrame, or in a study of a federation. docs/python-and-r.md is the guide."""
+"""Runs jobs on a DataFrame, or in a study of a federation. docs/research/python-and-r.md is the guide."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ class Analyses(ABC):
         :param target: A column, a ``Mask``, or a formula such as ``"died ~ arm * age"``.
         :param model: A kind such as ``softmax`` or ``cox``, the job's whole section ``model``, or a
             ``torch.nn.Module``. A module needs ``inputs``, and takes ``loss``, ``augment`` and ``environment``: see
-            docs/networks.md. The module itself does not change.
+            docs/research/pytorch.md. The module itself does not change.
         """
         section = {"kind": model} if isinstance(model, str) else model
         key = "formula" if isinstance(target, str) and "~" in target else "target"

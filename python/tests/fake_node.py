@@ -1,4 +1,4 @@
-"""A hospital's node for tests: the protocol of docs/trainers.md. It has no thread, so nothing happens by chance."""
+"""A hospital's node for tests: the protocol of docs/research/scripts.md. It has no thread, so nothing happens by chance."""
 
 from __future__ import annotations
 

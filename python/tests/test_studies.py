@@ -132,7 +132,7 @@ class SimulationTests(unittest.TestCase):
         self.assertAlmostEqual(probabilities.loc[100, "usual"], 0.75, delta=0.05)
 
     def test_the_page_on_training_runs(self) -> None:
-        page = (ROOT / "docs/training-from-python.md").read_text(encoding="utf-8")
+        page = (ROOT / "docs/start/study.md").read_text(encoding="utf-8")
         self.enterContext(contextlib.chdir(self.folder))
         printed = self.enterContext(contextlib.redirect_stdout(io.StringIO()))
         names: dict = {}

@@ -172,7 +172,7 @@ internal sealed class Encoder : IDisposable
                 UntrustedText.Safe(
                     $"An encoder may read only its own file and one image, so it cannot have {e.Message}."),
                 _path, "Export it in evaluation mode, with standard operators, and with its weights inside the file. "
-                    + "See docs/images.md."));
+                    + "See docs/research/images.md."));
         }
         catch (Exception e) when (e is OnnxRuntimeException or InvalidProtocolBufferException)
         {
@@ -248,5 +248,5 @@ internal sealed class Encoder : IDisposable
     }
 
     private FaultException Unfit(string what) => new(new Fault(ImageFaults.EncoderUnfit, what, _path,
-        "Export the encoder with one image as its only input. See docs/images.md."));
+        "Export the encoder with one image as its only input. See docs/research/images.md."));
 }

@@ -19,7 +19,7 @@ using FedActors.Tables.Patients;
 namespace FedActors.Simulation;
 
 /// <summary>A hub and its hospitals in this process, on rows of your own. Each hospital is an actor that runs the code
-/// of a real node. Immutable. See docs/dotnet.md.</summary>
+/// of a real node. Immutable. See docs/research/csharp.md.</summary>
 /// <example><code>
 /// var done = await SimulatedFederation.FromRows(patients)
 ///     .WithDropout("madrid", firstRound: 8)

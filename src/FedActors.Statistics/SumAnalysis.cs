@@ -39,7 +39,7 @@ public sealed record SumPlan(ImmutableArray<string> Columns, int Length)
 }
 
 /// <summary>An analysis that adds one vector for each patient, in one round or in several. It inherits the job's
-/// filter, secure aggregation, the checks of the data and differential privacy. See docs/dotnet.md.</summary>
+/// filter, secure aggregation, the checks of the data and differential privacy. See docs/research/csharp.md.</summary>
 /// <remarks>Each hospital calls these methods itself, so they must be pure functions of their arguments.</remarks>
 /// <typeparam name="TSettings">A record. Each parameter with a <c>[Setting]</c> is a key of the job.</typeparam>
 public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings> where TSettings : notnull

@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace FedActors.Cli.Tests;
 
-/// <summary>Generates <c>docs/commands.md</c> from the tree of commands.</summary>
+/// <summary>Generates <c>docs/reference/commands.md</c> from the tree of commands.</summary>
 internal static class CommandReference
 {
     // An option of at least this many commands is explained only once.

@@ -15,7 +15,7 @@ public sealed partial class ReferenceTests
     [Test]
     public void Commands_md_follows_from_the_commands()
     {
-        var path = Path.Combine(Checkout.Root, "docs", "commands.md");
+        var path = Path.Combine(Checkout.Root, "docs", "reference", "commands.md");
         var generated = CommandReference.Generate(CreateCommands());
         if (Environment.GetEnvironmentVariable("FEDACTORS_WRITE_REFERENCE") == "true")
             File.WriteAllText(path, generated);
@@ -37,7 +37,7 @@ public sealed partial class ReferenceTests
     public void Every_command_line_in_the_documentation_parses()
     {
         var root = CreateCommands();
-        var pages = Directory.GetFiles(Path.Combine(Checkout.Root, "docs"), "*.md")
+        var pages = Directory.GetFiles(Path.Combine(Checkout.Root, "docs"), "*.md", SearchOption.AllDirectories)
             .Concat(Directory.GetFiles(Checkout.Root, "*.md"));
         var lines = pages.SelectMany(page => ShellBlock().Matches(File.ReadAllText(page)))
             .SelectMany(block => Invocation().Matches(block.Value))

@@ -6,10 +6,10 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace FedActors.Structure.Tests;
 
-/// <summary>Each fault has one owner, one exit code and one section of docs/errors.md.</summary>
+/// <summary>Each fault has one owner, one exit code and one section of docs/reference/errors.md.</summary>
 public sealed class FaultTests
 {
-    private static readonly string Page = Path.Combine(Checkout.Root, "docs", "errors.md");
+    private static readonly string Page = Path.Combine(Checkout.Root, "docs", "reference", "errors.md");
 
     private static readonly List<Declared> All =
         [.. Source.Projects.SelectMany(ListDeclared).OrderBy(fault => fault.Number)];

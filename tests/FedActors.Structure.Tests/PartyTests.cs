@@ -9,7 +9,7 @@ using FedActors.Tables.Formulas;
 
 namespace FedActors.Structure.Tests;
 
-/// <summary>Checks that each party knows only what docs/architecture.md lets it know.</summary>
+/// <summary>Checks that each party knows only what docs/concepts/architecture.md lets it know.</summary>
 public sealed class PartyTests
 {
     private static readonly string[] Training =

@@ -7,7 +7,7 @@ namespace FedActors.Structure.Tests;
 /// <summary>Checks what each project references, ships and compiles.</summary>
 public sealed class ProjectTests
 {
-    // The table of docs/architecture.md.
+    // The table of docs/concepts/architecture.md.
     private static readonly Dictionary<string, string[]> Arrows = new()
     {
         ["Protocol"] = [],

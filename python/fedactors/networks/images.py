@@ -1,6 +1,6 @@
 """Reads PNG, JPEG, DICOM and NIfTI files. An image depends only on its files and on the job.
 
-docs/networks.md gives the rules. A node runs this module in a process of its own, which never imports PyTorch.
+docs/research/pytorch.md gives the rules. A node runs this module in a process of its own, which never imports PyTorch.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The calls of docs/networks.md on drawn images. Build the solution first: dotnet build -c Release"""
+"""The calls of docs/research/pytorch.md on drawn images. Build the solution first: dotnet build -c Release"""
 
 import contextlib
 import io

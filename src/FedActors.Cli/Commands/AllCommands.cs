@@ -68,7 +68,7 @@ internal sealed class AllCommands
         Root = root;
     }
 
-    /// <summary>The tree of commands. A test generates <c>docs/commands.md</c> from it.</summary>
+    /// <summary>The tree of commands. A test generates <c>docs/reference/commands.md</c> from it.</summary>
     public RootCommand Root { get; }
 
     /// <inheritdoc cref="CommandShell.RunAsync"/>

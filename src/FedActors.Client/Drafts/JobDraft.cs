@@ -98,7 +98,7 @@ public sealed class JobDraft
                 : HoconWriter.WriteLine("target", new() { ["time"] = target.Time, ["event"] = target.Event }),
         ];
         if (NamesImages())
-            lines.Add("# This model sees no image. Encode the images first, or use a script: see docs/images.md.");
+            lines.Add("# This model sees no image. Encode the images first, or use a script: see docs/research/images.md.");
         // Three quotes would end the text.
         lines.Add(_query.Contains("\"\"\"", StringComparison.Ordinal)
             ? $"data.query = {HoconWriter.WriteText(_query)}"

@@ -93,7 +93,7 @@ internal sealed class AnalysisSettingsReader
 
     private IStartSection ReadNetwork(IStartSection model, HoconReader section)
     {
-        const string Fix = "Name the file that fedactors.write_network has written. See docs/networks.md.";
+        const string Fix = "Name the file that fedactors.write_network has written. See docs/research/pytorch.md.";
         var path = Path.Combine(section.Folder, section.Text(FileKey));
         if (section.Text("numbers", "float32") != "float32")
             section.Report(InputFaults.NotAllowedTogether, "A network always has float32.", "numbers", "Remove it.");

@@ -123,5 +123,5 @@ public sealed record NotebookRequest
     }
 
     internal static FaultException Refuse(string what) => new(new Fault(InputFaults.Usage, what, HoconReader.Notebook,
-        "See docs/python-and-r.md. The package and the program must have the same version."));
+        "See docs/research/python-and-r.md. The package and the program must have the same version."));
 }

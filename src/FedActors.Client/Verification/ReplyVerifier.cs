@@ -13,7 +13,7 @@ namespace FedActors.Client.Verification;
 /// <summary>
 /// Decides what a person's program may believe of each reply of the hub. A reply must be of the kind that the request
 /// expects, and about the thing that it names. Whatever the program signs or saves must follow from a signature. All
-/// the rest is the <see cref="UnverifiedReply"/>, and <c>docs/threat-model.md</c> lists it. A command without a line
+/// the rest is the <see cref="UnverifiedReply"/>, and <c>docs/concepts/threat-model.md</c> lists it. A command without a line
 /// here gets no reply.
 /// </summary>
 /// <param name="members">The person's own newest members file. No reply can replace it by an older one.</param>

@@ -7,7 +7,7 @@ public static class PrivacyFaults
 {
     /// <summary>Epsilon must be above 0 and at most 1,000,000.</summary>
     /// <remedy>Choose an epsilon above 0. An epsilon of 1 is strong protection and 4 is moderate. Above 8 the
-    /// protection is weak ([privacy.md](privacy.md)).</remedy>
+    /// protection is weak ([differential-privacy.md](../concepts/differential-privacy.md)).</remedy>
     public static readonly FaultNumber EpsilonOutOfRange = new(6001, ExitCode.BadInput);
 
     /// <summary>Delta must be above 0 and below 1. It is the probability that the privacy guarantee fails.</summary>
@@ -68,7 +68,7 @@ public static class PrivacyFaults
     /// <summary>The ledger file is damaged. Records are cut off, changed or in the wrong order. The message names the
     /// first damaged record. The hospital declines jobs with noise until an operator reconciles the ledger.</summary>
     /// <remedy>Keep a copy of the file and find the cause. If you have an undamaged backup, restore it. Then run
-    /// <c>fedactors privacy reconcile</c> ([privacy.md](privacy.md), *After a restore*).</remedy>
+    /// <c>fedactors privacy reconcile</c> ([differential-privacy.md](../concepts/differential-privacy.md), *After a restore*).</remedy>
     public static readonly FaultNumber LedgerDamaged = new(6024, ExitCode.Refused);
 
     /// <summary>The ledger is older than a state that this hospital has already signed. The hub or another hospital
@@ -134,7 +134,7 @@ public static class PrivacyFaults
     /// hospital was using it. Recorded costs may be lost. The hospital declines every job with noise until its node is
     /// started again.</summary>
     /// <remedy>Stop that program. Restore the newest undamaged copy of the ledger, and start the node. If a newer copy
-    /// is lost, run <c>fedactors privacy reconcile</c> ([privacy.md](privacy.md#after-a-restore)).</remedy>
+    /// is lost, run <c>fedactors privacy reconcile</c> ([backup.md](../deploy/backup.md#after-a-restore)).</remedy>
     public static readonly FaultNumber LedgerReplaced = new(6060, ExitCode.Refused);
 
     /// <summary>An older or a newer version of FedActors wrote the ledger, in another format. The file stays unchanged.

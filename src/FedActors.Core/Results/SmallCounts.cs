@@ -1,7 +1,7 @@
 namespace FedActors.Core.Results;
 
 /// <summary>Rounds the counts of a job without differential privacy, and tells which groups are small. The rounding
-/// follows OpenSAFELY's convention. See docs/disclosure.md.</summary>
+/// follows OpenSAFELY's convention. See docs/concepts/disclosure-control.md.</summary>
 /// <param name="Minimum">The study's <c>minimum-count</c>. With 1, no rule applies.</param>
 public sealed record SmallCounts(int Minimum)
 {

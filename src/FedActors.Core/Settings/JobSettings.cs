@@ -12,7 +12,7 @@ public sealed record JobSettings
     /// <summary>The analysis of a job that names none.</summary>
     public const string DefaultAnalysis = "train";
 
-    [Setting("What the job computes. Each analysis has keys of its own. See docs/analyses.md.")]
+    [Setting("What the job computes. Each analysis has keys of its own. See docs/research/statistics.md.")]
     [Caption(CaptionAttribute.Elsewhere)]
     public string Analysis { get; init; } = DefaultAnalysis;
 

@@ -18,7 +18,7 @@ public abstract class AnalysisKind
 
     /// <summary>From 1. Raise it if the same job and patients would give other sums, other states or another
     /// <c>result.json</c>. Hospitals compute a job together only if they have the same revision of its analysis. See
-    /// docs/formats.md.</summary>
+    /// docs/reference/formats.md.</summary>
     public virtual int Revision => 1;
 
     /// <summary>Whether the analysis learns weights from some patients, and evaluates them on the others.</summary>
@@ -93,7 +93,7 @@ public abstract class AnalysisKind<TSettings> : AnalysisKind where TSettings : n
         if (job.HasNoise && !AllowsNoise)
             throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
                 $"Differential privacy is not supported for the analysis {Name}: no proof covers its sums.",
-                "job.privacy.mode", "Set mode = off. docs/analyses.md says which analyses can have noise."));
+                "job.privacy.mode", "Set mode = off. docs/research/statistics.md says which analyses can have noise."));
         return Create(ReadSettings(job), job);
     }
 

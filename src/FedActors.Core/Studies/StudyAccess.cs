@@ -9,7 +9,7 @@ namespace FedActors.Core.Studies;
 
 /// <summary>
 /// The access level of a study, and the features that cause it. No rule makes many exact answers safe. So a study says
-/// whom it trusts, and a hospital's policy names the highest level that it allows. See docs/disclosure.md.
+/// whom it trusts, and a hospital's policy names the highest level that it allows. See docs/concepts/disclosure-control.md.
 /// </summary>
 /// <param name="Needs">In the order of <see cref="AccessFeature"/>.</param>
 public sealed record StudyAccess(ImmutableArray<AccessRequirement> Needs)

@@ -24,14 +24,14 @@ public static class DataFaults
     /// dataset.</summary>
     /// <remedy>Let each row depend on one patient. Window functions, <c>LIMIT</c>, samples, subqueries inside
     /// expressions, and aggregates over several patients are refused. Aggregates with <c>GROUP BY patient</c> are
-    /// allowed. [data.md](data.md#at-a-hospital) shows other ways to write such queries. If the message names a column,
+    /// allowed. [datasets.md](../deploy/datasets.md#at-a-hospital) shows other ways to write such queries. If the message names a column,
     /// a few of its values decide how the others are read. Then give its type, as the message shows.</remedy>
     public static readonly FaultNumber PatientsDependOnOthers = new(2040, ExitCode.BadInput);
 
     /// <summary>The database refused the query. The message is the database's own. It can quote a patient's row, so a
     /// node writes only the harmless part to its log. <c>fedactors doctor</c> shows the whole message on the hospital's
     /// screen. Or a CSV file has a form that the query does not declare. The message then names the file and the
-    /// [option of <c>read_csv</c>](data.md#common-repairs). Only ISO dates, such as 2024-12-31, need no
+    /// [option of <c>read_csv</c>](../research/data.md#common-repairs). Only ISO dates, such as 2024-12-31, need no
     /// <c>dateformat</c> or <c>timestampformat</c>.</summary>
     /// <remedy>Follow the advice in the message. <c>fedactors data describe FILE</c> shows the columns of a
     /// file.</remedy>
@@ -68,7 +68,7 @@ public static class DataFaults
     /// <summary>A script returned weights with other names or shapes than the job's model, infinite weights, or
     /// predictions or metrics that do not fit the job. The node goes on as for FA-4052. A simulation says what does not
     /// fit.</summary>
-    /// <remedy>See [trainers.md](trainers.md#how-good-is-the-model) for predictions and metrics. Check that the script
+    /// <remedy>See [scripts.md](../research/scripts.md#how-good-is-the-model) for predictions and metrics. Check that the script
     /// sends all weights of the model that it received. If weights are infinite, lower the script's learning
     /// rate.</remedy>
     public static readonly FaultNumber TrainerResultUnfit = new(4054, ExitCode.Failed);
@@ -80,7 +80,7 @@ public static class DataFaults
     /// <summary>A script used more memory, or more processes and threads, than its environment allows. The node ended
     /// it, and goes on as for FA-4052.</summary>
     /// <remedy>Let the script use smaller batches or fewer workers. Or raise <c>memory</c> or <c>processes</c> of the
-    /// environment ([trainers.md](trainers.md#limits)), and restart the node.</remedy>
+    /// environment ([scripts.md](../research/scripts.md#limits)), and restart the node.</remedy>
     public static readonly FaultNumber TrainerOverLimit = new(4057, ExitCode.Failed);
 
     /// <summary>A script's predictions or metrics may not belong to the job's model. Either it changed the weights in a
@@ -88,7 +88,7 @@ public static class DataFaults
     /// and a simulation ends.</summary>
     /// <remedy>If <c>task.round</c> is 0, let the script load <c>task.weights</c>, call <c>model.eval()</c>, test, and
     /// send the weights back. It must not train, fit anything or draw random numbers in such a task. See
-    /// [trainers.md](trainers.md#how-good-is-the-model).</remedy>
+    /// [scripts.md](../research/scripts.md#how-good-is-the-model).</remedy>
     public static readonly FaultNumber TrainerTestsAnotherModel = new(4058, ExitCode.Failed);
 
     /// <summary>The file in <c>node.hospital.opted-out</c> cannot be read, or it lists patients and the dataset has no

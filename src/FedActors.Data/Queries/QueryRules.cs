@@ -3,7 +3,7 @@
 //      the patient's own rows.
 //  Refused: parts of the query that can use the rows of other patients (CrossRowDependencySearch.cs), and a column
 //            whose meaning a few values decide for all rows.
-//  Not seen: views, and joins of two different tables that combine different patients. docs/data.md says so.
+//  Not seen: views, and joins of two different tables that combine different patients. docs/research/data.md says so.
 
 using System.Text.RegularExpressions;
 using DuckDB.NET.Data;

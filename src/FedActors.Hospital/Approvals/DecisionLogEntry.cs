@@ -2,7 +2,7 @@ namespace FedActors.Hospital.Approvals;
 
 /// <summary>A decision as the node's log has it. It holds no reason, because a reason is free text that could name a
 /// patient.</summary>
-/// <param name="Kind">One of the words in docs/operations.md.</param>
+/// <param name="Kind">One of the words in docs/deploy/monitoring.md.</param>
 /// <param name="Officer">Empty if the node cannot know who has decided.</param>
 /// <param name="Subject">The study, the job as STUDY.JOB, or whatever else the decision is about.</param>
 public sealed record DecisionLogEntry(string Kind, string Officer, string Subject)

@@ -69,7 +69,7 @@ public sealed record StudyLog
         return new Fault(HospitalFaults.LedgerNotReconciled,
             "This hospital was restored from a backup. It releases nothing until its privacy ledger is reconciled.",
             "node.hospital.privacy.ledger",
-            $"Stop the node, and run 'fedactors privacy reconcile' with --shared-up-to {record}. See docs/backup.md.");
+            $"Stop the node, and run 'fedactors privacy reconcile' with --shared-up-to {record}. See docs/deploy/backup.md.");
     }
 
     /// <summary>FA-8140 while a study waits for the officer because of an old copy of the disk; else null.</summary>
@@ -95,7 +95,7 @@ public sealed record StudyLog
                 + names,
             "node.data",
             "Put back the current policy and list of opt-outs. The data officer then approves or leaves each study "
-                + "again. See 'A virtual machine is restored' in docs/operator.md.");
+                + "again. See 'A virtual machine is restored' in docs/deploy/setup.md.");
     }
 
     /// <summary>Whether a restore has already told the officer that this head is lost.</summary>

@@ -163,13 +163,13 @@ public static class HospitalFaults
     /// on, <c>study approve</c> needs <c>--study-version</c>.</remedy>
     public static readonly FaultNumber DecisionImpossible = new(8114, ExitCode.BadInput);
 
-    /// <summary>A hospital cannot write or read its [release record](results.md#the-release-record), for example
+    /// <summary>A hospital cannot write or read its [release record](../research/results.md#the-release-record), for example
     /// because its disk is full. Nothing leaves the hospital without an entry, so it declines the round.</summary>
     /// <remedy>Free some disk space, and check that the node's user owns the data folder. The node needs no
     /// restart.</remedy>
     public static readonly FaultNumber ReleaseNotRecorded = new(8200, ExitCode.Failed);
 
-    /// <summary>An entry of a hospital's [release record](results.md#the-release-record) was changed, removed or moved,
+    /// <summary>An entry of a hospital's [release record](../research/results.md#the-release-record) was changed, removed or moved,
     /// or the record lacks its end or a link that somebody noted. If the end is damaged, the hospital releases
     /// nothing.</summary>
     /// <remedy>Tell the data officer, and compare the record with a backup. To begin a new record, move
@@ -184,9 +184,9 @@ public static class HospitalFaults
     public static readonly FaultNumber JobFilesUnusable = new(8202, ExitCode.Failed);
 
     /// <summary>The hub or another hospital has shown a head that this node has signed, and the node's study log
-    /// or its release record lacks it. So the node runs from an [old copy](backup.md#an-old-copy-of-a-disk) of its
+    /// or its release record lacks it. So the node runs from an [old copy](../deploy/backup.md#an-old-copy-of-a-disk) of its
     /// disk. A withdrawal, an opt-out or a stricter policy may be lost. No earlier approval counts.</summary>
-    /// <remedy>Follow [A virtual machine is restored](operator.md#a-virtual-machine-is-restored). The node is ready
+    /// <remedy>Follow [A virtual machine is restored](../deploy/membership.md#a-virtual-machine-is-restored). The node is ready
     /// again when the data officer has approved or left each study that waits.</remedy>
     public static readonly FaultNumber OldCopy = new(8140, ExitCode.Refused);
 
@@ -198,7 +198,7 @@ public static class HospitalFaults
 
     /// <summary>The hospital was restored from a backup. Its ledger may lack charges, so nothing leaves the
     /// hospital.</summary>
-    /// <remedy>Stop the node, reconcile the ledger as [backup.md](backup.md) says, and start the node.</remedy>
+    /// <remedy>Stop the node, reconcile the ledger as [backup.md](../deploy/backup.md) says, and start the node.</remedy>
     public static readonly FaultNumber LedgerNotReconciled = new(8404, ExitCode.Refused);
 
     /// <summary>The job reads the numbers of an image encoder that the hospital's policy does not allow.</summary>

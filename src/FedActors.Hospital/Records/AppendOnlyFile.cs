@@ -11,7 +11,7 @@ namespace FedActors.Hospital.Records;
 //  Order:    write the line, flush it, write the head. After a crash, lines may follow the head. Whole ones count. A
 //            torn last line does not count, and the next writer removes it: nobody has acted on it.
 //  Limit:    whoever can write the folder can write both files anew. Only a link that is kept elsewhere reveals that.
-//            A signature would not help, because the node's key is on the same machine. See docs/results.md.
+//            A signature would not help, because the node's key is on the same machine. See docs/research/results.md.
 
 /// <summary>
 /// A file of entries that only grows, and that reveals any change. Each method throws

@@ -59,7 +59,7 @@ public sealed record OidcOptions(
                 "Write an address of this machine, or 0.0.0.0 for all of them.");
         foreach (var key in Required.Where(key => reader.Text(key, "").Length == 0))
             reader.Report(InputFaults.MissingKey, $"The console on the intranet needs {key}.", key,
-                "docs/consoles.md explains each key.");
+                "docs/govern/consoles.md explains each key.");
         return options;
     }
 }

@@ -60,13 +60,13 @@ public static class HubFaults
     /// <remedy>Wait until a round is committed (<c>fedactors rounds watch</c>), then try again.</remedy>
     public static readonly FaultNumber NothingCommitted = new(7161, ExitCode.NotReady);
 
-    /// <summary>The person has reached one of the hub's [quotas](operations.md#quotas). The hub has not stored the
+    /// <summary>The person has reached one of the hub's [quotas](../deploy/network.md#quotas). The hub has not stored the
     /// request.</summary>
     /// <remedy>End jobs that you no longer need with <c>job abort</c>, or wait. If you did not send these requests, ask
     /// the office to revoke your key.</remedy>
     public static readonly FaultNumber QuotaReached = new(8125, ExitCode.Refused);
 
-    /// <summary>A data officer [reviews](data-officer.md#check-results-before-they-leave) the job's result. Until the
+    /// <summary>A data officer [reviews](../govern/approval.md#check-results-before-they-leave) the job's result. Until the
     /// release, its researchers see no round, because the number of rounds can reveal a small group.</summary>
     /// <remedy>Wait for the release. <c>job show</c> says where the job stands. If it seems stuck, ask the hub's
     /// operator.</remedy>

@@ -298,7 +298,7 @@ public sealed class HospitalPort : IAsyncDisposable
         return true;
     }
 
-    // Describe each new route in openapi-frame.json, from which docs/openapi.json is generated.
+    // Describe each new route in openapi-frame.json, from which docs/reference/openapi.json is generated.
     private async Task<int> RouteAsync(HttpContext context, Peer peer)
     {
         var method = context.Request.Method;

@@ -94,7 +94,7 @@ internal static class JobFailurePolicy
             DropReason.WeightAboveCap => "Submit the job under another name, with secure-aggregation { ring-bits = 64, "
                 + "weight-cap = N }. N is at least the nominal-patients of the largest hospital.",
             DropReason.Failed => $"If the script or the network must change, amend the study. {Again}",
-            DropReason.CannotCatchUp => "See FA-5029 in docs/errors.md.",
+            DropReason.CannotCatchUp => "See FA-5029 in docs/reference/errors.md.",
             _ => $"{Again} A corrected job file needs another job.name.",
         };
         // A hospital chooses its number. It must not make the hub start the job again and again.

@@ -80,7 +80,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
         if (number == JobFaults.CannotRunNetwork)
             fix = "Nothing was charged. When the cause is removed, submit the job again.";
         if (number == StudyFaults.OtherRevision)
-            fix = "See docs/operator.md, 'Update a node'.";
+            fix = "See docs/deploy/setup.md, 'Update a node'.";
         return new Fault(number ?? StudyFaults.ApprovalRefused,
             $"Hospitals do not take part. {string.Join(' ', reasons)} {rule}", "", fix);
     }

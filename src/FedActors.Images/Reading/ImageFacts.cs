@@ -27,7 +27,7 @@ internal sealed record ImageFacts(string Size, int Bits, bool HasFrames, bool Ha
         [
             ($"Images of another size than {size}, which are resized too", one => one.Size != size),
             ($"Images of another depth than {bits} bits, which may need a window", one => one.Bits != bits),
-            ("Files with several frames, whose rows are named FILE#1, FILE#2 and need the join in docs/images.md",
+            ("Files with several frames, whose rows are named FILE#1, FILE#2 and need the join in docs/research/images.md",
                 one => one.HasFrames),
             ("Files that say that text is part of their pixels", one => one.HasBurntInText),
         ];

@@ -9,7 +9,7 @@ namespace FedActors.Learning.Algorithms;
 /// </summary>
 /// <param name="Rounds">The most rounds that improve the model.</param>
 [Setting("How the model is trained. Each algorithm has its own keys. Left out: newton for a regression without noise. "
-    + "With noise for patients: dp-auto. Else fedavg. See docs/strategies.md.")]
+    + "With noise for patients: dp-auto. Else fedavg. See docs/research/training.md.")]
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "algorithm")]
 [JsonDerivedType(typeof(Newton), "newton")]
 [JsonDerivedType(typeof(DpAuto), "dp-auto")]

@@ -17,8 +17,8 @@ public sealed record ModelSettings : IStartSection
 
     [Setting("The kind of model. logistic-regression: yes or no. softmax: one of several classes. linear-regression: "
         + "a number. cox: a time of survival, compared within each hospital only. mlp: a network with hidden "
-        + "layers, for any of these but survival. torch: a PyTorch network, see docs/networks.md. script: your "
-        + "own training loop, see docs/trainers.md.")]
+        + "layers, for any of these but survival. torch: a PyTorch network, see docs/research/pytorch.md. script: your "
+        + "own training loop, see docs/research/scripts.md.")]
     [Caption("Kind of model")]
     public ModelKind Kind { get; init; } = ModelKind.LogisticRegression;
 
@@ -112,7 +112,7 @@ public sealed record ModelSettings : IStartSection
         if (Network?.IsValid() == true && Numbers == ElementType.Float32)
             return Network;
         throw SettingFault.Refuse(InputFaults.MissingKey, "model.file", "The job describes no valid network.",
-            "Name the file that the Python package has written. See docs/networks.md.");
+            "Name the file that the Python package has written. See docs/research/pytorch.md.");
     }
 
     private string? FindKeyOfScript() => this switch

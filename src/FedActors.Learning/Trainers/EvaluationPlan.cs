@@ -83,7 +83,7 @@ public sealed record EvaluationPlan
     public double? Validation { get; init; }
 
     [Setting("Metrics that the script computes for each held-out patient. Each has a range, and says "
-        + "whether higher or lower is better. The result gives their means. See docs/trainers.md.",
+        + "whether higher or lower is better. The result gives their means. See docs/research/scripts.md.",
         Example = "{ dice { minimum = 0, maximum = 1, better = higher } }")]
     [Caption("Metrics of the script")]
     public ImmutableArray<Metric> Metrics { get; init; } = [];

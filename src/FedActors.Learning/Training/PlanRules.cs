@@ -112,7 +112,7 @@ internal static class PlanRules
         var model = job.Model;
         if (model.IsScript)
             yield return RefuseMode("Nothing bounds what one patient adds to the update of a script.",
-                "Train the model as a PyTorch network (docs/networks.md), or set mode = off.");
+                "Train the model as a PyTorch network (docs/research/pytorch.md), or set mode = off.");
         if (!ModelTraits.Of(model.Kind).IsAdditive)
             yield return RefuseMode(
                 $"The loss of {model.Kind} is not a sum over patients, so the contribution of one patient cannot be "

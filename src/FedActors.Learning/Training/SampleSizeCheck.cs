@@ -1,7 +1,7 @@
 //  Whether the patients suffice for a training with differential privacy
 //      If the whole budget paid for one mean gradient, its noise would have the length sqrt(weights) * noise /
 //      patients. A patient's own gradient has a length of at most 1, and the useful part of the mean is far shorter.
-//  Limits:   from the tables in docs/accuracy.md. They are a rule of thumb. A rare outcome needs more patients.
+//  Limits:   from the tables in docs/research/accuracy.md. They are a rule of thumb. A rare outcome needs more patients.
 
 using FedActors.Learning.Trainers;
 

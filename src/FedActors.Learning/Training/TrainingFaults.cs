@@ -22,7 +22,7 @@ public static class TrainingFaults
     /// <remedy>First check the inputs, placeholder values and learning rate as for FA-4030. Raise
     /// <c>job.secure-aggregation.range</c> only if all three are correct. If a script measures the tensor instead of
     /// training it, add its name to <c>job.model.statistics</c>. A hospital with far more patients than the others has
-    /// a [smaller range](trainers.md#numbers).</remedy>
+    /// a [smaller range](../research/scripts.md#numbers).</remedy>
     public static readonly FaultNumber UpdatesShortened = new(4031, ExitCode.Done);
 
     /// <summary>A hospital counts for at most <c>job.secure-aggregation.weight-cap</c> patients, 4,096 by default. The

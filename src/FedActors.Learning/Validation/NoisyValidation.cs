@@ -30,7 +30,7 @@ internal sealed class NoisyValidation : IAnalysis
             throw NoiseFaults.RefuseUnproven("thresholds", "the net benefit", "Remove the key.");
         if (validated.Finished is { Model.IsScript: true })
             throw NoiseFaults.RefuseUnproven("model.from", "the validation of a script",
-                "Train the model as a PyTorch network: docs/networks.md.");
+                "Train the model as a PyTorch network: docs/research/pytorch.md.");
         if (validated.Outcome is OutcomeKind.Survival or OutcomeKind.Labels)
             throw NoiseFaults.RefuseUnproven("model.from", "a test of this kind of target",
                 "Test a model of one column.");

@@ -10,7 +10,7 @@ using FedActors.Statistics.Regression;
 
 namespace FedActors.Learning.Validation;
 
-/// <summary>The keys of <c>analysis = validate</c>. docs/analyses.md explains them.</summary>
+/// <summary>The keys of <c>analysis = validate</c>. docs/research/statistics.md explains them.</summary>
 public sealed record ValidateSettings
 {
     /// <summary>The key of <see cref="Subgroups"/>.</summary>

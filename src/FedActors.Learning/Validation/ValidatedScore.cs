@@ -50,7 +50,7 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
                 "Write prediction = \"plogis(-5 + 0.04 * age)\", or model.from = RESULT-FOLDER.");
         if (settings.Target is not { } target)
             throw SettingFault.Refuse(
-                InputFaults.MissingKey, "target", "The key 'target' is missing.", "See docs/analyses.md.");
+                InputFaults.MissingKey, "target", "The key 'target' is missing.", "See docs/research/statistics.md.");
         if (!settings.Evaluation.Metrics.IsEmpty)
             throw SettingFault.Forbid("evaluation.metrics", "only the script computes metrics");
 

@@ -46,7 +46,7 @@ internal static class NodeFaults
     /// <summary><c>fedactors backup</c> wrote no file. The file exists, a folder cannot be written, or <c>pg_dump</c>
     /// is missing or has failed.</summary>
     /// <remedy>Run the command as the node's user. <c>pg_dump</c> must be at least as new as the server. See
-    /// [backup.md](backup.md).</remedy>
+    /// [backup.md](../deploy/backup.md).</remedy>
     public static readonly FaultNumber BackupFailed = new(8400, ExitCode.Failed);
 
     /// <summary>The backup is missing, damaged or cut off, or the passphrase is wrong. Nothing was changed.</summary>

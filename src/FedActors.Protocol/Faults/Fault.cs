@@ -7,7 +7,7 @@ namespace FedActors.Protocol.Faults;
 /// One error that a person can fix: its number, what happened, where, and what to do. The texts can contain files,
 /// lines, keys, hospitals and the rejected value. They never contain an update, a secret key or a patient's row.
 /// </summary>
-/// <param name="Number">The number of the error's section in <c>docs/errors.md</c>.</param>
+/// <param name="Number">The number of the error's section in <c>docs/reference/errors.md</c>.</param>
 /// <param name="What">What happened, in one or two sentences.</param>
 /// <param name="Where">A file with a line, a key, a hospital or a round. Empty if the error has no place.</param>
 /// <param name="Fix">What to do, in one or two sentences.</param>

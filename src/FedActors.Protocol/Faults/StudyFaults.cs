@@ -66,7 +66,7 @@ public static class StudyFaults
     /// Any other job needs a new name then, and so does a job that has begun.</remedy>
     public static readonly FaultNumber OtherRevision = new(8133, ExitCode.Refused);
 
-    /// <summary>A study or a job exceeds the [limit on reading](researcher.md#the-limit-on-reading): it needs too much
+    /// <summary>A study or a job exceeds the [limit on reading](../research/studies.md#the-limit-on-reading): it needs too much
     /// time or memory, or an expression is nested too deeply. All planned jobs of a study share one limit. A hospital
     /// records this refusal, and never reads the same request again. Its other studies go on.</summary>
     /// <remedy>Use fewer interactions, levels or nested variables, or divide the jobs among several studies. Then run

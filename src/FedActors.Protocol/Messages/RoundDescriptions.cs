@@ -34,16 +34,16 @@ public static class RoundDescriptions
                 + "job.participation.deadline, "
                 + "or it makes no progress for longer than job.secure-aggregation.phase-deadline."),
         DropReason.Refused => ("Its own rules or its data do not fit this job.",
-            "The detail begins with an error number. Look it up in docs/errors.md to see what to change. " + AskAgain),
+            "The detail begins with an error number. Look it up in docs/reference/errors.md to see what to change. " + AskAgain),
         DropReason.CannotCatchUp => ("It lacks an earlier sum or its key, so it is out of this job.",
-            "See FA-5029 in docs/errors.md."),
+            "See FA-5029 in docs/reference/errors.md."),
         DropReason.Malformed => ("It sent a message that the protocol does not allow.",
             "Check that it runs the same version as the hub. If it does, report the fault. If the detail begins with "
-                + "an error number, look it up in docs/errors.md."),
+                + "an error number, look it up in docs/reference/errors.md."),
         DropReason.WeightAboveCap => ("Its nominal-patients is above the limit of the plan for one hospital.",
             "Raise job.secure-aggregation.weight-cap and submit the job under another name."),
         DropReason.Withdrew => ("It left the attempt. Its own log says why.",
-            "The detail begins with an error number. Look it up in docs/errors.md."),
+            "The detail begins with an error number. Look it up in docs/reference/errors.md."),
         DropReason.PrivacyRefused => ("Its privacy policy or its ledger does not allow the job.",
             "Ask its data officer. 'fedactors policy test' and 'privacy status --ledger' there show the reason. "
                 + AskAgain),
@@ -58,14 +58,14 @@ public static class RoundDescriptions
         DropReason.NeedsKeys => ("It does not have the keys of this round, usually because it has restarted.",
             "Nothing. The hospitals agree on new keys, and it takes part again."),
         DropReason.Rejected => ("It has rejected a sum, because the sum failed its check.",
-            "Tell the federation's office. See FA-5016 in docs/errors.md."),
+            "Tell the federation's office. See FA-5016 in docs/reference/errors.md."),
         DropReason.Done or DropReason.OtherDraw => ("It expected another round than most other hospitals.",
             "Check that it runs the same version as the others."),
-        DropReason.Held => ("It does not sign or release the result yet.", "See FA-5031 in docs/errors.md."),
+        DropReason.Held => ("It does not sign or release the result yet.", "See FA-5031 in docs/reference/errors.md."),
         DropReason.BudgetReserved => ("It keeps the rest of its privacy budget for another job that asked first.",
             "Nothing was charged. The next attempt shows whether the other job has used that budget."),
         DropReason.Ahead => ("It already took part in a later round.",
-            "The hub's database was restored from an older copy. See docs/backup.md."),
+            "The hub's database was restored from an older copy. See docs/deploy/backup.md."),
         _ => throw new ArgumentOutOfRangeException(nameof(reason), reason, "No such reason."),
     };
 }

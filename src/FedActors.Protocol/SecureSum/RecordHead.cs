@@ -17,7 +17,7 @@ public readonly record struct ChainHead(long Entries, Digest Link)
 }
 
 /// <summary>The ends of a hospital's study log and release record, signed by the hospital. Witnesses keep it, so
-/// that the hospital can detect an old copy of its disk. See docs/backup.md.</summary>
+/// that the hospital can detect an old copy of its disk. See docs/deploy/backup.md.</summary>
 /// <param name="Run">Random, and new for each start of the node. Within one run, a later head covers an earlier one.
 /// </param>
 /// <param name="Generation">Grows with each restore. So the heads after a restore rank above the lost ones.</param>

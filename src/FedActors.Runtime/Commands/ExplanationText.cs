@@ -74,7 +74,7 @@ internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffs
             var alike = failures.Skip(start).TakeWhile(other => AreAlike(first, other)).ToList();
             var last = alike[^1];
             var which = alike.Count == 1 ? $"Attempt {last.Attempt}" : $"Attempts {first.Attempt} to {last.Attempt}";
-            yield return $"{which} failed, {last.Code} (docs/errors.md): {last.Reason}";
+            yield return $"{which} failed, {last.Code} (docs/reference/errors.md): {last.Reason}";
             foreach (var drop in last.Dropped)
                 yield return Describe(drop);
             start += alike.Count;

@@ -133,7 +133,7 @@ public static class RuntimeFaults
     /// <remedy>Carry the file that the message names to the office, and also <c>identity/members.json</c> of the hub.
     /// There, run <c>fedactors office catch-up</c> with both. Give its new file to the hub with <c>fedactors members
     /// push</c>. If nobody has restored or copied the office's folder, its key may be stolen: see
-    /// [operator.md](operator.md#the-offices-key-is-lost).</remedy>
+    /// [membership.md](../deploy/membership.md#the-offices-key-is-lost).</remedy>
     public static readonly FaultNumber MembersFileForks = new(7032, ExitCode.VerificationFailed);
 
     /// <summary>A hospital has lost its session with the hub five times in quick succession. Usually two nodes run with

@@ -4,12 +4,12 @@ namespace FedActors.Runtime.Hocon;
 internal static class RemovedSettings
 {
     private const string NoiseForPrograms =
-        "Remove it. For noise, train a PyTorch network. See docs/networks.md.";
+        "Remove it. For noise, train a PyTorch network. See docs/research/pytorch.md.";
 
-    private const string Networks = "Train a PyTorch network: set kind = torch. See docs/networks.md.";
+    private const string Networks = "Train a PyTorch network: set kind = torch. See docs/research/pytorch.md.";
 
     private const string Scripts =
-        "A script now travels with its job: model { kind = script, run = train.py }. See docs/trainers.md.";
+        "A script now travels with its job: model { kind = script, run = train.py }. See docs/research/scripts.md.";
 
     private const string AlwaysSecure = "Remove it: sums are always secure.";
 
@@ -17,10 +17,10 @@ internal static class RemovedSettings
 
     private const string RobustRules =
         "Nothing replaces it: a robust rule must read single updates, and sums are always "
-        + "secure. See docs/strategies.md.";
+        + "secure. See docs/research/training.md.";
 
     private const string OwnState =
-        "Use fedavg or fedprox. A program can keep layers of its own in task.folder. See docs/trainers.md.";
+        "Use fedavg or fedprox. A program can keep layers of its own in task.folder. See docs/research/scripts.md.";
 
     private const string AccessLevels =
         "Remove it, and write maximum-access = private, planned or trusted. hocon/policy.conf explains these levels.";

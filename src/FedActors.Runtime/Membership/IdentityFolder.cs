@@ -59,7 +59,7 @@ public sealed class IdentityFolder(string path)
     {
         var unreadable = new Fault(RuntimeFaults.IdentityUnreadable, "This is not the identity folder of a member.",
             path, "Run 'fedactors join FILE.invite' first. Check that this user may read the folder that it makes. "
-                + "A new federation gets its invitations from 'fedactors office init': see docs/operator.md.");
+                + "A new federation gets its invitations from 'fedactors office init': see docs/deploy/setup.md.");
         var owner = MembershipJson.Read<IdentityOwner>(OwnerPath, unreadable);
         return Digest.TryParse(owner.Fingerprint, out _) ? owner : throw new FaultException(unreadable);
     }

@@ -51,7 +51,7 @@ public static class JournalFormat
                 + $"format {Version}. The journal was not changed.",
             where,
             "Use the version that wrote it. Or give a simulation another --out. Before you give a node an empty "
-                + "journal, read docs/errors.md: the node would forget its earlier rounds."));
+                + "journal, read docs/reference/errors.md: the node would forget its earlier rounds."));
     }
 
     private static long? ReadVersion(DbConnection connection, string listTables)

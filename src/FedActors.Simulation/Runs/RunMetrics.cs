@@ -22,7 +22,7 @@ internal static class RunMetrics
 {
     private const string Untested =
         "The script sent no predictions and no declared metric, so nobody knows how good the model is. "
-            + "docs/trainers.md shows how to send them.";
+            + "docs/research/scripts.md shows how to send them.";
 
     /// <summary>The content of <c>summary.json</c>, without warnings.</summary>
     /// <param name="trial">The federated model on the test patients.</param>

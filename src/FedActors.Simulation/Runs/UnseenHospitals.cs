@@ -127,7 +127,7 @@ public sealed class UnseenHospitals
             test = test with { Model = training.Model };
         var trial = await TestPredictions.RunAsync(test, model.Weights, folder, cancellationToken);
         var federated = ComparedMetrics.Of(trial.All, threshold) ?? throw Refuse(
-            "The script sent no predictions and no declared metric.", "docs/trainers.md shows how to send them.");
+            "The script sent no predictions and no declared metric.", "docs/research/scripts.md shows how to send them.");
 
         var others = _options.Compares
             ? await BaselineRuns.StartAsync(test, threshold, folder, cancellationToken)

@@ -3,7 +3,7 @@
 //      - Doubt is the information's noise over the information, in the directions that a coefficient needs.
 //      - Wobble is the noise in a usual linear predictor.
 //      - Drift is the mean square of the last step, in standard errors.
-//  Source:   White, Econometrica 1982;50:1. The limits come from simulations: see docs/noise.md.
+//  Source:   White, Econometrica 1982;50:1. The limits come from simulations: see docs/research/private-statistics.md.
 
 using FedActors.Core.Numerics;
 using FedActors.Core.Steps;

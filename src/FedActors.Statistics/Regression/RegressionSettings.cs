@@ -36,7 +36,7 @@ public enum Estimand
     [Caption("patients who could get either treatment")] Overlap = 3,
 }
 
-/// <summary>The keys of <c>analysis = regression</c>. docs/analyses.md explains them.</summary>
+/// <summary>The keys of <c>analysis = regression</c>. docs/research/statistics.md explains them.</summary>
 public sealed record RegressionSettings(
     [Setting("The kind of regression. Required.", Example = "binomial")]
     [Caption(CaptionAttribute.Elsewhere)]

@@ -3,7 +3,7 @@ using FedActors.Protocol.Settings;
 
 namespace FedActors.Statistics.Survival;
 
-/// <summary>The keys of <c>analysis = survival</c>. docs/analyses.md explains them.</summary>
+/// <summary>The keys of <c>analysis = survival</c>. docs/research/statistics.md explains them.</summary>
 public sealed record SurvivalSettings(
     [Setting("The outcome and the groups, as R writes them. Required. ~ 1 gives one curve.",
         Example = "\"Surv(days, died) ~ arm\"")]

@@ -7,7 +7,7 @@ public static class AnalysisFaults
 {
     /// <summary>The query lacks a column that it needs: <c>hospital</c> in a simulation, or any column that can be an
     /// input.</summary>
-    /// <remedy>Add the column to the query. [data.md](data.md#columns-with-a-special-meaning) lists the columns with a
+    /// <remedy>Add the column to the query. [data.md](../research/data.md#columns-with-a-special-meaning) lists the columns with a
     /// special meaning.</remedy>
     public static readonly FaultNumber MissingColumn = new(2002, ExitCode.BadInput);
 
@@ -53,7 +53,7 @@ public static class AnalysisFaults
 
     /// <summary>Too few patients are left for the study's <c>minimum-count</c>. That ends a job in two cases: all its
     /// patients are fewer, or a class of its outcome is. The exit code is 2.
-    /// [disclosure.md](disclosure.md#small-counts) says what happens to other small groups.</summary>
+    /// [disclosure-control.md](../concepts/disclosure-control.md#small-counts) says what happens to other small groups.</summary>
     /// <remedy>Select more patients, or join the outcome's levels in the formula. If the patients' consent allows small
     /// counts, amend the study to <c>minimum-count = 1</c>.</remedy>
     public static readonly FaultNumber GroupTooSmall = new(2076, ExitCode.Refused);
@@ -118,7 +118,7 @@ public static class AnalysisFaults
 
     /// <summary>A warning in a result. The patients are too few for the noise, or it keeps running statistics at
     /// the hospitals. Or a test with noise has a limit that the warning names.</summary>
-    /// <remedy>Compare other settings with <c>fedactors privacy plan</c>. See [privacy.md](privacy.md).</remedy>
+    /// <remedy>Compare other settings with <c>fedactors privacy plan</c>. See [differential-privacy.md](../concepts/differential-privacy.md).</remedy>
     public static readonly FaultNumber NoiseCaveat = new(4084, ExitCode.Done);
 
     /// <summary>A warning in a result. Some rows have no target, no value for a term of the formula, or

@@ -21,7 +21,7 @@ internal sealed record AlternativeSyntaxRule(string Written, string Here)
     internal Func<FormulaPart, Proposal?>? Propose { get; init; }
 }
 
-/// <summary>The table of other spellings. docs/analyses.md prints it.</summary>
+/// <summary>The table of other spellings. docs/research/statistics.md prints it.</summary>
 internal static class AlternativeSyntax
 {
     /// <summary>The first row that fits decides.</summary>

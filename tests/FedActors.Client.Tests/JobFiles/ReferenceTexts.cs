@@ -19,7 +19,7 @@ internal static class ReferenceTexts
         + "no target, and can have a list of labels: target = [tumour, oedema].";
 
     public const string Data = """
-        # The file that declares the columns, or the section itself. See docs/data.md.
+        # The file that declares the columns, or the section itself. See docs/research/data.md.
         # A simulation without one drafts it.
         # dictionary = stroke.dictionary.conf
 
@@ -27,7 +27,7 @@ internal static class ReferenceTexts
         #   # A simulation's patients: one query in DuckDB's SQL. It reads CSV, Parquet and JSON files, also
         #   # compressed or several at once. Files are looked for in --data, then in the folder of this file. In three
         #   # quotes, the query may have several lines. query-file names a file with the query instead.
-        #   # docs/data.md has examples.
+        #   # docs/research/data.md has examples.
         #   #   hospital   whose patient the row is. Required. NULL: the patient only tests models.
         #   #   patient    rows with the same value are one person. Left out: each row is one.
         #   #   held_out   true: the patient only tests models. Left out: a fifth of each hospital, by a keyed hash.

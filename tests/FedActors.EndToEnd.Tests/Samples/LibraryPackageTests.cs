@@ -24,7 +24,7 @@ public sealed partial class LibraryPackageTests : IDisposable
         Assert.That(sample, Does.Match("round 11: .*5 hospitals").And.Match("round 14: .*without paris"));
         Assert.That(sample, Does.Match(@"AUROC on \d+ held-out biopsies: 0\.9"));
 
-        var guide = await File.ReadAllTextAsync(Path.Combine(Checkout.Root, "docs", "dotnet.md"));
+        var guide = await File.ReadAllTextAsync(Path.Combine(Checkout.Root, "docs", "research", "csharp.md"));
         var programs = CSharpBlock().Matches(guide).Select(block => block.Groups[1].Value).ToList();
         Assert.That(programs, Has.Count.EqualTo(3));
         Assert.That(await RunProgramAsync(programs[0]), Does.Contain("4 hospitals").And.Contain("AUROC 0."));

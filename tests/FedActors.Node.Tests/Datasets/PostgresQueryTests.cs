@@ -81,7 +81,7 @@ public sealed class PostgresQueryTests
         () => Read($"SELECT person_id AS patient, x::text FROM person, {others}", hasLedger: true),
         Throws.TypeOf<FaultException>().With.Message.Contain(says));
 
-    // docs/data.md recommends both forms.
+    // docs/research/data.md recommends both forms.
     [Test]
     public void With_a_ledger_the_latest_value_and_a_list_of_codes_are_allowed()
     {

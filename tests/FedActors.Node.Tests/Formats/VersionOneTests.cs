@@ -4,7 +4,7 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Node.Tests.Formats;
 
-/// <summary>Version 1.0 wrote the files of these tests. Never change them. See docs/formats.md.</summary>
+/// <summary>Version 1.0 wrote the files of these tests. Never change them. See docs/reference/formats.md.</summary>
 public sealed class VersionOneTests
 {
     [Test]

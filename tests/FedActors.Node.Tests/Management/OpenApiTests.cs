@@ -9,13 +9,13 @@ using Microsoft.Extensions.Hosting;
 
 namespace FedActors.Node.Tests.Management;
 
-/// <summary><c>docs/openapi.json</c> agrees with the code.</summary>
+/// <summary><c>docs/reference/openapi.json</c> agrees with the code.</summary>
 public sealed class OpenApiTests
 {
     [Test]
     public void Openapi_json_follows_from_the_commands()
     {
-        var path = Path.Combine(Fedactors.Root, "docs", "openapi.json");
+        var path = Path.Combine(Fedactors.Root, "docs", "reference", "openapi.json");
         var generated = OpenApiDocument.Generate();
         if (Environment.GetEnvironmentVariable("FEDACTORS_WRITE_REFERENCE") == "true")
             File.WriteAllText(path, generated);

@@ -14,7 +14,7 @@ using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Node.Tests.Membership;
 
-/// <summary>The office's routine, and its restore from a copy, with the commands of docs/operator.md. All nodes and
+/// <summary>The office's routine, and its restore from a copy, with the commands of docs/deploy/setup.md. All nodes and
 /// commands share one clock, which the tests set.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 [Category("Slow")]

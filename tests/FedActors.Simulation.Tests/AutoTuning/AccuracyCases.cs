@@ -4,7 +4,7 @@ using FedActors.Simulation.Patients;
 
 namespace FedActors.Simulation.Tests.AutoTuning;
 
-/// <summary>The federations on which dp-auto is measured. See docs/accuracy.md.</summary>
+/// <summary>The federations on which dp-auto is measured. See docs/research/accuracy.md.</summary>
 internal sealed class AccuracyCases : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-accuracy-").FullName;

@@ -5,7 +5,7 @@ using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Simulation.Tests.AutoTuning;
 
-/// <summary>Draws the plots of docs/accuracy.md anew, and prints their figures. Each is the mean of five
+/// <summary>Draws the plots of docs/research/accuracy.md anew, and prints their figures. Each is the mean of five
 /// runs.</summary>
 [Explicit("It writes into the documentation.")]
 [Category("Measurement")]

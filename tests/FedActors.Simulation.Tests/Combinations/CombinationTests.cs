@@ -63,7 +63,7 @@ public sealed class CombinationTests
     [Test]
     public void The_table_of_combinations_in_the_guide_follows_from_the_adversary()
     {
-        var path = Path.Combine(Checkout.Root, "docs", "analyses.md");
+        var path = Path.Combine(Checkout.Root, "docs", "reference", "formulas.md");
         var page = File.ReadAllText(path).ReplaceLineEndings("\n");
         var start = page.IndexOf(Marker, StringComparison.Ordinal) + Marker.Length;
         var expected = page[..start] + WriteTable() + page[page.IndexOf("\n\n", start, StringComparison.Ordinal)..];

@@ -20,7 +20,7 @@ internal sealed partial record Allowance(string[] Paths, bool MayInvent, Change 
 
     public static List<Allowance> ReadAll()
     {
-        var section = File.ReadLines(Path.Combine(Fedactors.Root, "docs", "threat-model.md"))
+        var section = File.ReadLines(Path.Combine(Fedactors.Root, "docs", "concepts", "threat-model.md"))
             .SkipWhile(line => line != Heading).Skip(1).TakeWhile(line => !line.StartsWith('#'));
         return [.. section.Where(line => line.StartsWith("| `", StringComparison.Ordinal)).Select(Read)];
     }

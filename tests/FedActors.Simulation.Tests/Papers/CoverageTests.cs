@@ -1,7 +1,7 @@
 namespace FedActors.Simulation.Tests.Papers;
 
 /// <summary>Regressions with epsilon 1 against the exact fit, on two trials. The Cake target <c>Coverage</c> draws 100
-/// data sets for each model, and gives the figures of docs/noise.md.</summary>
+/// data sets for each model, and gives the figures of docs/research/private-statistics.md.</summary>
 [Category(Needs.SharedData)]
 public sealed class CoverageTests
 {

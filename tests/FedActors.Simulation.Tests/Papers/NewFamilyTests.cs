@@ -70,7 +70,7 @@ public sealed class NewFamilyTests
     {
         var source = File.ReadAllText(Path.Combine(Paper.Folder, "GammaFamily.cs"));
 
-        Assert.That(File.ReadAllText(Path.Combine(Checkout.Root, "docs", "architecture.md")),
+        Assert.That(File.ReadAllText(Path.Combine(Checkout.Root, "src", "README.md")),
             Does.Contain(source[source.IndexOf("///", StringComparison.Ordinal)..]));
     }
 

@@ -3,7 +3,7 @@ using FedActors.Simulation.Tests.SmallGroups;
 
 namespace FedActors.Simulation.Tests.Revisions;
 
-/// <summary>Ties each revision of an analysis to recorded results. See docs/formats.md.</summary>
+/// <summary>Ties each revision of an analysis to recorded results. See docs/reference/formats.md.</summary>
 [Category("Slow")]
 public sealed class RevisionTests
 {

@@ -56,7 +56,7 @@ public sealed class AlternativeSyntaxTests
         var rows = AlternativeSyntax.All.Select(
             row => $"| {Quote(row.Written)} | {(row.IsAccepted ? "accepted" : "refused")} | {Quote(row.Here)} |\n");
 
-        Assert.That(File.ReadAllText(Path.Combine(Checkout.Root, "docs", "analyses.md")),
+        Assert.That(File.ReadAllText(Path.Combine(Checkout.Root, "docs", "reference", "formulas.md")),
             Does.Contain($"|---|\n{string.Concat(rows)}\n"), string.Concat(rows));
 
         static string Quote(string text) => $"`{text.Replace("|", "\\|")}`";

@@ -62,13 +62,13 @@ internal static class AdaptCommand
         var model = ResultFolder.ReadModel(path);
         if (model.Facts.Network is not null)
             throw new FaultException(new Fault(AnalysisFaults.ScriptCannotStart, "FedActors cannot adapt a network.",
-                path, "Load its weights into your module, and fine-tune that in PyTorch: see docs/networks.md."));
+                path, "Load its weights into your module, and fine-tune that in PyTorch: see docs/research/pytorch.md."));
         if (model.Facts.Script is null)
             return model;
         throw new FaultException(new Fault(AnalysisFaults.ScriptCannotStart,
             "Only its script can apply this model, so FedActors cannot adapt it.", path,
             "Fine-tune model.safetensors in that script. Or encode the images, and train a built-in model on their "
-                + "numbers: see docs/images.md."));
+                + "numbers: see docs/research/images.md."));
     }
 
     private static void Print(

@@ -36,7 +36,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
 
     private ProgressLog Progress => terminal.ToProgress() with { IsBrief = true };
 
-    public Command Create() => new("notebook", "Serves the packages for Python and R. See docs/python-and-r.md.")
+    public Command Create() => new("notebook", "Serves the packages for Python and R. See docs/research/python-and-r.md.")
     {
         CreateRun(), CreatePropose(), CreateWrite(), CreateReport(), CreatePredict(), CreateDictionary(), CreateMock(),
         CreateTerms(), CreateServe(),

@@ -63,7 +63,7 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
         $"Another version of FedActors wrote this ledger. It has format {Version}, and this program reads only "
             + $"format {LedgerCodec.Version}. The ledger was not changed.",
         "Keep this file: the budget in it stays spent. Use the version that wrote it. Or ask the data officer to "
-            + "carry the spent budget over, as docs/errors.md describes.");
+            + "carry the spent budget over, as docs/reference/errors.md describes.");
 
     /// <summary>A witness has a signed head of this ledger that does not match its records.</summary>
     /// <param name="Own">The head that the hospital shows, or null if it shows none.</param>

@@ -1,7 +1,7 @@
 //  The connection between a node and a training script
 //      A script says hello on a Unix socket, or in files if it cannot reach the socket: on Windows, or if the path is
 //      too long. The script that said hello last gets the current task, unless it already has it.
-//  Format:   docs/trainers.md
+//  Format:   docs/research/scripts.md
 //  Trust:    the script can say anything. This class keeps its newest message only, and no text of it. It never waits
 //            for a script to listen. Message files lie in one folder, so that a script has no folder to replace by a
 //            link.

@@ -40,7 +40,7 @@ internal sealed record ScriptTask(ScriptJob Job, TaskKind Kind, int Round, ulong
         return Kind is TaskKind.Test or TaskKind.Control ? TestPrefix + id : id;
     }
 
-    /// <summary>The message that gives the task to a script. See docs/trainers.md.</summary>
+    /// <summary>The message that gives the task to a script. See docs/research/scripts.md.</summary>
     /// <param name="data">The folder with the patients.</param>
     public object CreateMessage(string id, string data) => new
     {

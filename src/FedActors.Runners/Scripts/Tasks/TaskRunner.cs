@@ -6,7 +6,7 @@
 //            second process. If this one fails too, the hospital leaves the round. Only its own log tells why.
 //  Patients: the folder holds a copy of them. It is deleted when the job closes, or a day after the last task.
 //            A job's lasting folder stays longer: see JobFolders.
-//  Protocol: docs/trainers.md
+//  Protocol: docs/research/scripts.md
 
 using System.Text.Json;
 using FedActors.Protocol.Faults;
