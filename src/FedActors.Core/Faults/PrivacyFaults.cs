@@ -134,7 +134,7 @@ public static class PrivacyFaults
     /// hospital was using it. Recorded costs may be lost. The hospital declines every job with noise until its node is
     /// started again.</summary>
     /// <remedy>Stop that program. Restore the newest undamaged copy of the ledger, and start the node. If a newer copy
-    /// is lost, run <c>fedactors privacy reconcile</c> ([backup.md](../deploy/backup.md#after-a-restore)).</remedy>
+    /// is lost, run <c>fedactors privacy reconcile</c> ([backup.md](../deploy/backup.md#reconcile-the-ledger)).</remedy>
     public static readonly FaultNumber LedgerReplaced = new(6060, ExitCode.Refused);
 
     /// <summary>An older or a newer version of FedActors wrote the ledger, in another format. The file stays unchanged.

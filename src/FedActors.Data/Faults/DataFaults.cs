@@ -24,7 +24,7 @@ public static class DataFaults
     /// dataset.</summary>
     /// <remedy>Let each row depend on one patient. Window functions, <c>LIMIT</c>, samples, subqueries inside
     /// expressions, and aggregates over several patients are refused. Aggregates with <c>GROUP BY patient</c> are
-    /// allowed. [datasets.md](../deploy/datasets.md#at-a-hospital) shows other ways to write such queries. If the message names a column,
+    /// allowed. [datasets.md](../deploy/datasets.md) shows other ways to write such queries. If the message names a column,
     /// a few of its values decide how the others are read. Then give its type, as the message shows.</remedy>
     public static readonly FaultNumber PatientsDependOnOthers = new(2040, ExitCode.BadInput);
 

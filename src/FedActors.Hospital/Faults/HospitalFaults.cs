@@ -186,7 +186,7 @@ public static class HospitalFaults
     /// <summary>The hub or another hospital has shown a head that this node has signed, and the node's study log
     /// or its release record lacks it. So the node runs from an [old copy](../deploy/backup.md#an-old-copy-of-a-disk) of its
     /// disk. A withdrawal, an opt-out or a stricter policy may be lost. No earlier approval counts.</summary>
-    /// <remedy>Follow [A virtual machine is restored](../deploy/membership.md#a-virtual-machine-is-restored). The node is ready
+    /// <remedy>Follow [A virtual machine is restored](../deploy/backup.md#a-virtual-machine-is-restored). The node is ready
     /// again when the data officer has approved or left each study that waits.</remedy>
     public static readonly FaultNumber OldCopy = new(8140, ExitCode.Refused);
 

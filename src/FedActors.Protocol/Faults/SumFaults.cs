@@ -107,7 +107,7 @@ public static class SumFaults
     /// the hospital. The hospital's ledger then refuses ([FA-6025](#fa-6025-ledgerrollback)), and the job continues
     /// without this hospital.</summary>
     /// <remedy>At that hospital, find the cause and run <c>fedactors privacy reconcile</c>
-    /// ([backup.md](../deploy/backup.md#after-a-restore)). The other hospitals do not need to do anything.</remedy>
+    /// ([backup.md](../deploy/backup.md#reconcile-the-ledger)). The other hospitals do not need to do anything.</remedy>
     public static readonly FaultNumber SecaggLedgerBehind = new(5028, ExitCode.Failed);
 
     /// <summary>A hospital cannot catch up with a job, and is out of it. A hospital computes the job's state from all

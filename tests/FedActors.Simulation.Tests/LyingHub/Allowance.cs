@@ -20,7 +20,8 @@ internal sealed partial record Allowance(string[] Paths, bool MayInvent, Change 
 
     public static List<Allowance> ReadAll()
     {
-        var section = File.ReadLines(Path.Combine(Fedactors.Root, "docs", "concepts", "threat-model.md"))
+        var page = Path.Combine(Fedactors.Root, "src", "FedActors.Client", "Verification", "ReplyVerifier.md");
+        var section = File.ReadLines(page)
             .SkipWhile(line => line != Heading).Skip(1).TakeWhile(line => !line.StartsWith('#'));
         return [.. section.Where(line => line.StartsWith("| `", StringComparison.Ordinal)).Select(Read)];
     }
