@@ -90,7 +90,7 @@ Task("Failovers").IsDependentOn("Build").Does(() => DotNetTest(endToEndTests, ne
 {
     Configuration = configuration,
     NoBuild = true,
-    Filter = "A_job_finishes_however_and_whenever_its_leader_is_lost",
+    Filter = "A_job_finishes_however_and_whenever_its_leader_is_lost|The_cluster_finishes_its_job_after_the_leader_is_killed",
     Loggers = { "console;verbosity=detailed" },
     ArgumentCustomization = ShowOutput,
 }));
@@ -205,11 +205,11 @@ Task("Pictures").Does(() =>
         CopyFileToDirectory($"{taken}/{picture}", "docs/pictures");
 });
 
-// Samples without their own data run only if --data=DIR names a folder with ist/, heart-disease/ and tcga-brca/.
+// Samples without their own data run only if --data=DIR names a folder with ist/.
 // The samples with images need an encoder or PyTorch first. Their READMEs give the commands.
 Task("Samples").IsDependentOn("Build").Does(() =>
 {
-    foreach (var (sample, folder) in new[] { ("breast-tumour", ""), ("stroke", "ist"), ("heart-disease", "heart-disease"), ("breast-survival", "tcga-brca") })
+    foreach (var (sample, folder) in new[] { ("breast-tumour", ""), ("stroke", "ist") })
         if (folder.Length == 0 || data.Length > 0)
             DotNetRun(
                 "src/FedActors.Cli",

@@ -1,8 +1,8 @@
 // dotnet cake --target=Pack [--systems=linux-x64,win-x64] [--signing-key=FILE] makes everything in artifacts/packages.
-// docs/start/install.md says what it needs. It runs no test. Two runs on one commit give the same bytes.
+// packaging/README.md says what it needs. It runs no test. Two runs on one commit give the same bytes.
 
 var version = XmlPeek("Directory.Build.props", "//Version");
-var systems = Argument("systems", "linux-x64,linux-arm64,win-x64").Split(',');
+var systems = Argument("systems", "linux-x64,linux-arm64,osx-arm64,win-x64").Split(',');
 var packages = MakeAbsolute(Directory("artifacts/packages")).FullPath;
 var work = MakeAbsolute(Directory("artifacts/pack")).FullPath;
 
@@ -30,11 +30,9 @@ Task("Archives").IsDependentOn("PartsList").DoesForEach(systems, system =>
     if (system.StartsWith("win"))
         CopyFileToDirectory("packaging/windows/install-service.ps1", folder);
     Archive(name, system);
-    if (system.StartsWith("win"))
-        return;
-    Run("packaging/linux/make-deb", folder, version, system == "linux-x64" ? "amd64" : "arm64", packages);
-    if (system == "linux-x64")
-        Run("packaging/container/make-image", folder, version, packages);
+    Run("python3", "python/build_wheel.py", packages, system, folder);
+    if (system.StartsWith("linux"))
+        Run("packaging/linux/make-deb", folder, version, system == "linux-x64" ? "amd64" : "arm64", packages);
 });
 
 // The encoder of images has archives of its own, because most nodes do not need it.
@@ -84,12 +82,15 @@ Task("PackTwice").Does(() =>
     Run("rm", "-rf", clones);
 });
 
+// Builds the Dockerfile with Buildah, on a base from debootstrap. It needs root, and no container registry.
+Task("Image").Does(() => Run("packaging/trial/build-image", packages, version));
+
 // Runs one job with the files in artifacts/packages, on machines that are namespaces. It needs root.
-Task("Released").Does(() => Run("packaging/trial/released", packages));
+Task("Released").IsDependentOn("Image").Does(() => Run("packaging/trial/released", packages));
 
 // Updates a federation one node at a time, from the packages in --from=DIR to those in artifacts/packages. Without
 // --from, it updates from artifacts/packages to a made-up next version, whose survival analysis has another revision.
-Task("Update").Does(() =>
+Task("Update").IsDependentOn("Image").Does(() =>
 {
     if (HasArgument("from"))
     {

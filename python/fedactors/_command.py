@@ -11,7 +11,7 @@ from typing import Any, Mapping, Optional, Sequence, Union
 
 import numpy as np
 
-from . import _passphrases, _server
+from . import _bundled, _passphrases, _server
 from .networks._inputs import Image, Mask
 
 PathLike = Union[str, "os.PathLike[str]"]
@@ -78,7 +78,8 @@ def locate(path: PathLike) -> str:
 
 
 def _find_program() -> str:
-    program = shutil.which(os.path.expanduser(os.environ.get("FEDACTORS_PROGRAM") or "fedactors"))
+    chosen = os.environ.get("FEDACTORS_PROGRAM") or _bundled.find_program("fedactors") or "fedactors"
+    program = shutil.which(os.path.expanduser(chosen))
     if program is None:
         raise FileNotFoundError("The program fedactors was not found. Put it on the PATH, or set FEDACTORS_PROGRAM.")
     return program

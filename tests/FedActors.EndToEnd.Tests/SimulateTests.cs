@@ -261,7 +261,7 @@ public sealed class SimulateTests
     [TestCase("FA-1003", "was removed", "simulate", Job, "--set", "job.secure-aggregation.enabled=off")]
     [TestCase("FA-2001", "nobody.csv", "simulate", Job, "--set", "job.data.query=SELECT * FROM 'nobody.csv'")]
     [TestCase("FA-2010", "SHA-256", "simulate", "samples/stroke/job.conf")]
-    [TestCase("FA-2010", "SHA-256", "simulate", "samples/heart-disease/job.conf")]
+    [TestCase("FA-2010", "SHA-256", "simulate", "tests/jobs/heart-disease/job.conf")]
     public void Bad_input_exits_with_code_4_before_the_first_round_and_says_what_to_fix(
         string code, string says, params string[] arguments)
     {

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -57,7 +58,7 @@ public static class StudyProtocol
     /// <param name="Held">The jobs whose result waits for the officer.</param>
     public sealed record StudyUse(
         SignedSnapshot Snapshot, int JobsLeft, bool Reviews, ImmutableArray<string> Outdated,
-        ImmutableArray<string> Held, StudyTimeline Timeline)
+        ImmutableArray<string> Held, [property: JsonPropertyName("diary")] StudyTimeline Timeline)
     {
         internal void WriteTo(CanonicalWriter writer)
         {

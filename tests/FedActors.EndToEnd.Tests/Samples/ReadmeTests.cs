@@ -14,7 +14,7 @@ public sealed class ReadmeTests
     [Category("Slow")]
     public void A_sample_prints_what_its_readme_shows(string sample, string folder, string? job = null)
     {
-        var blocks = File.ReadAllText(Path.Combine(Fedactors.Root, "samples", sample, "README.md")).Split("```\n");
+        var blocks = File.ReadAllText(Path.Combine(Checkout.FindJobFolder(sample), "README.md")).Split("```\n");
         var command = blocks.First(block => block.Contains($"/{job ?? "job"}.conf", StringComparison.Ordinal)).Trim()
             .Split(" -- ")[1].Split(' ');
         var shown = blocks.First(block => block.StartsWith($"{job ?? sample}: ", StringComparison.Ordinal));

@@ -69,9 +69,9 @@ public sealed class LeaderMachineTests : IDisposable
         Handle(new Claimed(0));
 
         Assert.That(Handle(new Resign(), Singleton),
-            Is.EqualTo((Effect[])[new Effect.Stop(Scheduler), new Effect.Stop(Peer.Blobs)]));
+            Is.EqualTo((Effect[])[new Effect.Stop(Scheduler), new Effect.Stop(LeaderMachine.Blobs)]));
         Assert.That(ListSent(Handle(Request, Operator)), Has.One.InstanceOf<SchedulerProtocol.NoScheduler>());
-        Assert.That(Handle(new Signal.ChildStopped(), Peer.Blobs), Is.Empty);
+        Assert.That(Handle(new Signal.ChildStopped(), LeaderMachine.Blobs), Is.Empty);
         Assert.That(Handle(new Signal.ChildStopped(), Scheduler), Is.EqualTo((Effect[])[new EndGateway()]));
         Assert.That(ListSent(Handle(new GatewayMachine.GatewayClosed())), Is.EqualTo((object[])[new Resigned()]));
     }

@@ -10,16 +10,12 @@ namespace FedActors.Node.Tests.Configuration;
 
 public sealed class SampleLimitsTests
 {
-    // Its thousand tiny hospitals have no nodes, and need a low weight-cap to fit their sum.
-    private const string OnlySimulated = "scale";
-
     [Test]
     public void Every_sample_keeps_the_default_limits_on_training()
     {
         var limits = PolicyFile.DefaultUpdates;
         var samples = Directory.GetFiles(Path.Combine(Checkout.Root, "samples"), "job.conf",
             SearchOption.AllDirectories)
-            .Where(sample => Path.GetFileName(Path.GetDirectoryName(sample)) != OnlySimulated)
             .Select(sample => JobFile.Open(sample, [])).Where(file => file.Trains).ToList();
 
         Assert.That(samples, Has.Count.GreaterThan(4));

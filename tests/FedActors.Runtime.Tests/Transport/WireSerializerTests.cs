@@ -169,7 +169,7 @@ public sealed class WireSerializerTests : ActorTest
     [Test]
     public void A_missing_field_is_refused_and_names_itself() =>
         Assert.That(() => WireSerializer.Read("pulse/1", []),
-            Throws.InstanceOf<SerializationException>().With.Message.Contains("Pulse.Heard"));
+            Throws.InstanceOf<SerializationException>().With.Message.Contains("Heartbeat.Heard"));
 
     [Test]
     public void A_missing_property_that_no_constructor_takes_is_refused_too()

@@ -10,7 +10,7 @@ internal sealed class AccuracyCases : IDisposable
     private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-accuracy-").FullName;
 
     public static string Locate(string sample, string job = "job.conf") =>
-        Path.Combine(Checkout.Root, "samples", sample, job);
+        Path.Combine(Checkout.FindJobFolder(sample), job);
 
     /// <summary>Five hospitals with so many cells each. The same 1,500 other cells always test.</summary>
     public static NoisyFederation OpenBloodCells(double epsilon, int each = 1000)

@@ -26,7 +26,7 @@ public sealed class FalseAlarmTests
         DealAsync(DealtPatients.Open(Locate("stroke-trial", job), SharedFolder.Path("data/ist")), hospitals);
 
     private static string Locate(string sample, string job) =>
-        Path.Combine(Checkout.Root, "samples", sample, $"{job}.conf");
+        Path.Combine(Checkout.FindJobFolder(sample), $"{job}.conf");
 
     private static async Task DealAsync(DealtPatients patients, int hospitals)
     {

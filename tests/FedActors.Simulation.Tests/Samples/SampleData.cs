@@ -186,7 +186,7 @@ public static class SampleData
     {
         var faults = new List<Fault>();
         var source = JobFile.Open(
-            Path.Combine(Repository, "samples", sample, "job.conf"),
+            Path.Combine(Checkout.FindJobFolder(sample), "job.conf"),
             queryFile.Length == 0 ? [] : [KeyValuePair.Create("job.data.query-file", queryFile)])
             .ReadPatients(faults, data.Length == 0 ? null : SharedFolder.Path($"data/{data}"));
         Assert.That(faults, Is.Empty);

@@ -8,7 +8,7 @@ using FedActors.Tables.PrivateQueries;
 namespace FedActors.Structure.Tests;
 
 /// <summary>A private query can reach no table, and can keep nothing for the next patient. See ClippedSum.md.</summary>
-public sealed class PatientSqlQueryTests
+public sealed class PatientQueryTests
 {
     private const BindingFlags OwnFields =
         BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;

@@ -1,0 +1,71 @@
+# mkdocs build --strict writes the site into artifacts/site. The pages stay readable as files.
+site_name: FedActors
+site_description: Federated learning for hospitals, with secure aggregation and differential privacy
+site_dir: artifacts/site
+use_directory_urls: false
+hooks: [packaging/mkdocs_hooks.py]
+validation:
+  omitted_files: warn
+  anchors: warn
+theme:
+  name: material
+  font: false
+  features: [navigation.tabs, navigation.footer, content.code.copy]
+markdown_extensions:
+  - pymdownx.superfences
+  - toc: { permalink: true }
+nav:
+  - Home: README.md
+  - Start:
+      - start/install.md
+      - start/quick-start.md
+      - start/tumour-images.md
+      - start/study.md
+      - start/cluster.md
+  - Research:
+      - research/data.md
+      - research/statistics.md
+      - research/private-statistics.md
+      - research/training.md
+      - research/accuracy.md
+      - research/pytorch.md
+      - research/scripts.md
+      - research/images.md
+      - research/external-validation.md
+      - research/results.md
+      - research/python-and-r.md
+      - research/studies.md
+      - research/rehearsal.md
+      - research/from-flower.md
+      - research/csharp.md
+  - Govern:
+      - govern/approval.md
+      - govern/policy.md
+      - govern/consoles.md
+      - govern/regulation.md
+  - Deploy:
+      - deploy/setup.md
+      - deploy/datasets.md
+      - deploy/containers.md
+      - deploy/high-availability.md
+      - deploy/network.md
+      - deploy/membership.md
+      - deploy/monitoring.md
+      - deploy/backup.md
+      - deploy/troubleshooting.md
+  - Concepts:
+      - concepts/architecture.md
+      - concepts/secure-aggregation.md
+      - concepts/differential-privacy.md
+      - concepts/disclosure-control.md
+      - concepts/threat-model.md
+      - concepts/limits.md
+      - concepts/glossary.md
+  - Reference:
+      - reference/commands.md
+      - reference/settings.md
+      - reference/errors.md
+      - reference/formulas.md
+      - reference/trainer-protocol.md
+      - reference/formats.md
+      - reference/benchmarks.md
