@@ -90,7 +90,7 @@ Task("Failovers").IsDependentOn("Build").Does(() => DotNetTest(endToEndTests, ne
 {
     Configuration = configuration,
     NoBuild = true,
-    Filter = "A_job_finishes_however_and_whenever_its_leader_is_lost",
+    Filter = "A_job_finishes_however_and_whenever_its_leader_is_lost|The_cluster_finishes_its_job_after_the_leader_is_killed",
     Loggers = { "console;verbosity=detailed" },
     ArgumentCustomization = ShowOutput,
 }));
@@ -156,7 +156,7 @@ Task("FalseAlarms").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActor
     EnvironmentVariables = { ["FEDACTORS_DEALS"] = "200" },
 }));
 
-// Measures dp-auto on real patients, draws the plots of docs/accuracy.md, and attacks it with 1,000 runs in each of two
+// Measures dp-auto on real patients, draws the plots of docs/research/accuracy.md, and attacks it with 1,000 runs in each of two
 // worlds. --features=DIR names a folder with skin/ and xray/. Each holds the encoder's features.parquet and the
 // index.csv of its images.
 Task("DpAuto").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
@@ -180,7 +180,7 @@ Task("Coverage").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.S
     EnvironmentVariables = { ["FEDACTORS_COVERAGE"] = "full" },
 }));
 
-// Writes the job settings into hocon/reference.conf, the commands into docs/commands.md, and the faults into docs/errors.md.
+// Writes the job settings into hocon/reference.conf, the commands into docs/reference/commands.md, and the faults into docs/reference/errors.md.
 Task("Reference").IsDependentOn("Build").Does(() => DotNetTest(solution, new DotNetTestSettings
 {
     Configuration = configuration,
@@ -205,11 +205,11 @@ Task("Pictures").Does(() =>
         CopyFileToDirectory($"{taken}/{picture}", "docs/pictures");
 });
 
-// Samples without their own data run only if --data=DIR names a folder with ist/, heart-disease/ and tcga-brca/.
+// Samples without their own data run only if --data=DIR names a folder with ist/.
 // The samples with images need an encoder or PyTorch first. Their READMEs give the commands.
 Task("Samples").IsDependentOn("Build").Does(() =>
 {
-    foreach (var (sample, folder) in new[] { ("breast-tumour", ""), ("stroke", "ist"), ("heart-disease", "heart-disease"), ("breast-survival", "tcga-brca") })
+    foreach (var (sample, folder) in new[] { ("breast-tumour", ""), ("stroke", "ist") })
         if (folder.Length == 0 || data.Length > 0)
             DotNetRun(
                 "src/FedActors.Cli",

@@ -11,7 +11,7 @@ from typing import Any, Mapping, Optional, Sequence, Union
 
 import numpy as np
 
-from . import _passphrases, _server
+from . import _bundled, _passphrases, _server
 from .networks._inputs import Image, Mask
 
 PathLike = Union[str, "os.PathLike[str]"]
@@ -23,7 +23,7 @@ class JobError(RuntimeError):
     def __init__(self, exit_code: int, faults: Sequence[Mapping[str, str]]) -> None:
         super().__init__(exit_code, faults)
         self.exit_code = exit_code
-        """2: refused by a rule. 4: bad input. 5: no connection. 6: not verified. See docs/errors.md."""
+        """2: refused by a rule. 4: bad input. 5: no connection. 6: not verified. See docs/reference/errors.md."""
         self.faults = faults
         """Each has ``code``, ``what``, ``where`` and ``fix``."""
         self.code = faults[0]["code"]
@@ -78,7 +78,8 @@ def locate(path: PathLike) -> str:
 
 
 def _find_program() -> str:
-    program = shutil.which(os.path.expanduser(os.environ.get("FEDACTORS_PROGRAM") or "fedactors"))
+    chosen = os.environ.get("FEDACTORS_PROGRAM") or _bundled.find_program("fedactors") or "fedactors"
+    program = shutil.which(os.path.expanduser(chosen))
     if program is None:
         raise FileNotFoundError("The program fedactors was not found. Put it on the PATH, or set FEDACTORS_PROGRAM.")
     return program

@@ -13,7 +13,7 @@ namespace FedActors.Client.Verification;
 /// <summary>Verifies the hub's replies on the client. A reply must have the type that the request expects, and must
 /// concern the study, job or hospital that the request names. Anything that the client signs or saves must be backed by
 /// a signature. All other content is marked as unverified: see <see cref="UnverifiedReply"/> and
-/// <c>docs/threat-model.md</c>. The reply to a request type that is not listed here is rejected.</summary>
+/// <c>docs/concepts/threat-model.md</c>. The reply to a request type that is not listed here is rejected.</summary>
 /// <param name="members">The user's newest local members file. A reply cannot replace it with an older version.</param>
 internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
 {

@@ -10,7 +10,7 @@ namespace FedActors.Core.Studies;
 /// <summary>
 /// The access level of a study, and the features that cause it. No disclosure rule can make many exact results safe.
 /// So each study has a level that states the trust it needs, and a hospital's policy names the highest level that it
-/// allows. See docs/disclosure.md.
+/// allows. See docs/concepts/disclosure-control.md.
 /// </summary>
 /// <param name="Needs">In the order of <see cref="AccessFeature"/>.</param>
 public sealed record StudyAccess(ImmutableArray<AccessRequirement> Needs)

@@ -95,7 +95,7 @@ internal static class JobFailurePolicy
             DropReason.WeightAboveCap => "Submit the job under another name, with secure-aggregation { ring-bits = 64, "
                 + "weight-cap = N }. N is at least the nominal-patients of the largest hospital.",
             DropReason.Failed => $"If the script or the network must change, amend the study. {ResubmitAdvice}",
-            DropReason.CannotCatchUp => "See FA-5029 in docs/errors.md.",
+            DropReason.CannotCatchUp => "See FA-5029 in docs/reference/errors.md.",
             _ => $"{ResubmitAdvice} A corrected job file needs another job.name.",
         };
         // The hospital chooses the fault number. Ignore numbers that would make the hub restart the job endlessly.

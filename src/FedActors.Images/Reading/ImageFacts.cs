@@ -28,7 +28,7 @@ internal sealed record ImageFacts(string Size, int Bits, bool HasFrames, bool Ha
         [
             ($"Images of another size than {commonSize}, which are resized too", facts => facts.Size != commonSize),
             ($"Images of another depth than {commonBits} bits, which may need a window", facts => facts.Bits != commonBits),
-            ("Files with several frames, whose rows are named FILE#1, FILE#2 and need the join in docs/images.md",
+            ("Files with several frames, whose rows are named FILE#1, FILE#2 and need the join in docs/research/images.md",
                 facts => facts.HasFrames),
             ("Files that say that text is part of their pixels", facts => facts.HasBurntInText),
         ];

@@ -76,7 +76,7 @@ internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffs
             var attemptRange = similarFailures.Count == 1
                 ? $"Attempt {last.Attempt}"
                 : $"Attempts {first.Attempt} to {last.Attempt}";
-            yield return $"{attemptRange} failed, {last.Code} (docs/errors.md): {last.Reason}";
+            yield return $"{attemptRange} failed, {last.Code} (docs/reference/errors.md): {last.Reason}";
             foreach (var drop in last.Dropped)
                 yield return Describe(drop);
             start += similarFailures.Count;

@@ -23,7 +23,7 @@ internal static class RunMetrics
 {
     private const string NoEvaluationMessage =
         "The script sent no predictions and no declared metric, so nobody knows how good the model is. "
-            + "docs/trainers.md shows how to send them.";
+            + "docs/research/scripts.md shows how to send them.";
 
     /// <summary>The content of <c>summary.json</c>, without warnings.</summary>
     /// <param name="testPredictions">The federated model's predictions for the test patients.</param>
