@@ -169,7 +169,7 @@ Task("DpAuto").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Sim
     EnvironmentVariables = { ["FEDACTORS_WORLDS"] = "1000", ["FEDACTORS_FEATURES"] = Argument("features", "") },
 }));
 
-// Fits many resampled data sets of each model with noise, and reports the coverage and the width of the intervals.
+// Fits many resampled data sets of each model with differential privacy, and reports the coverage and the width of the intervals.
 Task("Coverage").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
 {
     Configuration = configuration,

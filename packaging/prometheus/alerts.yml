@@ -98,7 +98,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: >-
-            An incident has stopped jobs with noise at {{ $labels.instance }}. The data officer runs
+            An incident has stopped jobs with differential privacy at {{ $labels.instance }}. The data officer runs
             'fedactors incidents list'.
       - alert: FedActorsApprovalWaits
         expr: fedactors_waiting_longest_seconds{kind=~"study-approval|job-approval"} > 3 * 86400

@@ -80,7 +80,7 @@ class Result:
         """The content of ``result.json``."""
         self.tables: dict[str, pd.DataFrame] = {name: _frames.decode(one) for name, one in answer["tables"].items()}
         """Each table and curve, by the name of its CSV file. ``terms`` also has the odds or hazard ratios.
-        A simulated training also has ``comparison``: each hospital alone, federated, without noise and pooled."""
+        A simulated training also has ``comparison``: each hospital alone, federated, without differential privacy and pooled."""
         self.warnings = [f"{warning['code']}: {warning['text']}" for warning in self.json["warnings"]]
         for warning in self.warnings:
             warnings.warn(warning, JobWarning, stacklevel=_find_caller())
@@ -96,7 +96,7 @@ class Result:
 
     @property
     def nobs(self) -> float:
-        """The rows of a regression. For any other result, the patients. With noise, this count is noisy too."""
+        """The rows of a regression. For any other result, the patients. With differential privacy, this count is noisy too."""
         fit = self._answer.get("fit")
         count = fit.get("rows") if fit else self.json.get("patients", {}).get("used")
         return math.nan if count is None else count
@@ -198,7 +198,7 @@ class Result:
         return self._run({key: value for key, value in {**kept, **keys}.items() if value is not None})
 
     def conf_int(self, alpha: float = 0.05) -> pd.DataFrame:
-        """The 95 % intervals, in the columns 0 and 1. With noise, they include it."""
+        """The 95 % intervals, in the columns 0 and 1. With differential privacy, they include it."""
         if abs(alpha - 0.05) > 1e-12:
             raise ValueError("A result has only 95 % intervals, so alpha must be 0.05.")
         return self._list_terms()[["low", "high"]].set_axis([0, 1], axis="columns")

@@ -50,7 +50,7 @@ What needs the patients' rows, such as \code{residuals} or \code{fitted}, gives 
     \code{NULL} removes a key.}
 }
 \details{
-Intervals are Wald intervals, as from \code{confint.default}. Those of a linear model use the t distribution. With noise,
+Intervals are Wald intervals, as from \code{confint.default}. Those of a linear model use the t distribution. With differential privacy,
 they include it. A missing coefficient has \code{NA} in \code{vcov}. As in R, \code{nobs} counts the rows of a regression,
 and the events of a Cox model. These events are rounded unless the study has exact counts, but \code{BIC} is exact.
 For any other result, it counts patients. \code{update} runs a new job, which is not

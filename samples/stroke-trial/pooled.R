@@ -44,7 +44,7 @@ mixed <- lme4::glmer(dependent ~ aspirin + I(age / 10) + conscious + (1 | hospit
 print(c(exp(lme4::fixef(mixed)["aspirin"]), sd = lme4::getME(mixed, "theta")))
 print(summary(survfit(Surv(days, died) ~ aspirin, d), rmean = 180)$table[, "rmean"])
 
-# The exact figures beside those of the study with noise.
+# The exact figures beside those of the study with differential privacy.
 print(sapply(split(d, d$aspirin), function(arm) colMeans(with(arm, cbind(age, sbp, female = sex == "F", fibrillation)), na.rm = TRUE)))
 for (outcome in c("dependent", "ischaemic14")) {
   risk <- tapply(d[[outcome]], d$aspirin, mean, na.rm = TRUE)

@@ -73,7 +73,7 @@ public sealed class AnalysisCatalog
         var limits = new AnalysisLimits(0)
         {
             Revision = kind.Revision,
-            Sums = job.HasNoise ? ["counts of selected patients without usable values, with noise"] : [],
+            Sums = job.HasNoise ? ["counts of selected patients without usable values, with differential privacy"] : [],
         };
         return new AnalysisSequence(analysis, new PublicationStage(limits, (_, result) =>
         {

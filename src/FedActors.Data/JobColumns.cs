@@ -43,7 +43,8 @@ public static class JobColumns
         if (job.Model is not ITableModel { Facts: { Script: null } model })
             return used;
         var target = model.Design.Target;
-        if (model.Design.Columns.FirstOrDefault(own => !model.Design.MatchesDeclaration(own, Find(own.Name))) is { } other)
+        if (model.Design.Columns.FirstOrDefault(
+            own => !model.Design.MatchesDeclaration(own, Find(own.Name))) is { } other)
             throw Refuse(other.Name, "type, range or values");
         if (target.Columns.Any(column => Find(column).Type == ColumnType.File)
             || target.Classes.Any(name => !Find(target.Name).Values.Contains(name)))

@@ -63,7 +63,8 @@ internal static class EncodeCommand
             parsed.GetValue(options.Size));
         var window = ParseWindow(parsed.GetValue(options.Window));
         var result =
-            ImageEncoding.Run(files, encoder, window, path, CreateProgressReporter(terminal, files.Names.Length), cancellationToken);
+            ImageEncoding.Run(
+                files, encoder, window, path, CreateProgressReporter(terminal, files.Names.Length), cancellationToken);
         if (result.Rows == 0)
         {
             PrintSummary(terminal.ProgressText, result);
@@ -91,7 +92,8 @@ internal static class EncodeCommand
             terminal.OutputText.WriteLine(JsonSerializer.Serialize(document, ResultJson.Indented));
             return;
         }
-        terminal.OutputText.WriteLine($"{path} has {result.Rows:#,0} images with {encoder.EmbeddingLength:#,0} numbers each.");
+        terminal.OutputText.WriteLine(
+            $"{path} has {result.Rows:#,0} images with {encoder.EmbeddingLength:#,0} numbers each.");
         terminal.OutputText.WriteLine($"Encoder: {encoder.Name}, SHA-256 {encoder.Sha256}");
         terminal.OutputText.WriteLine($"A dictionary declares it for these numbers as: encoder = \"{declaration}\"");
         PrintSummary(terminal.OutputText, result);
@@ -108,7 +110,8 @@ internal static class EncodeCommand
         if (result.Skipped.Length > 0)
             writer.WriteLine($"Files skipped: {result.Skipped.Length:#,0}");
         foreach (var group in result.Skipped.GroupBy(file => file.Reason).OrderByDescending(group => group.Count()))
-            writer.WriteLine($"  {group.Count():#,0} x {group.Key}: {FormatFirstNames([.. group.Select(file => file.File)])}");
+            writer.WriteLine(
+                $"  {group.Count():#,0} x {group.Key}: {FormatFirstNames([.. group.Select(file => file.File)])}");
     }
 
     private static void Tell(TextWriter writer, LabelCheck check)
@@ -138,7 +141,8 @@ internal static class EncodeCommand
     private static PixelScale WithScaleOptions(PixelScale scale, string? mean, string? deviation) => scale with
     {
         Mean = ParseNumbers("--mean", mean, _ => true, 1, 3) ?? scale.Mean,
-        StandardDeviation = ParseNumbers("--deviation", deviation, number => number > 0, 1, 3) ?? scale.StandardDeviation,
+        StandardDeviation = ParseNumbers("--deviation", deviation, number => number > 0, 1, 3)
+            ?? scale.StandardDeviation,
     };
 
     private static GreyWindow? ParseWindow(string? window)
@@ -164,7 +168,8 @@ internal static class EncodeCommand
             : throw CreateUsageFault(option, text, $"{string.Join(" or ", allowedCounts)} numbers");
     }
 
-    private static FaultException CreateUsageFault(string option, string text, string expected) => new(new Fault(InputFaults.Usage,
+    private static FaultException CreateUsageFault(string option, string text, string expected) =>
+        new(new Fault(InputFaults.Usage,
         $"'{option} {text}': the value must be {expected}.", "command line", "See 'fedactors-images encode --help'."));
 
     private sealed class Options

@@ -78,7 +78,9 @@ internal sealed class Encoder : IDisposable
         try
         {
             (_inputName, Channels, _isChannelsLast, Width, Height) = InspectInput(size);
-            (_outputNames, EmbeddingLength) = IsDefault ? ([.. ResNetStages.Outputs], ResNetStages.Numbers) : FindEmbeddingOutput();
+            (_outputNames, EmbeddingLength) = IsDefault
+                ? ([.. ResNetStages.Outputs], ResNetStages.Numbers)
+                : FindEmbeddingOutput();
         }
         catch
         {
@@ -189,7 +191,8 @@ internal sealed class Encoder : IDisposable
         var isChannelsLast = shape is [_, not (1 or 3), _, 1 or 3];
         var isImage = isChannelsLast || shape is [_, -1 or 1 or 3, _, _];
         if (input.ElementType != typeof(float) || !isImage || shape[0] is not (-1 or 1))
-            throw CreateUnsuitableFault($"The encoder's input '{name}' has the shape {string.Join(" x ", shape)} and the type "
+            throw CreateUnsuitableFault(
+                $"The encoder's input '{name}' has the shape {string.Join(" x ", shape)} and the type "
                 + $"{input.ElementType?.Name}. An image has the shape 1 x 3 x height x width and the type Single.");
         var (channels, height, width) =
             isChannelsLast ? (shape[3], shape[1], shape[2]) : (shape[1], shape[2], shape[3]);
@@ -220,7 +223,8 @@ internal sealed class Encoder : IDisposable
         }
         catch (OnnxRuntimeException e)
         {
-            throw CreateUnsuitableFault($"The encoder fails with an image of {Width} x {Height} pixels: {e.Message.TrimEnd('.')}.");
+            throw CreateUnsuitableFault(
+                $"The encoder fails with an image of {Width} x {Height} pixels: {e.Message.TrimEnd('.')}.");
         }
         throw CreateUnsuitableFault("No output of the encoder is one list of numbers for one image.");
     }

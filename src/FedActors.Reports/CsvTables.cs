@@ -51,7 +51,8 @@ public static partial class CsvTables
         using var text = new StringWriter();
         using var csv = CsvWriter.Create(text, new CsvWriterOptions { NewLine = "\n" });
         foreach (var row in rows)
-            csv.WriteRecord(row.Select(cell => CellSegmentPattern().Replace(cell, part => EscapeFormula(part.Value))).ToArray());
+            csv.WriteRecord(
+                row.Select(cell => CellSegmentPattern().Replace(cell, part => EscapeFormula(part.Value))).ToArray());
         csv.Flush();
         return $"{text}";
     }

@@ -40,7 +40,8 @@ public static class PageRenderer
     {
         var picture = Render<Drawing>(figure).Trim();
         var start = picture.IndexOf('>', StringComparison.Ordinal);
-        return $"{picture[..start]} xmlns=\"http://www.w3.org/2000/svg\"><style>{FigureStyle}</style>{picture[(start + 1)..]}\n";
+        return $"{picture[..start]} "
+            + $"xmlns=\"http://www.w3.org/2000/svg\"><style>{FigureStyle}</style>{picture[(start + 1)..]}\n";
     }
 
     /// <summary>A hospital's page about its own images.</summary>

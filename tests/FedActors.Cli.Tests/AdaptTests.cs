@@ -49,7 +49,8 @@ public sealed class AdaptTests
         Assert.That(Read(summary, "federated", "predictedRisk"), Is.GreaterThan(2 * observed));
         Assert.That(risks.Average(risk => (double)risk!), Is.EqualTo(observed).Within(0.01));
         foreach (var file in (string[])["model.json", "own/model.json", "adaptation.json", "model-card.html"])
-            Assert.That(File.ReadAllText(clinic.In($"ours/{file}")), Does.Contain("patients without noise"), file);
+            Assert.That(File.ReadAllText(clinic.In($"ours/{file}")),
+                Does.Contain("patients without differential privacy"), file);
     }
 
     // With 30 inputs and 30 patients, a model that had seen another row of a patient would know her outcome.

@@ -89,7 +89,7 @@ public sealed class CommandLineTests
         Assert.That(lines[0], Is.EqualTo("breast-tumour: 60 rounds in 3.1 s."));
         Assert.That(lines, Does.Contain("On 369 held-out biopsies (122 malignant cases, 247 others):"));
         Assert.That(Row("AUROC"),
-            Is.EqualTo((string[])["AUROC", "Accuracy", "Malignant cases missed", "False alarms"]));
+            Is.EqualTo((string[])["AUROC", "Accuracy", "Malignant cases missed", "False positives"]));
         Assert.That(Row("berlin alone"),
             Is.EqualTo((string[])["berlin alone (40 biopsies)", "0.9890", "74.8 %", "93", "0"]));
         Assert.That(Row("madrid alone"),

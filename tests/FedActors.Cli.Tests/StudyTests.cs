@@ -67,7 +67,8 @@ public sealed class StudyTests
     public void A_patient_with_a_further_row_of_no_hospital_tests_once_and_each_report_names_its_part()
     {
         Rows("--folds", "3", "--set", $"job.data.query=SELECT range % {Patients} AS patient, patient % 41 AS age, "
-            + $"if(range < {Patients}, 'h' || range % 3, NULL) AS hospital, age + patient % 23 > 30 AS ill FROM range({Patients + 50})");
+            + $"if(range < {Patients}, 'h' || range % 3, NULL) AS hospital, age + patient % 23 > 30 AS ill FROM "
+            + $"range({Patients + 50})");
         Assert.That(Enumerable.Range(1, 3).Sum(part => (int)Summary($"seed7-part{part}of3")["federated"]!["n"]!),
             Is.EqualTo(Patients));
         Assert.That(File.ReadAllText(Directory.GetFiles(_folder, "report.html", SearchOption.AllDirectories)
@@ -214,7 +215,8 @@ public sealed class StudyTests
         var (exit, _, error) = Simulate("--set", "job={ model.kind = cox, target { time = days, event = died } }",
             "--set", "job.training={ algorithm = newton, l2 = 0, rounds = 15 }",
             "--set", "job.data.query=SELECT range AS patient, 'h' || range % 3 AS hospital, range % 37 = 0 AS shock, "
-                + "-ln((hash(range) % 9973 + 1) / 9974) * if(shock, 5, 100) AS days, range % 4 > 0 AS died FROM range(3000)");
+                + "-ln((hash(range) % 9973 + 1) / 9974) * if(shock, 5, 100) AS days, range % 4 > 0 AS died FROM "
+                + "range(3000)");
         Assert.That(exit, Is.Zero, error);
         Assert.That((double)ReadLastTerm()["estimate"]!, Is.EqualTo(Math.Log(20)).Within(0.4));
         Assert.That(Summary("")["warnings"]!.AsArray(), Is.Empty);

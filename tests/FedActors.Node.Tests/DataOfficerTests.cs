@@ -514,7 +514,8 @@ public sealed class DataOfficerTests : IDisposable
             job { name = job, analysis = survival, formula = "Surv(x, y) ~ 1", times = [5]
               {{SmallFederation.Dictionary}} }
             """;
-        Receive("second", plan => plan with { Jobs = [JobSubmission.Prepare(JobFile.FromText(text, "j", []), plan).Job] });
+        Receive(
+            "second", plan => plan with { Jobs = [JobSubmission.Prepare(JobFile.FromText(text, "j", []), plan).Job] });
 
         var facts = ApprovalPage.Create(Officer.Review("second")).Sections.SelectMany(section => section.Facts);
 
@@ -535,7 +536,8 @@ public sealed class DataOfficerTests : IDisposable
         var review = upgraded.Decisions.Renew("second");
 
         Assert.That(review.Study.Approval!.UnknownJobs, Is.EqualTo((string[])["new"]));
-        var job = MadeUpStudy.Wrap(review.Plan.Jobs[0], review.RequestedVersion.Hash, "rita") with { Signature = Unchecked };
+        var job =
+            MadeUpStudy.Wrap(review.Plan.Jobs[0], review.RequestedVersion.Hash, "rita") with { Signature = Unchecked };
         Add(new StudyEvent.JobReceived(Now, "second.new", job));
         var known = upgraded.ReviewWithoutSnapshot("second");
         Assert.That(new JobApprovalStatus(known.Reader, known.Study, known.Study.Jobs[0], null).IsPlanned, Is.False);

@@ -34,7 +34,8 @@ public sealed class NetworkApprovalTests : IDisposable
         var study = new SignedStudy(default, Plan with { Jobs = [job] }, "rita", new(new byte[Signature.Size]));
         new StudyLogFile(node.Data).Write(_ => new StudyEvent.StudyReceived(default, study, Plan.Hospitals[0]));
 
-        var page = ApprovalPage.Create(new DataOfficer(node, "Dr. Ode", TimeProvider.System).ReviewWithoutSnapshot(Plan.Name));
+        var page =
+            ApprovalPage.Create(new DataOfficer(node, "Dr. Ode", TimeProvider.System).ReviewWithoutSnapshot(Plan.Name));
 
         Assert.That(page.Sections[0].Heading, Does.EndWith(level));
         Assert.That(page.Sections[0].Facts.Select(fact => fact.Name), Is.SupersetOf(risks.Split(", ")));

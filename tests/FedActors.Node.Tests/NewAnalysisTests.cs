@@ -78,7 +78,8 @@ public sealed class NewAnalysisTests : IAsyncDisposable
         var served = await RunAsync("table");
 
         Assert.That(warnings, Has.One.Contain("will decline the planned job new").And.One.Contain("counts-above"));
-        Assert.That(_officers["paris"].ReviewWithoutSnapshot("trial").Study.Approval!.UnknownJobs, Is.EqualTo((string[])["new"]));
+        Assert.That(_officers["paris"].ReviewWithoutSnapshot("trial").Study.Approval!.UnknownJobs,
+            Is.EqualTo((string[])["new"]));
         Assert.That(declined.Fault?.ExitCode, Is.EqualTo(ExitCode.Refused), declined.Reason);
         Assert.That(declined.Reason, Does.Contain("paris: 'counts-above' is not a known analysis."));
         Assert.That(SmallFederation.Hospitals.SelectMany(one => _federation.LedgerOf(one).Grants), Is.Empty);

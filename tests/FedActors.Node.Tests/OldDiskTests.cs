@@ -100,7 +100,8 @@ public sealed class OldDiskTests : StudyFixture
         Decide("paris", "withdraw trial");
         await Federation.StopAsync("paris");
         SqliteConnection.ClearAllPools();
-        new NodeRestore(NodeOf("paris"), "IT", TimeProvider.System) { MayReplaceState = true }.Run(In("backup"), Passphrase);
+        new NodeRestore(NodeOf("paris"), "IT", TimeProvider.System) { MayReplaceState = true }.Run(
+            In("backup"), Passphrase);
 
         var lines = new ConcurrentQueue<string>();
         await using var restored = await NodeHost.StartAsync(

@@ -112,7 +112,8 @@ public sealed class PrivateNodesTests : IAsyncDisposable
 
         Assert.That(_federation.LedgerOf("paris").Grants.Select(grant => grant.Job), Is.EqualTo(["study.small"]));
         var officer = new DataOfficer(HospitalNode.Read(config), "Dr. Ode", TimeProvider.System);
-        Assert.That(officer.ReviewWithoutSnapshot("study").ListWarnings(), Has.One.Contain(nameof(InsufficientMemoryException)));
+        Assert.That(officer.ReviewWithoutSnapshot("study").ListWarnings(),
+            Has.One.Contain(nameof(InsufficientMemoryException)));
         officer.Acknowledge(1, "The server had too little memory.");
         await EndOf(hub);
         Assert.That(((string[])["small", "second"]).Select(_federation.ReadResult), Has.None.Null);

@@ -11,10 +11,11 @@ public sealed class PrivacyCostVerdictTests
     {
         var page = PageRenderer.Render(MadeUpRun.Show(Private));
 
-        Assert.That(page, Does.Contain("Federated model with noise").And.Contain("Federated model without noise"));
+        Assert.That(page, Does.Contain("Federated model with DP").And.Contain("Federated model without DP"));
         Assert.That(
             page, Does.Contain("1 hospital does better alone than the private model: milan. AUROC: 0.9918 for the "
-            + "private model, 0.9932 for the best hospital alone, and 0.9943 for the federation without noise."));
+            + "private model, 0.9932 for the best hospital alone, and 0.9943 for the federation without differential "
+            + "privacy."));
     }
 
     [TestCase(2.5, "No hospital does better alone")]

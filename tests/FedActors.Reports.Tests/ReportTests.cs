@@ -53,7 +53,7 @@ public sealed class ReportTests
         var rows = Table(Page, "Model");
         Assert.That(rows[0], Is.EqualTo((string[])
             ["Model", "Trained onbiopsies (malignant cases)", "Accuracy", "Malignant cases missedof 122",
-                "False alarmsof 247", "AUROC"]));
+                "False positivesof 247", "AUROC"]));
         Assert.That(rows.Skip(1), Is.EqualTo((string[][])
         [
             ["Federated model", "200 (90)", "96.2 %", "8", "6", "0.9920.985 to 0.996"],
@@ -90,7 +90,7 @@ public sealed class ReportTests
     public void The_first_sentence_is_the_answer() => Assert.That(
         PageText.Read(PageText.Parse(Page).Descendants("p").First()),
         Is.EqualTo("The federated model finds 114 of 122 malignant cases. "
-            + "It gives 6 false alarms among 247 other biopsies."));
+            + "It gives 6 false positives among 247 other biopsies."));
 
     [Test]
     public void Patients_who_were_left_out_are_on_the_page_with_the_reason()

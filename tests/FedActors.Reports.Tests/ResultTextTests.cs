@@ -134,7 +134,8 @@ public sealed class ResultTextTests
     public void A_printed_privacy_bound_is_never_below_the_bound_and_at_most_a_thousandth_above() =>
         Gen.Double[1e-12, 1e6].Sample(bound =>
         {
-            var printed = double.Parse(ResultText.PrivacyBound(bound), System.Globalization.CultureInfo.InvariantCulture);
+            var printed =
+                double.Parse(ResultText.PrivacyBound(bound), System.Globalization.CultureInfo.InvariantCulture);
             Assert.That(printed, Is.GreaterThanOrEqualTo(bound).And.LessThanOrEqualTo(bound * 1.001001));
         });
 

@@ -17,7 +17,8 @@ using FedActors.Tables.Faults;
 
 namespace FedActors.Simulation.Tests;
 
-/// <summary>The rules of docs/concepts/disclosure-control.md, and the attacks of the second security audit that they stop.</summary>
+/// <summary>The rules of docs/concepts/disclosure-control.md, and the attacks of the second security audit that they
+/// stop.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 [Category("Slow")]
 public sealed class DisclosureTests : IDisposable

@@ -10,7 +10,8 @@ namespace FedActors.Simulation.Tests;
 public sealed class SavedResultsTests
 {
     private const string Hospitals =
-        "SELECT parse_filename(filename, true) AS hospital, AGE, SEX, CRP, DIED = 'yes' AS died FROM read_csv('*.csv', filename = true)";
+        "SELECT parse_filename(filename, true) AS hospital, AGE, SEX, CRP, DIED = 'yes' AS died FROM read_csv('*.csv', "
+            + "filename = true)";
 
     // At cork, exactly the old patients die. So cork cannot fit the model alone.
     private const string WithOld = $"SELECT *, if(hospital = 'cork', died, AGE > 60) AS old FROM ({Hospitals})";

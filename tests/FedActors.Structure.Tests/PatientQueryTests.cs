@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Reflection;
 using FedActors.Analyses;
+using FedActors.Learning.Training;
 using FedActors.Statistics.Evaluation.Noisy;
 using FedActors.Tables.Patients;
 using FedActors.Tables.PrivateQueries;
@@ -15,7 +16,7 @@ public sealed class PatientQueryTests
 
     private static readonly Type[] Types =
     [
-        .. new[] { typeof(IPatientQuery), typeof(TestQuery), typeof(AnalysisCatalog) }
+        .. new[] { typeof(IPatientQuery), typeof(TestQuery), typeof(TrainKind), typeof(AnalysisCatalog) }
             .SelectMany(type => type.Assembly.GetTypes()),
     ];
 

@@ -62,7 +62,8 @@ public sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId 
                 while (from + body.Length < total)
                     body.Write(pieceAt(from + body.Length).Span);
                 body.Position = 0;
-                if (await files.ReceiveUploadAsync(hospital, name, from, body, cancellationToken) is not (>= 0 and var next))
+                if (await files.ReceiveUploadAsync(
+                    hospital, name, from, body, cancellationToken) is not (>= 0 and var next))
                     return true;
                 from = next;
             }

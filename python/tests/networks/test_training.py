@@ -73,7 +73,7 @@ class TrainingTests(unittest.TestCase):
         fit = fa.simulation(frame, files="scans").train("sick", model=self.cnn, inputs=[IMAGE], privacy=PRIVACY)
 
         self.assert_compared(fit, "auroc", 0.9)
-        self.assertIn("federated without noise", fit.tables["comparison"].model.tolist())
+        self.assertIn("federated without differential privacy", fit.tables["comparison"].model.tolist())
         self.assertIn("better alone than the private model", str(fit.summary()))
         self.assertIn("1 patient is left out", self.progress.getvalue())
         self.cnn.load_state_dict(fit.state_dict())

@@ -25,7 +25,7 @@ internal static class CommandOverview
             new("study", "approve or decline a study"),
             new("policy", "check a job against the policy"),
             new("releases", "show what has left the hospital"),
-            new("incidents", "see why jobs with noise have stopped"),
+            new("incidents", "see why private jobs have stopped"),
             new("findings", "see findings in the hospital's data")),
         new("Operator of a hospital's node or a hub",
             new("join", "make a key, and ask for admission"),

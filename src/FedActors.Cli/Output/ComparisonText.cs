@@ -79,7 +79,7 @@ internal static class ComparisonText
         }
         AddRow(table, summary.FederatedName, summary.Federated, new Style(decoration: Decoration.Bold));
         if (summary.WithoutNoise is { } withoutNoise)
-            AddRow(table, "Federated model without noise", withoutNoise);
+            AddRow(table, "Federated model without DP", withoutNoise);
         if (summary.IsCompared)
             AddRow(table, "All data pooled in one place", summary.Pooled);
         console.Write(table);

@@ -22,14 +22,16 @@ internal static class ResultTablePrinter
         PrintTables(console, result, explains);
         if (result.Privacy.Epsilon is { } epsilon)
             console.WriteLine(
-                $"All figures contain noise, for epsilon {ResultText.PrivacyBound(epsilon)}. The intervals include it.");
+                $"All figures contain noise, for epsilon {ResultText.PrivacyBound(epsilon)}. The intervals include "
+                    + "it.");
     }
 
     /// <summary>Prints nothing for a result without differential privacy.</summary>
     public static void PrintDropped(IAnsiConsole console, JobResult result)
     {
         if (result.Patients?.Dropped is not null)
-            console.WriteLine($"Selected, but dropped: {result.FormatDroppedPatients()} patients (a count with noise).");
+            console.WriteLine(
+                $"Selected, but dropped: {result.FormatDroppedPatients()} patients (a count with noise).");
     }
 
     /// <param name="explains">Whether to say how to read each table, as the report does.</param>

@@ -145,7 +145,8 @@ internal sealed class RoundProgress : IRunObserver
     private string FormatTimeLeft(RoundLine line, int totalRounds) =>
         ResultText.Duration(EstimateTimeLeft(totalRounds - line.Round));
 
-    private static string FormatEpsilon(RoundLine line) => line.Epsilon > 0 ? ResultText.PrivacyBound(line.Epsilon) : "none";
+    private static string FormatEpsilon(RoundLine line) =>
+        line.Epsilon > 0 ? ResultText.PrivacyBound(line.Epsilon) : "none";
 
     private static string FormatTraffic(RoundLine line) => ResultText.Bytes(line.BytesUp + line.BytesDown);
 
@@ -179,7 +180,8 @@ internal sealed class RoundProgress : IRunObserver
         }
     }
 
-    private TimeSpan EstimateTimeLeft(int rounds) => _terminal.Clock.GetElapsedTime(_startedAt) / _closedRounds * rounds;
+    private TimeSpan EstimateTimeLeft(int rounds) =>
+        _terminal.Clock.GetElapsedTime(_startedAt) / _closedRounds * rounds;
 
     // A round may take only a millisecond. Drawing every one would slow the terminal down.
     private void Refresh(bool isFinal)

@@ -119,10 +119,12 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
         using var response = await AwaitResponseAsync(
             http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, call.Token), kind);
         await ThrowIfFailedAsync(response);
-        using var lines = new StreamReader(await AwaitResponseAsync(response.Content.ReadAsStreamAsync(call.Token), kind));
+        using var lines =
+            new StreamReader(await AwaitResponseAsync(response.Content.ReadAsStreamAsync(call.Token), kind));
         if (response.Content.Headers.ContentType?.MediaType != "text/event-stream")
         {
-            yield return ReadReply(hub, await AwaitResponseAsync(lines.ReadToEndAsync(call.Token), RequestKind.Transfer));
+            yield return ReadReply(
+                hub, await AwaitResponseAsync(lines.ReadToEndAsync(call.Token), RequestKind.Transfer));
             yield break;
         }
         // The rest of the response is a stream of server-sent events.
@@ -148,7 +150,8 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
         using var http = hub.CreateClient();
         using var content = new ProgressContent(bytes, progress);
         var address = hub.GetUri(call.Address, path);
-        using var response = await AwaitResponseAsync(http.PutAsync(address, content, call.Token), RequestKind.Transfer);
+        using var response =
+            await AwaitResponseAsync(http.PutAsync(address, content, call.Token), RequestKind.Transfer);
         await ThrowIfFailedAsync(response);
     }
 
@@ -162,7 +165,8 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
         if (response.Content.Headers.ContentLength is not { } length || length > Array.MaxLength)
             throw CreateUnreachableFault(hub, NotAnEndpoint);
         var file =
-            await AwaitResponseAsync(ReadAsync(response.Content, (int)length, progress, call.Token), RequestKind.Transfer);
+            await AwaitResponseAsync(
+                ReadAsync(response.Content, (int)length, progress, call.Token), RequestKind.Transfer);
         return ByteString.Own(file);
     }
 
@@ -191,7 +195,8 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
             throw new FaultException(new Fault(RuntimeFaults.EndpointFailed,
                 $"The program at this address failed with the HTTP status {(int)response.StatusCode}, and gave no "
                     + "reason.", $"{call.Address}", "Read the hub's log. Check that --node names the hub."));
-        throw ReadFailure(hub, await AwaitResponseAsync(response.Content.ReadAsStringAsync(call.Token), RequestKind.Query));
+        throw ReadFailure(
+            hub, await AwaitResponseAsync(response.Content.ReadAsStringAsync(call.Token), RequestKind.Query));
     }
 
     // Waits without a deadline, because a command such as a large export can be slow. Probes /livez periodically to
@@ -247,7 +252,8 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
     private static FaultException ReadFailure(HubEndpoint hub, string json)
     {
         var isMarked = hub.Person is not null;
-        return TryRead(() => UnverifiedReply.SanitizeFailure(UnverifiedReply.Parse<FailureReply>(json), isMarked).ToException())
+        return TryRead(
+            () => UnverifiedReply.SanitizeFailure(UnverifiedReply.Parse<FailureReply>(json), isMarked).ToException())
             ?? CreateNotAHubFault(hub);
     }
 
@@ -285,7 +291,8 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
     }
 
     // The exception's own message is for programmers. It may also quote the hub, or the proxy's password.
-    private static string DescribeNetworkError(Exception failure) => (failure as HttpRequestException)?.HttpRequestError switch
+    private static string DescribeNetworkError(Exception failure) =>
+        (failure as HttpRequestException)?.HttpRequestError switch
     {
         HttpRequestError.ProxyTunnelError => "the proxy does not connect to it",
         HttpRequestError.NameResolutionError => "this machine finds no address for it, or for its proxy",

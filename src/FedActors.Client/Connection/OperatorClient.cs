@@ -136,7 +136,8 @@ public static class OperatorClient
             progress.Report(index + part.Length, bytes.Length);
         }
         if (Digest.Of(bytes) != file.Sha256)
-            throw UnverifiedReply.CreateVerificationFault($"The hub has sent other bytes than those of the job's file '{file.Name}'.");
+            throw UnverifiedReply.CreateVerificationFault(
+                $"The hub has sent other bytes than those of the job's file '{file.Name}'.");
         return ByteString.Own(bytes);
     }
 

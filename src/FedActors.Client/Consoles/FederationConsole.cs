@@ -190,7 +190,8 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock) : 
         return request.Show<TrailPage>("Who did what", new TrailPage.Model(query, trail.Entries));
     }
 
-    private async Task<IResult> SendAndRedirectAsync(ConsoleRequest request, OperatorRequest change, string redirectPath)
+    private async Task<IResult> SendAndRedirectAsync(
+        ConsoleRequest request, OperatorRequest change, string redirectPath)
     {
         await user.AskAsync<HubReply>(change, request.CancellationToken);
         return request.RedirectTo(redirectPath);

@@ -29,7 +29,8 @@ public sealed class JobDraft
     public JobDraft(QueryDraft query, TargetDraft target, PatientSource source)
     {
         _target = target;
-        _query = query.BuildSql(target.Condition is null ? null : $"{target.Condition} AS {Sql.Name(target.Plan.Name)}");
+        _query =
+            query.BuildSql(target.Condition is null ? null : $"{target.Condition} AS {Sql.Name(target.Plan.Name)}");
         var table = PatientSqlQuery.Read(source with { Query = _query }, column => column is "patient" or "hospital");
         _dictionary = DictionaryDraft.Propose(table);
         var check = new DictionaryCheck(table, source);
@@ -98,7 +99,8 @@ public sealed class JobDraft
                 : HoconWriter.FormatLine("target", new() { ["time"] = target.Time, ["event"] = target.Event }),
         ];
         if (NamesImages())
-            lines.Add("# This model sees no image. Encode the images first, or use a script: see docs/research/images.md.");
+            lines.Add(
+                "# This model sees no image. Encode the images first, or use a script: see docs/research/images.md.");
         // Three quotes would end the text.
         lines.Add(_query.Contains("\"\"\"", StringComparison.Ordinal)
             ? $"data.query = {HoconWriter.FormatText(_query)}"
@@ -109,7 +111,8 @@ public sealed class JobDraft
 
     private static string ChooseName(string path)
     {
-        var letters = Path.GetFileNameWithoutExtension(path).Select(item => char.IsAsciiLetterOrDigit(item) ? item : '-');
+        var letters = Path.GetFileNameWithoutExtension(path)
+            .Select(item => char.IsAsciiLetterOrDigit(item) ? item : '-');
         var name = string.Concat(letters);
         return HospitalId.IsPlain(name) ? name : "job";
     }

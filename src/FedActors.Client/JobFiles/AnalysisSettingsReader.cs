@@ -27,7 +27,8 @@ internal sealed class AnalysisSettingsReader
         settingReader.CustomReaders[typeof(TargetSettings)] = new TargetSection(settingReader).ReadTarget;
         settingReader.CustomReaders[typeof(ImmutableArray<Metric>)] = (evaluation, key) =>
             ReadMetrics(evaluation.Section(key));
-        settingReader.CustomReaders[typeof(ImmutableArray<NamedContrast>)] = (job, key) => ReadContrasts(job.Section(key));
+        settingReader.CustomReaders[typeof(ImmutableArray<NamedContrast>)] = (job, key) =>
+            ReadContrasts(job.Section(key));
         settingReader.PostProcess = (record, section) => record switch
         {
             IStartSection model => ReadModel(model, section),

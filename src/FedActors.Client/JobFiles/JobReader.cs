@@ -138,7 +138,8 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         var population = populations.FirstOrDefault(expression => expression.HasName(name));
         var fix = study is null
             ? "Define it in the job's section populations, or give the job its study with --study."
-            : $"The populations are: {string.Join(", ", populations.Select(expression => expression.Name).DefaultIfEmpty("none"))}.";
+            : "The populations are: "
+                + $"{string.Join(", ", populations.Select(expression => expression.Name).DefaultIfEmpty("none"))}.";
         if (population is null && !job.IsFaulty(key))
             job.Report(InputFaults.UnknownName, $"There is no population '{UntrustedText.Safe(name)}'.", key, fix);
         return population;
@@ -268,7 +269,8 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
                 unused.Key, $"Remove it, or {unused.Alternative}.");
     }
 
-    private bool IsUsedWithoutOverrides(string key) => ReaderWithoutOverrides?.UnusedSettings.Exists(unused => unused.Key == key) == false;
+    private bool IsUsedWithoutOverrides(string key) =>
+        ReaderWithoutOverrides?.UnusedSettings.Exists(unused => unused.Key == key) == false;
 
     // Null if the command line sets nothing.
     private JobReader? ReaderWithoutOverrides => field ??= ReadWithoutOverrides();

@@ -124,6 +124,7 @@ public sealed record NotebookRequest
         return HoconWriter.Write(new JsonObject { [section] = written });
     }
 
-    internal static FaultException CreateUsageFault(string what) => new(new Fault(InputFaults.Usage, what, HoconReader.Notebook,
+    internal static FaultException CreateUsageFault(string what) =>
+        new(new Fault(InputFaults.Usage, what, HoconReader.Notebook,
         "See docs/research/python-and-r.md. The package and the program must have the same version."));
 }

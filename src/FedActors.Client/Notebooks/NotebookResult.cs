@@ -33,7 +33,8 @@ public sealed record NotebookResult(JobResult Result, string Folder)
 
     private Dictionary<string, IEnumerable<NotebookColumn>> ListTables()
     {
-        var tables = CsvTables.List(Result).DistinctBy(table => table.Name).ToDictionary(table => table.Name, ListColumns);
+        var tables = CsvTables.List(Result).DistinctBy(table => table.Name)
+            .ToDictionary(table => table.Name, ListColumns);
         if (Summary is { Federated.Failed: null })
             tables["comparison"] = CreateComparisonTable(Summary);
         return tables;

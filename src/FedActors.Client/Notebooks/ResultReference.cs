@@ -36,7 +36,8 @@ internal sealed record ResultReference(string Name, string Folder, JsonNode? Job
     public JobSource ReadJob()
     {
         if (Job is null)
-            throw NotebookRequest.CreateUsageFault("This result comes from a report. Give the keys or the file of its job.");
+            throw NotebookRequest.CreateUsageFault(
+                "This result comes from a report. Give the keys or the file of its job.");
         var job = NotebookRequest.ReadJob(Job);
         return job with { Aliases = [.. job.Aliases, Name, Folder] };
     }

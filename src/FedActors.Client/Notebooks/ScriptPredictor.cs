@@ -54,7 +54,8 @@ internal sealed class ScriptPredictor(NotebookRequest request, TrainedModel mode
             var folder = new PatientFolder(patients, patients, source);
             if (folder.Files.CheckMissing() is { } missing)
                 throw new FaultException(missing);
-            await using var trainer = new ScriptTrainer(file.CreateScriptWorkspace(scratch.FullName, log: _ => { }), folder);
+            await using var trainer =
+                new ScriptTrainer(file.CreateScriptWorkspace(scratch.FullName, log: _ => { }), folder);
             if ((await trainer.PrepareAsync(job, cancellationToken)).Fault is { } fault)
                 throw new FaultException(fault);
             return ReadAnswers(
@@ -96,7 +97,8 @@ internal sealed class ScriptPredictor(NotebookRequest request, TrainedModel mode
         var takesAll = model.Design.Listed.TakesAllColumns;
         var needed = new DataDictionary(JobColumns.ListUsed(run).Entries
             .Where(column => !unread.Contains(column.Name))
-            .Where(declaredColumn => takesAll || declaredColumn.Type == ColumnType.File || listed.Contains(declaredColumn.Name))
+            .Where(declaredColumn =>
+                takesAll || declaredColumn.Type == ColumnType.File || listed.Contains(declaredColumn.Name))
             .Select(column => column with { Minimum = null, Maximum = null }));
 
         var table = source.Frame!.ToTable();

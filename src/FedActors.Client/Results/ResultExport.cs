@@ -60,7 +60,8 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
         if (study.ListRenewals(job) is not [_, ..] renewals)
             return null;
         return $"This result of {job} is outdated: {string.Join(", ", renewals)} replaced its data. Do not mix it with "
-            + "newer results. 'job run' repeats a planned job without noise by itself. Give any other job a new name.";
+            + "newer results. 'job run' repeats a planned job without differential privacy by itself. Give any other "
+            + "job a new name.";
     }
 
     // Returns the result's hospitals that cannot confirm their current snapshot. Empty for a retracted study, whose

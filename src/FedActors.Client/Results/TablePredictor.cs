@@ -97,7 +97,8 @@ public sealed class TablePredictor
     // Type inference reads a column with only F as boolean, and a column with only 1 as a number.
     private Table RereadCategoriesAsText(Table table, IEnumerable<DeclaredColumn> columns)
     {
-        var categories = columns.Where(declaredColumn => declaredColumn.Type == ColumnType.Category).Select(declaredColumn => declaredColumn.Name);
+        var categories = columns.Where(declaredColumn => declaredColumn.Type == ColumnType.Category)
+            .Select(declaredColumn => declaredColumn.Name);
         var misread = categories.Distinct().Select(table.Find).OfType<Column>().Where(column => !column.IsText)
             .Select(column => column.Name).ToList();
         if (misread.Count > 0 && AreAllReadBy("read_csv"))
@@ -138,7 +139,8 @@ public sealed class TablePredictor
     /// <exception cref="FaultException">A value breaks another part of its declaration.</exception>
     private static Table CheckWithoutRanges(Table table, DataDictionary needed, PatientSource source)
     {
-        var unbounded = new DataDictionary(needed.Entries.Select(entry => entry with { Minimum = null, Maximum = null }));
+        var unbounded =
+            new DataDictionary(needed.Entries.Select(entry => entry with { Minimum = null, Maximum = null }));
         table = new DictionaryCheck(table, source).Apply(unbounded);
         var check = new DictionaryCheck(table, source);
         var notes = needed.Entries.Where(column => !check.Passes(column)).Select(column =>

@@ -22,7 +22,8 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
     private ImmutableArray<ResultAnswer> Signed => Evidence.Answers;
 
     // Whoever forges a result also writes its list of hospitals, and its answers. But the researcher signed the study.
-    private ImmutableArray<string> Missing => [.. Study.Plan.Hospitals.Select(hospital => $"{hospital}").Except(Name(Signed))];
+    private ImmutableArray<string> Missing =>
+        [.. Study.Plan.Hospitals.Select(hospital => $"{hospital}").Except(Name(Signed))];
 
     /// <exception cref="FaultException">With exit code 6: the folder is not a confirmed result of this federation.
     /// </exception>
@@ -72,7 +73,8 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
         Files.Result.Revision,
         AskedBy = Evidence.Claim.Job.Author,
         Computed = Name(Signed),
-        Snapshots = Signed.Select(answer => new { Hospital = $"{answer.Hospital}", answer.Snapshot.Number, answer.Snapshot.Taken }),
+        Snapshots = Signed.Select(
+            answer => new { Hospital = $"{answer.Hospital}", answer.Snapshot.Number, answer.Snapshot.Taken }),
         Versions = Signed.Select(answer => new { Hospital = $"{answer.Hospital}", answer.Version }),
         Missing,
         ResultSha256 = $"{Evidence.Claim.Result}",

@@ -138,7 +138,8 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         if (finalStatus.IsDone)
             return;
         throw new FaultException(finalStatus.Fault?.ToFault() ?? new Fault(JobFaults.JobFailed,
-            $"{UnverifiedReply.SentencePrefix}Job '{finalStatus.Name}' has {finalStatus.Stage}: {finalStatus.Reason}", "",
+            $"{UnverifiedReply.SentencePrefix}Job '{finalStatus.Name}' has {finalStatus.Stage}: {finalStatus.Reason}",
+            "",
             "'fedactors job show' says more."));
     }
 

@@ -49,7 +49,9 @@ internal sealed class LocalStudyStore(string folder, Action<string> warn)
     /// <inheritdoc cref="FindStudy" path="/exception"/>
     public IEnumerable<JobHeader> ListJobs(string study)
     {
-        string[] files = Directory.Exists(GetStudyFolder(study)) ? Directory.GetFiles(GetStudyFolder(study), $"*{JobExtension}") : [];
+        string[] files = Directory.Exists(GetStudyFolder(study))
+            ? Directory.GetFiles(GetStudyFolder(study), $"*{JobExtension}")
+            : [];
         return files.Order(StringComparer.Ordinal).Select(Read<JobHeader>).OfType<JobHeader>();
     }
 

@@ -24,14 +24,17 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
     public VerifiedReply Check(OperatorRequest request, OperatorReply reply, KnownStudyVersions? knownVersions) =>
         (request, reply.Document) switch
         {
-            (ShowStudy requested, StudyDetails study) => CreateStudyReply(CheckStudy(requested.Name, study, knownVersions)),
+            (ShowStudy requested, StudyDetails study) =>
+                CreateStudyReply(CheckStudy(requested.Name, study, knownVersions)),
             (ProposeStudy sent, StudyDetails study) =>
                 CheckProposal(ParseSigned<SignedStudy>(sent.Signed), study, knownVersions),
             (ShowDataset requested, DatasetDetails dataset) => CheckDataset(requested, dataset),
             (ListMembers, MemberListing listing) => CreateLocalMembersReply(listing),
             (SubmitJob sent, JobAccepted job) => CheckSubmission(ParseSigned<SignedJob>(sent.Signed), job),
             (PullRequests, RequestListing listing) => CheckRequests(listing),
-            _ => MatchesRequest(request, reply.Document) ? MarkUnverified(reply.Document) : throw UnverifiedReply.CreateWrongTypeFault(),
+            _ => MatchesRequest(request, reply.Document)
+                ? MarkUnverified(reply.Document)
+                : throw UnverifiedReply.CreateWrongTypeFault(),
         };
 
     /// <summary>The study that a request is about; null if it is about none.</summary>
@@ -80,7 +83,8 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
     private static VerifiedReply CreateStudyReply(VerifiedStudy study)
     {
         var sanitized = UnverifiedReply.RemoveControlCharacters(study.DisplayDetails);
-        var notice = UnverifiedReply.FormatNotice("What this says about the jobs, the times of proposals and who is away");
+        var notice =
+            UnverifiedReply.FormatNotice("What this says about the jobs, the times of proposals and who is away");
         return new VerifiedReply(sanitized, notice);
     }
 
@@ -119,7 +123,8 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
     {
         var study = CheckStudy(sent.Plan.Name, reply, knownVersions);
         if (study.FindVersion(sent.Hash) is null)
-            throw UnverifiedReply.CreateVerificationFault("The hub shows the study without the version that you have sent.");
+            throw UnverifiedReply.CreateVerificationFault(
+                "The hub shows the study without the version that you have sent.");
         return CreateStudyReply(study);
     }
 
@@ -131,7 +136,8 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
             Name = requested.Name,
             Hospitals = [.. signed.Hospitals.Select(UntrustedText.Safe)],
             Differences =
-                [.. signed.Differences.Select(difference => UnverifiedReply.SentencePrefix + UntrustedText.Safe(difference))],
+                [.. signed.Differences.Select(
+                    difference => UnverifiedReply.SentencePrefix + UntrustedText.Safe(difference))],
         };
         return new VerifiedReply(dataset, UnverifiedReply.FormatNotice("Which hospitals have this dataset"));
     }
@@ -157,7 +163,8 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
     private VerifiedReply CheckRequests(RequestListing listing)
     {
         if (!listing.Requests.All(request => request.IsSignedByItsKey(members.Roster.Federation)))
-            throw UnverifiedReply.CreateVerificationFault("The hub has sent a request for the office that its key has not signed.");
+            throw UnverifiedReply.CreateVerificationFault(
+                "The hub has sent a request for the office that its key has not signed.");
         return MarkUnverified(listing);
     }
 

@@ -22,14 +22,16 @@ internal static class UnverifiedReply
 
     /// <summary>Says which parts of an answer nobody has signed.</summary>
     /// <param name="parts">Such as "This answer".</param>
-    public static string FormatNotice(string parts) => $"{parts} is the hub's word. No signature covers it.";
+    public static string FormatNotice(string parts) => $"{parts} is unverified: no signature covers it.";
 
     /// <summary>FA-8213, for a reply that has failed its check.</summary>
-    internal static FaultException CreateVerificationFault(string what) => new(new Fault(StudyFaults.SignatureWrong, what, "",
+    internal static FaultException CreateVerificationFault(string what) =>
+        new(new Fault(StudyFaults.SignatureWrong, what, "",
         "Nothing of this reply was used. Try again. If the fault stays, tell the federation's office."));
 
     /// <summary>FA-8213, for a reply that does not fit its request.</summary>
-    internal static FaultException CreateWrongTypeFault() => CreateVerificationFault("The hub has answered another question.");
+    internal static FaultException CreateWrongTypeFault() =>
+        CreateVerificationFault("The hub has answered another question.");
 
     /// <summary>Reads a reply. No list of it holds null.</summary>
     /// <exception cref="JsonException">The text is no such reply.</exception>

@@ -3,8 +3,8 @@ using FedActors.Runtime.Api;
 namespace FedActors.Client.Verification;
 
 /// <summary>A reply from the hub that has passed the client's verification.</summary>
-/// <param name="UnverifiedNotice">A notice that names the parts of the reply that no signature covers. Show it with the text. Null
-/// if signatures cover the whole reply, or if the client runs on the hub's machine.</param>
+/// <param name="UnverifiedNotice">A notice that names the parts of the reply that no signature covers. Show it with the
+/// text. Null if signatures cover the whole reply, or if the client runs on the hub's machine.</param>
 public sealed record VerifiedReply(HubReply Document, string? UnverifiedNotice = null)
 {
     /// <summary>The reply formatted for display. It contains no control characters except line breaks.</summary>

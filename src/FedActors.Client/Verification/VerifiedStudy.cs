@@ -62,11 +62,13 @@ public sealed class VerifiedStudy
         KnownStudyVersions? knownVersions = null)
     {
         if (reply.Evidence is not { } evidence || reply.Versions.Length != evidence.Earlier.Length + 1)
-            throw UnverifiedReply.CreateVerificationFault("The hub has sent a study without the signatures of all its versions.");
+            throw UnverifiedReply.CreateVerificationFault(
+                "The hub has sent a study without the signatures of all its versions.");
         ImmutableArray<SignedStudy> versions = [.. evidence.Earlier, reply.Signed];
         CheckVersions(versions, name, members);
         if (!JsonElement.DeepEquals(RebuildDetails(reply, evidence).ToJson(), reply.ToJson()))
-            throw UnverifiedReply.CreateVerificationFault("The hub's description of the study does not follow from what was signed.");
+            throw UnverifiedReply.CreateVerificationFault(
+                "The hub's description of the study does not follow from what was signed.");
 
         var signedEvidence = CheckAnswers(evidence, reply.Signed, members);
         if (!reply.Signed.HasValidSignature(members.Roster)
@@ -110,7 +112,8 @@ public sealed class VerifiedStudy
 
     /// <summary>Returns how often a job has ended, according to the hub. The value is unverified, and is only sent back
     /// to the hub unsigned.</summary>
-    public int GetUnverifiedEndCount(string job) => DisplayDetails.Jobs.FirstOrDefault(header => header.Name == job)?.Ends ?? 0;
+    public int GetUnverifiedEndCount(string job) =>
+        DisplayDetails.Jobs.FirstOrDefault(header => header.Name == job)?.Ends ?? 0;
 
     /// <inheritdoc cref="StudyStatus.ListRenewals"/>
     public string[] ListRenewals(string job) => DisplayDetails.ListRenewals(job);
@@ -119,7 +122,8 @@ public sealed class VerifiedStudy
     /// <param name="job">STUDY.JOB.</param>
     public string? DescribeReview(string job)
     {
-        var reviewers = DisplayDetails.Hospitals.Where(approval => approval.Use?.Reviews == true).Select(approval => approval.Hospital).ToList();
+        var reviewers = DisplayDetails.Hospitals.Where(approval => approval.Use?.Reviews == true)
+            .Select(approval => approval.Hospital).ToList();
         if (reviewers.Count == 0 || DisplayDetails.Jobs.Any(header => header.Name == job && header.IsOver))
             return null;
         return $"The result of {job} will wait until the data officer of {string.Join(", ", reviewers)} has seen it.";
@@ -138,7 +142,8 @@ public sealed class VerifiedStudy
     private static StudyDetails RebuildDetails(StudyDetails reply, StudyEvidence evidence)
     {
         var times = reply.Versions.Select(version => version.ProposedAt).ToList();
-        var absentHospitals = reply.Hospitals.Where(approval => approval.Away).Select(approval => approval.Hospital).ToList();
+        var absentHospitals = reply.Hospitals.Where(approval => approval.Away).Select(approval => approval.Hospital)
+            .ToList();
         return StudyDetails.Describe(
             reply.Signed, evidence, times, absentHospitals, reply.Jobs) with { New = reply.New };
     }
@@ -151,11 +156,13 @@ public sealed class VerifiedStudy
                 throw UnverifiedReply.CreateVerificationFault($"The hub has sent another study than '{name}'.");
             if (!version.HasValidSignature(members.Roster)
                 && !members.HasFormerKeySigned(version.Author, version.Hash, version.Signature))
-                throw UnverifiedReply.CreateVerificationFault("The hub has sent a study that no researcher has signed.");
+                throw UnverifiedReply.CreateVerificationFault(
+                    "The hub has sent a study that no researcher has signed.");
             var breaksRule = StudyRules.FindFaults(version).Any()
                 || index > 0 && StudyVersions.Check(versions[..index], version, DateTimeOffset.MinValue) is not null;
             if (breaksRule)
-                throw UnverifiedReply.CreateVerificationFault("The hub has sent a version of the study that no hospital would accept.");
+                throw UnverifiedReply.CreateVerificationFault(
+                    "The hub has sent a version of the study that no hospital would accept.");
         }
     }
 
@@ -176,7 +183,8 @@ public sealed class VerifiedStudy
         var hospitals = evidence.Answers.Select(entry => entry.Hospital).ToList();
         if (!hospitals.SequenceEqual(newest.Plan.Hospitals.Intersect(hospitals))
             || evidence.Answers.Any(entry => entry.Answer.Request != newest.Hash))
-            throw UnverifiedReply.CreateVerificationFault("The hub has sent answers that do not belong to this version of the study.");
+            throw UnverifiedReply.CreateVerificationFault(
+                "The hub has sent answers that do not belong to this version of the study.");
         var signedEvidence = evidence.KeepSignedAnswers(members.Roster);
         var unsigned = hospitals.Except(signedEvidence.Answers.Select(entry => entry.Hospital));
         if (unsigned.Where(hospital => !members.HasFormerKey(hospital)).ToList() is [var forged, ..])
@@ -196,7 +204,8 @@ public sealed class VerifiedStudy
             return true;
         if (!members.HasFormerKeySigned(job.Author, job.ComputeHash(), job.Signature))
             throw UnverifiedReply.CreateVerificationFault("The hub lists a job that no researcher has signed.");
-        var planned = study.Jobs.FirstOrDefault(compiledJob => compiledJob.Terms.Name == JobRun.Parse(job.Terms.Name).Job);
+        var planned =
+            study.Jobs.FirstOrDefault(compiledJob => compiledJob.Terms.Name == JobRun.Parse(job.Terms.Name).Job);
         var hasBegun =
             signedEvidence.Answers.Any(entry => entry.Answer.Use?.Timeline.HasBegun(job.Terms.FullName) == true);
         return hasBegun && planned?.Rename(job.Terms.Name).Hash == job.Plan;

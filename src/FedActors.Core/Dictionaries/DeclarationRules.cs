@@ -21,7 +21,8 @@ public static class DeclarationRules
             ColumnType.Number => CheckNumber(column),
             ColumnType.Category => CheckCategory(column),
             ColumnType.Boolean or ColumnType.File => [],
-            _ => [new Fault(InputFaults.UnknownName, "The column has no known type.", "type", "See docs/research/data.md.")],
+            _ => [new Fault(
+                InputFaults.UnknownName, "The column has no known type.", "type", "See docs/research/data.md.")],
         };
         return faults.Concat(CheckOtherKeys(column))
             .Select(fault => fault with { Where = $"{column.Name}.{fault.Where}" });

@@ -73,5 +73,6 @@ public sealed record EncodedColumns(string Encoder, ImmutableArray<string> Colum
     /// <summary>The columns for people, such as "f1 to f960".</summary>
     public string FormatColumns() => Columns.Length > 2 ? $"{Columns[0]} to {Columns[^1]}" : string.Join(", ", Columns);
 
-    private static string GetMarkerColumnName(string column) => column[..(column.LastIndexOf('_') + 1)] + MarkerColumnName;
+    private static string GetMarkerColumnName(string column) =>
+        column[..(column.LastIndexOf('_') + 1)] + MarkerColumnName;
 }

@@ -66,14 +66,16 @@ public static class PrivacyFaults
     public static readonly FaultNumber LedgerLocked = new(6023, ExitCode.Refused);
 
     /// <summary>The ledger file is damaged. Records are cut off, changed or in the wrong order. The message names the
-    /// first damaged record. The hospital declines jobs with noise until an operator reconciles the ledger.</summary>
+    /// first damaged record. The hospital declines jobs with differential privacy until an operator reconciles the
+    /// ledger.</summary>
     /// <remedy>Keep a copy of the file and find the cause. If you have an undamaged backup, restore it. Then run
-    /// <c>fedactors privacy reconcile</c> ([differential-privacy.md](../concepts/differential-privacy.md), *After a restore*).</remedy>
+    /// <c>fedactors privacy reconcile</c> ([differential-privacy.md](../concepts/differential-privacy.md), *After a
+    /// restore*).</remedy>
     public static readonly FaultNumber LedgerDamaged = new(6024, ExitCode.Refused);
 
     /// <summary>The ledger is older than a state that this hospital has already signed. The hub or another hospital
     /// still has the signed state. The file is an old backup or a copy, or was replaced. The hospital declines jobs
-    /// with noise, because the ledger no longer shows what was spent since then.</summary>
+    /// with differential privacy, because the ledger no longer shows what was spent since then.</summary>
     /// <remedy>Find the cause. Then run <c>fedactors privacy reconcile</c>, which adds the missing costs. If the
     /// hospital has a new key, it cannot check a state that its former key has signed. The message then gives this
     /// head. Pass it to <c>--witness</c> if the ledger was restored. If the ledger was never restored or replaced, the
@@ -131,14 +133,15 @@ public static class PrivacyFaults
     public static readonly FaultNumber NoiseShareTooSmall = new(6050, ExitCode.BadInput);
 
     /// <summary>Another program, for example a backup tool, changed, replaced or removed the privacy ledger while the
-    /// hospital was using it. Recorded costs may be lost. The hospital declines every job with noise until its node is
-    /// started again.</summary>
+    /// hospital was using it. Recorded costs may be lost. The hospital declines every job with differential privacy
+    /// until its node is started again.</summary>
     /// <remedy>Stop that program. Restore the newest undamaged copy of the ledger, and start the node. If a newer copy
-    /// is lost, run <c>fedactors privacy reconcile</c> ([backup.md](../deploy/backup.md#reconcile-the-ledger)).</remedy>
+    /// is lost, run <c>fedactors privacy reconcile</c>
+    /// ([backup.md](../deploy/backup.md#reconcile-the-ledger)).</remedy>
     public static readonly FaultNumber LedgerReplaced = new(6060, ExitCode.Refused);
 
     /// <summary>An older or a newer version of FedActors wrote the ledger, in another format. The file stays unchanged.
-    /// The hospital declines jobs with noise.</summary>
+    /// The hospital declines jobs with differential privacy.</summary>
     /// <remedy>Never delete the ledger: an empty one would let jobs spend the patients' budget a second time. Use the
     /// version that wrote it. Or stop the node, and let the data officer carry the spent budget over: 1. Run
     /// <c>fedactors privacy status --ledger OLD</c> with the version that wrote the ledger. Note the spent epsilon and

@@ -124,7 +124,8 @@ public sealed class StepNoise(NoiseBudget budget, int length, int weightCap)
     {
         double varianceFactor = included ?? invited;
         if (Privacy.IsDistributed)
-            varianceFactor = Math.Max(varianceFactor, Privacy.CountSurvivors(invited)) / Privacy.CountHonestShares(invited);
+            varianceFactor =
+                Math.Max(varianceFactor, Privacy.CountSurvivors(invited)) / Privacy.CountHonestShares(invited);
         return Multiplier * Privacy.Clip * Math.Sqrt(varianceFactor) / Privacy.SamplingRate;
     }
 
@@ -147,7 +148,8 @@ public sealed class StepNoise(NoiseBudget budget, int length, int weightCap)
         const string Fix = "Set job.secure-aggregation.ring-bits = 64, or a smaller weight-cap.";
         try
         {
-            if (Privacy.IsDistributed && CreateEncoding(hospitals).ToRing(GetNoiseHeadroom(hospitals)).Overflows(hospitals))
+            if (Privacy.IsDistributed
+                && CreateEncoding(hospitals).ToRing(GetNoiseHeadroom(hospitals)).Overflows(hospitals))
                 return [new Fault(InputFaults.NotAllowedTogether,
                     "The ring has no room for the noise of so many hospitals.", "noise-multiplier", Fix)];
             ChooseGrid(hospitals);

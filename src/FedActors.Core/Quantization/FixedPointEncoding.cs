@@ -140,7 +140,9 @@ public sealed record FixedPointEncoding : UpdateEncoding
     {
         var range = GetRange(weight);
         var factor = weight * Scale;
-        var vectorizedCount = RingBits == 32 ? WriteVectors(values, range, factor, encoded[(sizeof(int) * index)..]) : 0;
+        var vectorizedCount = RingBits == 32
+            ? WriteVectors(values, range, factor, encoded[(sizeof(int) * index)..])
+            : 0;
         for (var i = vectorizedCount; i < values.Length; i++)
         {
             if (!(Math.Abs(values[i]) <= range))

@@ -24,7 +24,8 @@ public sealed class CurveSchema<TPoint>(string name)
     /// <exception cref="JsonException">The curve lacks a column of the record.</exception>
     public ImmutableArray<TPoint> Read(JobResult result, string? group = null)
     {
-        if (result.Curves.FirstOrDefault(resultCurve => resultCurve.Name == name && resultCurve.Group == group) is not { } curve)
+        if (result.Curves.FirstOrDefault(
+            resultCurve => resultCurve.Name == name && resultCurve.Group == group) is not { } curve)
             return [];
         return [.. curve.Points.Select(point => _layout.Read(curve.Columns, new ResultRow([], point)))];
     }

@@ -235,7 +235,8 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
         /// <summary>A coefficient without any number.</summary>
         public static Term Hide(string name) => new(name, null, null, null, null, null);
 
-        internal Term WithoutNaN() => new(Name, NullIfNaN(Estimate), NullIfNaN(StandardError), NullIfNaN(Low), NullIfNaN(High), NullIfNaN(P));
+        internal Term WithoutNaN() =>
+            new(Name, NullIfNaN(Estimate), NullIfNaN(StandardError), NullIfNaN(Low), NullIfNaN(High), NullIfNaN(P));
 
         private static double? NullIfNaN(double? number) => number is double.NaN ? null : number;
     }

@@ -62,7 +62,8 @@ internal sealed class RowLayout<TRow>
 
         // The columns with fixed names come first. The others are those that remain.
         var fixedValues =
-            NumberFields.ToDictionary(field => field, field => Take(field, namedValue => namedValue.Column == field.Column));
+            NumberFields.ToDictionary(
+                field => field, field => Take(field, namedValue => namedValue.Column == field.Column));
         return (TRow)_constructor.Invoke(Array.ConvertAll(_fields, ReadField));
 
         object ReadField(Field field)
@@ -86,7 +87,8 @@ internal sealed class RowLayout<TRow>
         }
     }
 
-    private JsonException CreateMissingColumnException(Field field) => new($"The table {_table} lacks the column {field.Column}.");
+    private JsonException CreateMissingColumnException(Field field) =>
+        new($"The table {_table} lacks the column {field.Column}.");
 
     private IEnumerable<string> ListNumberColumns(TRow row) => ListNumbers(row).Select(number => number.Column);
 

@@ -126,7 +126,8 @@ public sealed record PrivacyPlan(
         faults.AddRange(PrivacyRange.SamplingRate(SamplingRate));
         faults.AddRange(PrivacyRange.Clip(Clip));
         if (IsDistributed && MinimumSurvivorShare == 0 && CountHonestShares(0) < 1)
-            faults.Add(CreateNoHonestHospitalFault(0, "minimum-survivors", $"Set it to {AssumedColluders + 1} or more."));
+            faults.Add(
+                CreateNoHonestHospitalFault(0, "minimum-survivors", $"Set it to {AssumedColluders + 1} or more."));
         return faults;
     }
 
@@ -137,7 +138,8 @@ public sealed record PrivacyPlan(
             yield break;
         var survivors = CountSurvivors(participants);
         if (survivors <= participants && CountHonestShares(participants) < 1)
-            yield return CreateNoHonestHospitalFault(participants, "assumed-colluders", $"Set it to {survivors - 1} or fewer.");
+            yield return CreateNoHonestHospitalFault(
+                participants, "assumed-colluders", $"Set it to {survivors - 1} or fewer.");
         if (MinimumSurvivors > participants)
             yield return new Fault(PrivacyFaults.ModeNeedsOtherSettings,
                 $"The noise is shared by at least {MinimumSurvivors} survivors, "

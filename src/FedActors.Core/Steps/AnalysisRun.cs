@@ -139,7 +139,8 @@ public sealed class AnalysisRun
         if (_analysis.NextStep(state) is not { } step)
             return null;
         if (state.Sums >= Limits.MaxRounds)
-            throw CreateMismatchException($"This is round {state.Sums + 1}, but the job has at most {Limits.MaxRounds}.");
+            throw CreateMismatchException(
+                $"This is round {state.Sums + 1}, but the job has at most {Limits.MaxRounds}.");
         if (!HasPlannedNoise(state, step))
             throw CreateMismatchException($"The step '{step.Name}' does not have the noise that its job has planned.");
         if (step.Length > MaxVectorLengths.MeasureCapacity(step, state.Find<FixedHospitals>()?.Names.Length ?? 1))
@@ -154,7 +155,8 @@ public sealed class AnalysisRun
     /// <exception cref="FaultException">The job is finished, or an exact job began with other hospitals.</exception>
     public RoundTask PlanRound(AnalysisState state, ImmutableArray<HospitalId> participants)
     {
-        var step = NextStep(state) ?? throw CreateMismatchException($"This is round {state.Sums + 1}, but the job ends before it.");
+        var step = NextStep(state)
+            ?? throw CreateMismatchException($"This is round {state.Sums + 1}, but the job ends before it.");
         return PlanRound(state, step, participants);
     }
 
@@ -248,7 +250,8 @@ public sealed class AnalysisRun
 
     private bool IsCoveredByBudget(StepNoise noise) => noise.Budget == Budget && noise.IsCovered();
 
-    private bool MatchesJobPrivacy(NoiseBudget budget) => Job.Privacy == budget.Privacy with { Clip = Job.Privacy.Clip };
+    private bool MatchesJobPrivacy(NoiseBudget budget) =>
+        Job.Privacy == budget.Privacy with { Clip = Job.Privacy.Clip };
 
     private void CheckStart()
     {

@@ -106,7 +106,7 @@ public sealed record AnalysisLimits(int MaxRounds)
     public static JobResult WarnOfRows(JobResult result)
     {
         var warning = new JobResult.Warning(JobFaults.ModelHoldsRows.Code(), $"{RowsWarning} It was trained by "
-            + "gradient steps without noise. Give it only to people who may see the patients' data.");
+            + "gradient steps without differential privacy. Give it only to people who may see the patients' data.");
         return result with { Warnings = result.Warnings.Insert(0, warning) };
     }
 

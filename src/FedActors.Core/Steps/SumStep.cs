@@ -102,7 +102,8 @@ public sealed record SumStep : Step
     private static void Encode(StepInput input, double[] answer, bool hasFailed, Span<byte> encoded)
     {
         input.Code.Encode([0], weight: 1, encoded, Array.ConvertAll(answer, ToWhole), hasFailed);
-        int[] withheld = [.. Enumerable.Range(0, answer.Length).Where(index => answer[index] == MultiWordEncoding.Withheld)];
+        int[] withheld =
+            [.. Enumerable.Range(0, answer.Length).Where(index => answer[index] == MultiWordEncoding.Withheld)];
         input.Code.Scramble(withheld, input.Random, encoded);
     }
 

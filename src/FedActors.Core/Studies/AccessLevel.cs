@@ -21,16 +21,16 @@ public enum AccessFeature
     /// <see cref="AccessLevel.Trusted"/>.</summary>
     ExactJob = 1,
 
-    /// <summary>Jobs without noise that no officer has seen.</summary>
+    /// <summary>Jobs without differential privacy that no officer has seen.</summary>
     Exploring = 2,
 
     /// <summary>Training by gradient steps without differential privacy.</summary>
     TrainingWithoutNoise = 3,
 
-    /// <summary>Sums without noise that may lack a hospital of the study.</summary>
+    /// <summary>Sums without differential privacy that may lack a hospital of the study.</summary>
     MissingHospitals = 4,
 
-    /// <summary>Results without noise that show smaller counts than the policy's minimum.</summary>
+    /// <summary>Results without differential privacy that show smaller counts than the policy's minimum.</summary>
     LowMinimumCount = 5,
 
     /// <summary>A researcher's own code reads the patients.</summary>

@@ -17,16 +17,17 @@ public sealed record AccessRequirement(AccessFeature Feature, ImmutableArray<str
         AccessFeature.ExactJob => "Add noise with job.privacy.",
         AccessFeature.Exploring => "Remove explore, and plan the jobs.",
         AccessFeature.TrainingWithoutNoise => "Add noise with job.privacy, or use the exact fit of a regression.",
-        AccessFeature.MissingHospitals => "Without noise, remove participation.minimum and participation.fraction.",
+        AccessFeature.MissingHospitals =>
+            "Without differential privacy, remove participation.minimum and participation.fraction.",
         AccessFeature.Script => "Give the model as a PyTorch network, which brings no code.",
         _ => "Raise minimum-count.",
     };
 
     private string Name => Feature switch
     {
-        AccessFeature.ExactJob => "answers without noise",
-        AccessFeature.Exploring => "exploring without noise",
-        AccessFeature.TrainingWithoutNoise => "training by gradient steps without noise",
+        AccessFeature.ExactJob => "answers without differential privacy",
+        AccessFeature.Exploring => "exploring without differential privacy",
+        AccessFeature.TrainingWithoutNoise => "training by gradient steps without differential privacy",
         AccessFeature.MissingHospitals => "exact sums that may lack a hospital",
         AccessFeature.Script => "a researcher's script",
         _ => "a minimum-count below the policy's",

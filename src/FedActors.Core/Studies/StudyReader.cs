@@ -45,7 +45,8 @@ public sealed class StudyReader(AnalysisFactory analyses)
             .. RdpAccountant.IntegerOrders.Select(order => new CompositionRule((int)order, budget.Delta)),
             CompositionRule.Basic,
         ];
-        var chosen = rules.Select(rule => Admit(PrivacyFilter.Start(rule), planned)).FirstOrDefault(privacyFilter => privacyFilter != null);
+        var chosen = rules.Select(rule => Admit(PrivacyFilter.Start(rule), planned))
+            .FirstOrDefault(privacyFilter => privacyFilter != null);
         return Admit(chosen, others) is not null;
 
         PrivacyFilter? Admit(PrivacyFilter? filter, IEnumerable<StudyJob> jobs) => jobs.Where(job => job.HasNoise)
@@ -81,11 +82,13 @@ public sealed class StudyReader(AnalysisFactory analyses)
         if (job.HasNoise && study.Budget is null)
             return CreateExcessFault("The job has noise, but its study has no privacy budget.", where, "privacy");
         if (settings.Variables.FirstOrDefault(expression => expression.Contradicts(study.Variables)) is { } variable)
-            return CreateExcessFault($"The study defines the variable '{variable.Name}' otherwise.", where, "variables");
+            return CreateExcessFault(
+                $"The study defines the variable '{variable.Name}' otherwise.", where, "variables");
         if (settings.Variables.FirstOrDefault(expression => study.Columns.Any(expression.HasName)) is { } column)
             return CreateExcessFault($"'{column.Name}' is a column of the study, and no variable.", where, "variables");
         if (settings.Population is { } population && population.Contradicts(study.Populations))
-            return CreateExcessFault($"The study defines the population '{population.Name}' otherwise.", where, "population");
+            return CreateExcessFault(
+                $"The study defines the population '{population.Name}' otherwise.", where, "population");
         return null;
     }
 
@@ -120,7 +123,8 @@ public sealed class StudyReader(AnalysisFactory analyses)
 
     /// <summary>Checks a study, and returns its planned jobs.</summary>
     /// <exception cref="FaultException">The study or one of its jobs has faults.</exception>
-    public PlannedJobs ReadPlanned(SignedStudy study) => _planned.GetOrAdd(study.Hash, () => ValidateAndReadPlanned(study));
+    public PlannedJobs ReadPlanned(SignedStudy study) =>
+        _planned.GetOrAdd(study.Hash, () => ValidateAndReadPlanned(study));
 
     private PlannedJobs ValidateAndReadPlanned(SignedStudy study)
     {
@@ -170,7 +174,8 @@ public sealed class StudyReader(AnalysisFactory analyses)
 
         var job = StudyJob.Of(open(), study.Hospitals);
         if (job.Job.Settings.Hospitals is { } hospitals && !hospitals.SequenceEqual(study.ListHospitalNames()))
-            throw new FaultException(CreateExcessFault("The job was made for other hospitals than its study has.", where, "name"));
+            throw new FaultException(
+                CreateExcessFault("The job was made for other hospitals than its study has.", where, "name"));
         if ((FindExcess(study, job, where) ?? CheckHospitalColumn(study, job, where)) is { } excess)
             throw new FaultException(excess);
         return job;

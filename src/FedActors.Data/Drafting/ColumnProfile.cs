@@ -34,13 +34,16 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         var missing = allRows.Count(column.IsMissing);
         if (type is not null)
             return ProfileOtherType(column, allRows, missing, type);
-        return column.IsCategorical ? ProfileStrings(column, allRows, missing) : ProfileNumbers(column, allRows, missing);
+        return column.IsCategorical
+            ? ProfileStrings(column, allRows, missing)
+            : ProfileNumbers(column, allRows, missing);
     }
 
     private static ColumnProfile ProfileOtherType(Column column, int[] rows, int missing, string type)
     {
         var other = new ColumnProfile(
-            column.Name, "structure", missing, ListFrequentValues(column, rows), "Leave it out, or select a part of it.");
+            column.Name, "structure", missing, ListFrequentValues(column, rows),
+            "Leave it out, or select a part of it.");
         if (type.StartsWith("DATE", StringComparison.Ordinal) || type.StartsWith("TIMESTAMP", StringComparison.Ordinal))
             return other with { Kind = "date", Remark = AdviseOnDates(column) };
         if (type.StartsWith("TIME", StringComparison.Ordinal))
@@ -106,7 +109,8 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         var nonMissing = rows.Length - missing;
         if (values.Length > 0 && values.Count(value => DatePattern().IsMatch(value)) >= 0.9 * values.Length
             || ColumnChecks.LooksLikeDates(column))
-            return new ColumnProfile(column.Name, "date", missing, ListFrequentValues(column, rows), AdviseOnTextDates());
+            return new ColumnProfile(
+                column.Name, "date", missing, ListFrequentValues(column, rows), AdviseOnTextDates());
         var isUnique = nonMissing >= 20 && values.Length >= 0.9 * nonMissing;
         var isFreeText = nonMissing >= 20 && values.Length > 0.5 * nonMissing;
         var noun = values.Length == 1 ? "value" : "values";
@@ -185,7 +189,8 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         .Where(row => !column.IsMissing(row)).CountBy(column.Code)
         .OrderByDescending(pair => pair.Value).ThenBy(pair => pair.Key).Take(MaxValuesShown)
         .Select(pair =>
-            string.Create(CultureInfo.InvariantCulture, $"{Truncate(column.DistinctValues[pair.Key])} ({pair.Value:#,0})")));
+            string.Create(
+                CultureInfo.InvariantCulture, $"{Truncate(column.DistinctValues[pair.Key])} ({pair.Value:#,0})")));
 
     private static string Truncate(string value)
     {

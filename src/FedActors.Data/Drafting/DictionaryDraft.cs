@@ -40,8 +40,10 @@ public static class DictionaryDraft
         if (ColumnChecks.LooksLikeDates(column))
             return $"'{column.Name}' holds {ColumnChecks.GetDateKind(column)}s. {ColumnChecks.GetDateAdvice(column)}";
         var nonMissing = Enumerable.Range(0, rows).Count(row => !column.IsMissing(row));
-        if (column.DistinctValues.Length > MaxLevels || nonMissing >= MinRowsForCardinalityCheck && 2 * column.DistinctValues.Length > nonMissing)
-            return $"'{column.Name}' has {column.DistinctValues.Length:#,0} different words, as names, ids or numbers with a "
+        if (column.DistinctValues.Length > MaxLevels
+            || nonMissing >= MinRowsForCardinalityCheck && 2 * column.DistinctValues.Length > nonMissing)
+            return $"'{column.Name}' has {column.DistinctValues.Length:#,0} different words, as names, ids or numbers "
+                + "with a "
                 + "unit have. Convert or group them in the query, or declare the column in a dictionary.";
         return null;
     }
@@ -50,7 +52,9 @@ public static class DictionaryDraft
     public static DeclaredColumn ProposeCategory(Column column, int rows)
     {
         var missing = ListValuesWhere(column, ColumnChecks.IsMissingMark);
-        var texts = column.IsText ? column.DistinctValues : Enumerable.Range(0, rows).Select(column.Text).OfType<string>();
+        var texts = column.IsText
+            ? column.DistinctValues
+            : Enumerable.Range(0, rows).Select(column.Text).OfType<string>();
         // As in R, the code 2 comes before 10.
         var values = texts.Except(missing).OrderBy(Column.ParseNumber)
             .ThenBy(text => text, StringComparer.OrdinalIgnoreCase).ThenBy(text => text, StringComparer.Ordinal);
@@ -69,7 +73,8 @@ public static class DictionaryDraft
             yield return $"In '{entry.Name}', these words count as missing: {string.Join(' ', entry.Missing)}";
         if (ColumnChecks.GetCaseAdvice(entry.Name, entry.Values) is { } advice)
             yield return $"'{entry.Name}': {advice}";
-        if (entry.Values.Count(value => char.IsAsciiDigit(value[0]) && double.IsNaN(Column.ParseNumber(value))) > MinRowsForCardinalityCheck)
+        if (entry.Values.Count(value =>
+            char.IsAsciiDigit(value[0]) && double.IsNaN(Column.ParseNumber(value))) > MinRowsForCardinalityCheck)
             yield return $"'{entry.Name}' counts as a category, but many of its values begin with a digit. If they "
                 + "are numbers with a unit, convert them in the query.";
     }
@@ -93,7 +98,8 @@ public static class DictionaryDraft
         if (column.HoldsPaths)
             return new DeclaredColumn(column.Name, ColumnType.File);
         var missingMarkers = ListValuesWhere(column, ColumnChecks.IsMissingMark);
-        if (column.IsText && column.DistinctValues.Except(missingMarkers).All(text => !double.IsNaN(Table.ParseBoolean(text))))
+        if (column.IsText
+            && column.DistinctValues.Except(missingMarkers).All(text => !double.IsNaN(Table.ParseBoolean(text))))
             return new DeclaredColumn(column.Name, ColumnType.Boolean) { Missing = missingMarkers };
         return column.IsCategorical ? ProposeCategory(column, rows) : ProposeNumber(column, rows);
     }

@@ -37,15 +37,18 @@ public sealed partial record QueryDraft(string From, Table Table)
     public bool UsesSyntheticHospitals => FindHospital() is null && Files is null;
 
     /// <summary>Whether a column with this name identifies a patient or a hospital.</summary>
-    public static bool IsIdentifierColumn(string column) => HospitalChecks.IsPatientIdName(column) || RankHospital(column) >= 0;
+    public static bool IsIdentifierColumn(string column) =>
+        HospitalChecks.IsPatientIdName(column) || RankHospital(column) >= 0;
 
     /// <param name="replacement">An expression with the name of a column, such as <c>x = 2 AS x</c>; or null.</param>
     public string BuildSql(string? replacement)
     {
         var hospital = FindHospital();
         var patient = FindPatient(hospital);
-        var excluded = Table.Columns.Where(column => column == hospital || column == patient || PatientRoles.IsName(column.Name))
-            .Where(column => !column.NamesFiles).Select(column => Sql.Name(column.Name)).Concat(UnsupportedColumns.Select(Sql.Name)).ToList();
+        var excluded =
+            Table.Columns.Where(column => column == hospital || column == patient || PatientRoles.IsName(column.Name))
+            .Where(column => !column.NamesFiles).Select(column => Sql.Name(column.Name))
+            .Concat(UnsupportedColumns.Select(Sql.Name)).ToList();
         if (Files is not null)
             excluded.Add("filename");
         List<string> items = ["*"];
@@ -56,10 +59,14 @@ public sealed partial record QueryDraft(string From, Table Table)
         var hospitalExpression = hospital is null ? Files?.Name : ToIdExpression(hospital);
         if (patient is not null)
         {
-            var prefix = AreIdsReusedAcrossHospitals(patient, hospital ?? Files) ? $"{hospitalExpression} || '-' || " : "";
+            var prefix = AreIdsReusedAcrossHospitals(patient, hospital ?? Files)
+                ? $"{hospitalExpression} || '-' || "
+                : "";
             items.Add($"{prefix}{ToIdExpression(patient)} AS patient");
         }
-        var number = patient is null ? "row_number() OVER ()" : $"dense_rank() OVER (ORDER BY {ToIdExpression(patient)})";
+        var number = patient is null
+            ? "row_number() OVER ()"
+            : $"dense_rank() OVER (ORDER BY {ToIdExpression(patient)})";
         hospitalExpression ??= $"'made-up-' || ({number} % 3 + 1)";
         items.Add($"{hospitalExpression} AS hospital");
         return $"SELECT {string.Join(",\n      ", items)}\n    FROM {From}";
@@ -72,11 +79,14 @@ public sealed partial record QueryDraft(string From, Table Table)
     private Column? FindPatient(Column? hospital)
     {
         int[] rows = [.. Enumerable.Range(0, Table.Rows)];
-        var candidates = Table.Columns.Where(column => column != hospital && !UnsupportedColumns.Contains(column.Name)).ToList();
+        var candidates = Table.Columns.Where(column => column != hospital && !UnsupportedColumns.Contains(column.Name))
+            .ToList();
         return PatientColumnNames.Select(Table.Find).FirstOrDefault(column => column is not null)
             ?? candidates.Find(
-                item => HospitalChecks.IsPatientIdName(item.Name) && CountDistinctValues(item) > Table.Rows / MaxRowsPerPatient)
-            ?? candidates.Find(candidate => !candidate.HadDecimalPoints && HospitalChecks.FindHiddenPatientId(candidate, Table, rows) is not null);
+                item => HospitalChecks.IsPatientIdName(item.Name)
+                    && CountDistinctValues(item) > Table.Rows / MaxRowsPerPatient)
+            ?? candidates.Find(candidate =>
+                !candidate.HadDecimalPoints && HospitalChecks.FindHiddenPatientId(candidate, Table, rows) is not null);
     }
 
     // Whether most ids occur at several hospitals, which suggests that each hospital numbers its patients
@@ -90,7 +100,8 @@ public sealed partial record QueryDraft(string From, Table Table)
         return hospitalsPerId.Count(pair => pair.Value > 1) > hospitalsPerId.Count / 2;
     }
 
-    private string ToIdExpression(Column column) => Sql.Name(column.Name) + (DecimalIdColumns.Contains(column.Name) ? "::BIGINT" : "");
+    private string ToIdExpression(Column column) =>
+        Sql.Name(column.Name) + (DecimalIdColumns.Contains(column.Name) ? "::BIGINT" : "");
 
     private int CountDistinctValues(Column column) =>
         Enumerable.Range(0, Table.Rows).Select(column.Text).OfType<string>().Distinct().Count();

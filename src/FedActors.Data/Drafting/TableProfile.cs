@@ -22,10 +22,12 @@ public sealed class TableProfile
         var result = PatientSqlQuery.ReadAny(_source, cancellationToken: cancellationToken);
         if (AreCsv)
             _missingMarkers.AddRange(
-                result.Table.Columns.SelectMany(column => column.DistinctValues).Where(ColumnChecks.IsMissingMark).Distinct());
+                result.Table.Columns.SelectMany(column => column.DistinctValues).Where(ColumnChecks.IsMissingMark)
+                    .Distinct());
         if (_missingMarkers.Count > 0)
         {
-            _source = _source with { Query = $"SELECT * FROM {TableFiles.BuildReaderCall(FullPaths, _missingMarkers)}" };
+            _source =
+                _source with { Query = $"SELECT * FROM {TableFiles.BuildReaderCall(FullPaths, _missingMarkers)}" };
             result = PatientSqlQuery.ReadAny(_source, cancellationToken: cancellationToken);
         }
         (Table, _otherTypes) = result;
@@ -42,14 +44,16 @@ public sealed class TableProfile
 
     private string[] FullPaths => [.. _files.Select(Path.GetFullPath)];
 
-    private bool HasFileNames => _files.Length > 1 && _files.Select(PatientSqlQuery.GetReaderFunction).Distinct().Count() == 1;
+    private bool HasFileNames =>
+        _files.Length > 1 && _files.Select(PatientSqlQuery.GetReaderFunction).Distinct().Count() == 1;
 
     /// <summary>What each column holds.</summary>
     public List<ColumnProfile> ListProfiles() => [.. Table.Columns.Select(Describe)];
 
     /// <summary>The source of a drafted query.</summary>
     /// <param name="folder">That of the job file. The query names its files from there.</param>
-    public PatientSource GetSourceRelativeTo(string folder) => _files.Length > 0 ? _source with { Folders = [folder] } : _source;
+    public PatientSource GetSourceRelativeTo(string folder) =>
+        _files.Length > 0 ? _source with { Folders = [folder] } : _source;
 
     /// <inheritdoc cref="GetSourceRelativeTo" path="/param"/>
     public QueryDraft DraftQuery(string folder)
@@ -84,7 +88,9 @@ public sealed class TableProfile
     private ColumnProfile Describe(Column column)
     {
         var profile = ColumnProfile.Of(column, Table.Rows, _otherTypes.GetValueOrDefault(column.Name));
-        return ColumnChecks.GetThousandsSeparatorAdvice(column, Table) is { } advice ? profile with { Remark = advice } : profile;
+        return ColumnChecks.GetThousandsSeparatorAdvice(column, Table) is { } advice
+            ? profile with { Remark = advice }
+            : profile;
     }
 
     private string WriteFrom(List<string> files, List<string> decimalIdColumns)

@@ -21,7 +21,8 @@ public sealed record TargetDraft(TargetPlan Plan, string? Condition)
         if (target is null)
             throw Ask("Which column is the outcome?",
                 $"Give --target COLUMN. Columns with few values: {List(HasFewValues)}. "
-                    + $"For a survival model, also give --time COLUMN. Possible times: {List(SuspiciousInputs.MayBeTime)}.");
+                    + "For a survival model, also give --time COLUMN. Possible times: "
+                    + $"{List(SuspiciousInputs.MayBeTime)}.");
         var parts = table.Find(target) is null ? target.Split('=', 2) : [target];
         var entry = Require(parts[0], "--target");
         var column = table.Find(entry.Name)!;
@@ -43,7 +44,8 @@ public sealed record TargetDraft(TargetPlan Plan, string? Condition)
         return new(new TargetPlan { Column = entry.Name, Kind = outcome }, condition);
 
         string List(Func<DeclaredColumn, bool> isWanted) =>
-            TruncatedList.Of([.. draft.Entries.Where(isWanted).Select(declaredColumn => declaredColumn.Name).DefaultIfEmpty("none")], 30);
+            TruncatedList.Of([.. draft.Entries.Where(isWanted).Select(declaredColumn => declaredColumn.Name)
+                .DefaultIfEmpty("none")], 30);
 
         DeclaredColumn Require(string name, string option) => draft.Find(name)
             ?? throw new FaultException(new Fault(DataFaults.UnknownColumn,

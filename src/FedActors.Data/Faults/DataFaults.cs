@@ -24,8 +24,8 @@ public static class DataFaults
     /// dataset.</summary>
     /// <remedy>Let each row depend on one patient. Window functions, <c>LIMIT</c>, samples, subqueries inside
     /// expressions, and aggregates over several patients are refused. Aggregates with <c>GROUP BY patient</c> are
-    /// allowed. [datasets.md](../deploy/datasets.md) shows other ways to write such queries. If the message names a column,
-    /// a few of its values decide how the others are read. Then give its type, as the message shows.</remedy>
+    /// allowed. [datasets.md](../deploy/datasets.md) shows other ways to write such queries. If the message names a
+    /// column, a few of its values decide how the others are read. Then give its type, as the message shows.</remedy>
     public static readonly FaultNumber PatientsDependOnOthers = new(2040, ExitCode.BadInput);
 
     /// <summary>The database refused the query. The message is the database's own. It can quote a patient's row, so a
@@ -68,8 +68,8 @@ public static class DataFaults
     /// <summary>A script returned weights with other names or shapes than the job's model, infinite weights, or
     /// predictions or metrics that do not fit the job. The node goes on as for FA-4052. A simulation says what does not
     /// fit.</summary>
-    /// <remedy>See [scripts.md](../research/scripts.md#how-good-is-the-model) for predictions and metrics. Check that the script
-    /// sends all weights of the model that it received. If weights are infinite, lower the script's learning
+    /// <remedy>See [scripts.md](../research/scripts.md#how-good-is-the-model) for predictions and metrics. Check that
+    /// the script sends all weights of the model that it received. If weights are infinite, lower the script's learning
     /// rate.</remedy>
     public static readonly FaultNumber TrainerResultUnfit = new(4054, ExitCode.Failed);
 

@@ -89,7 +89,8 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
             var shownName = parent is null ? column : "FIELD";
             if (type == "VARCHAR" && parent is null && uses.IsRanked(name) && !uses.IsConverted(name)
                 && SortsDifferentlyAsText(name, table))
-                throw CreateSortOrderFault(name, "the file stores this column as text", "Convert the column", $"{column}::text");
+                throw CreateSortOrderFault(
+                    name, "the file stores this column as text", "Convert the column", $"{column}::text");
             var seesQuotes = type == "JSON"
                 && (parent is null ? uses.UsesQuotedJsonValue(name) : uses.SeesQuotesOf(parent, name, isStructure));
             if (seesQuotes && SqlStatements.Run(connection, $"""
@@ -115,9 +116,11 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
     {
         foreach (var column in _columns.Where(csvColumn => csvColumn.Type == "DOUBLE" && uses.IsKey(csvColumn.Name)))
             Check([column], keepsSpelling: uses.BecomesText(column.Name));
-        foreach (var column in _columns.Where(csvColumn => csvColumn.Type == "BOOLEAN" && uses.IsCast(csvColumn.Name, isNumber: false)))
+        foreach (var column in _columns.Where(
+            csvColumn => csvColumn.Type == "BOOLEAN" && uses.IsCast(csvColumn.Name, isNumber: false)))
             CheckBooleanSpellings(column);
-        if (_columns.Find(csvColumn => IsUnconvertedText(csvColumn) && uses.IsRanked(csvColumn.Name) && SortsDifferentlyAsText(csvColumn.Name, csvColumn.RawTextTable))
+        if (_columns.Find(csvColumn => IsUnconvertedText(csvColumn) && uses.IsRanked(csvColumn.Name)
+            && SortsDifferentlyAsText(csvColumn.Name, csvColumn.RawTextTable))
             is { } rankedColumn)
             throw CreateSortOrderFault(rankedColumn.Name, "decimal commas or words such as NA make this column text",
                 "Let the file give numbers: read_csv('FILE', decimal_separator = ','), or "
@@ -126,12 +129,14 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
         var naturalJoinColumns = _columns.GroupBy(csvColumn => csvColumn.Name, StringComparer.OrdinalIgnoreCase)
             .Where(same => uses.HasNaturalJoin && same.Count() > 1).Select(same => same.ToList());
         // If one side of a comparison is a number, DuckDB makes numbers of the other side too.
-        foreach (var compared in uses.Comparisons.Select(involves => _columns.FindAll(csvColumn => involves(csvColumn.Name)))
+        foreach (var compared in uses.Comparisons.Select(
+            involves => _columns.FindAll(csvColumn => involves(csvColumn.Name)))
             .Concat(naturalJoinColumns))
         {
             if (compared.Exists(IsNumber) && compared.Exists(csvColumn => csvColumn.Type is "DOUBLE" or "VARCHAR"))
                 Check(compared, keepsSpelling: false);
-            else if (compared.TrueForAll(IsUnconvertedText) && compared.DistinctBy(csvColumn => csvColumn.RawTextTable).Count() > 1)
+            else if (compared.TrueForAll(IsUnconvertedText)
+                && compared.DistinctBy(csvColumn => csvColumn.RawTextTable).Count() > 1)
                 CheckJoin(compared);
         }
     }
@@ -149,7 +154,8 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
               FROM (SELECT DISTINCT {Sql.Name(name)} AS word FROM {table}) WHERE word IS NOT NULL)
         """) is true;
 
-    private FaultException CreateSortOrderFault(string name, string cause, string convert, string asCodes) => new(new Fault(
+    private FaultException CreateSortOrderFault(string name, string cause, string convert, string asCodes) =>
+        new(new Fault(
         AnalysisFaults.ValueNotAllowed,
         $"The query compares the values of '{name}', as max does. But {cause}, and as text 9 is larger than 10.", where,
         $"{convert}, so that words become missing: TRY_CAST(replace({Sql.Name(name)}, ',', '.') AS DOUBLE). "
@@ -187,7 +193,8 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
     private void Check(List<CsvColumn> columns, bool keepsSpelling)
     {
         var codes = columns.Select((csvColumn, side) =>
-            $"SELECT DISTINCT {side} AS side, trim({Sql.Name(csvColumn.Name)}::VARCHAR) AS code FROM {csvColumn.RawTextTable}");
+            $"SELECT DISTINCT {side} AS side, trim({Sql.Name(csvColumn.Name)}::VARCHAR) AS code FROM "
+                + $"{csvColumn.RawTextTable}");
         if (SqlStatements.Run(connection, $"""
             SELECT true
             FROM (SELECT *, replace(code, ',', '.') AS pointed, try_cast(pointed AS DOUBLE) AS number

@@ -52,7 +52,8 @@ internal sealed class ColumnUses
     }
 
     /// <param name="statement">One statement of DuckDB's json_serialize_sql.</param>
-    public ColumnUses(JsonNode statement) => Visit(_outermostQuery = statement["node"]!, Use.Number, endsAsNumber: false);
+    public ColumnUses(JsonNode statement) =>
+        Visit(_outermostQuery = statement["node"]!, Use.Number, endsAsNumber: false);
 
     /// <summary>Whether the query joins tables by all columns that they have in common.</summary>
     public bool HasNaturalJoin { get; private set; }
@@ -70,7 +71,8 @@ internal sealed class ColumnUses
     {
         var names = GetNameAndAliases(column);
         names.UnionWith(GetNameAndAliases(UnknownColumn));
-        return HasNaturalJoin || _uses.Exists(use => names.Contains(use.Column)) || _comparedColumnGroups.Exists(names.Overlaps);
+        return HasNaturalJoin || _uses.Exists(use => names.Contains(use.Column))
+            || _comparedColumnGroups.Exists(names.Overlaps);
     }
 
     /// <summary>One predicate for each comparison between columns. It tells whether a given column is an
@@ -105,7 +107,8 @@ internal sealed class ColumnUses
     public bool IsRanked(string column) => GetNameAndAliases(column).Overlaps(_ranked);
 
     /// <summary>Whether the query casts the column anywhere, or gives it to a function such as trim.</summary>
-    public bool IsConverted(string column) => GetNameAndAliases(column).Overlaps(_converted) || _converted.Contains(UnknownColumn);
+    public bool IsConverted(string column) =>
+        GetNameAndAliases(column).Overlaps(_converted) || _converted.Contains(UnknownColumn);
 
     /// <summary>Whether the query casts the column to a date or a timestamp. A cast has no format.</summary>
     public bool IsCastToTime(string column) => GetNameAndAliases(column).Overlaps(_castToTime);
@@ -123,7 +126,8 @@ internal sealed class ColumnUses
     {
         _nestedFieldUses ??= new ColumnUses(FlattenFieldPaths(_outermostQuery.Parent!.DeepClone()));
         return _expanded.Exists(name => Same(name, parent)) && _nestedFieldUses.UsesQuotedJsonValue(field)
-            || _nestedFieldUses._uses.Exists(use => use.Column.Split('.', 2) is [var owner, var name] && Same(name, field)
+            || _nestedFieldUses._uses.Exists(
+                use => use.Column.Split('.', 2) is [var owner, var name] && Same(name, field)
                 && (Same(owner, parent) || !isStructure(owner)) && _nestedFieldUses.UsesQuotedJsonValue(use.Column));
     }
 
@@ -145,11 +149,13 @@ internal sealed class ColumnUses
     private static List<string> GetFieldPath(JsonNode part) =>
         $"{part["function_name"] ?? part["type"]}".ToUpperInvariant() is "STRUCT_EXTRACT" or "ARRAY_EXTRACT" or "UNNEST"
         && part.Items("children") is [{ } inner, ..] children
-            ? [.. GetFieldPath(inner).DefaultIfEmpty(UnknownColumn), .. children.Skip(1).Select(GetStringLiteral).OfType<string>()]
+            ? [.. GetFieldPath(inner).DefaultIfEmpty(UnknownColumn),
+                .. children.Skip(1).Select(GetStringLiteral).OfType<string>()]
             : part.Names("column_names");
 
     // As text, the column would mean something else in a calculation, under an alias, or in a join.
-    private bool MayBeText(string column) => !HasUse([column, UnknownColumn], Use.Number) && GetNameAndAliases(column).Count == 1
+    private bool MayBeText(string column) =>
+        !HasUse([column, UnknownColumn], Use.Number) && GetNameAndAliases(column).Count == 1
         && !HasNaturalJoin && !Comparisons.Any(involves => involves(column));
 
     private bool HasUse(ICollection<string> names, Use use) =>
@@ -186,7 +192,8 @@ internal sealed class ColumnUses
         AddRankings(part);
         AddConversions(part);
         AddComparisons(part);
-        if (IsComparison(part) && GetOperands(part) is [JsonObject first, .. var others] && others.All(IsNonNumericString)
+        if (IsComparison(part) && GetOperands(part) is [JsonObject first, .. var others]
+            && others.All(IsNonNumericString)
             && IsCastToText(first) && first["child"]!["column_names"] is not null)
         {
             _uses.Add((GetPassedThroughColumns(first["child"]).Single(), Use.ComparedWithWord));
@@ -195,7 +202,8 @@ internal sealed class ColumnUses
         // These functions tell values apart, and treat text differently from numbers.
         if ($"{part["distinct"]}" == "true" || $"{part["function_name"]}" is "hash" or "format" or "printf"
             || part.Items("children").Any(IsQuotedNumber))
-            _uses.AddRange(part.Items("children").SelectMany(GetPassedThroughColumns).Select(column => (column, Use.Key)));
+            _uses.AddRange(
+                part.Items("children").SelectMany(GetPassedThroughColumns).Select(column => (column, Use.Key)));
         VisitFields(part, endsAsNumber);
     }
 
@@ -204,11 +212,13 @@ internal sealed class ColumnUses
         foreach (var (field, child) in part)
         {
             var firstNewUse = _uses.Count;
-            Visit(child, GetUseOfChild(part, field), endsAsNumber || part.ContainsKey("cast_type") && !IsCastToText(part));
+            Visit(child, GetUseOfChild(part, field), endsAsNumber
+                || part.ContainsKey("cast_type") && !IsCastToText(part));
             // A * beside a cast returns the column too.
             if (field is "select_list" or "where_clause")
                 _uses.AddRange(_uses[firstNewUse..]
-                    .Where(candidate => part.Selected().Any(item => IsStarIncluding(item!.AsObject(), candidate.Column)))
+                    .Where(
+                        candidate => part.Selected().Any(item => IsStarIncluding(item!.AsObject(), candidate.Column)))
                     .Select(candidate => (candidate.Column, Use.Returned)));
         }
     }
@@ -217,7 +227,8 @@ internal sealed class ColumnUses
     {
         if ($"{part["alias"]}" is { Length: > 0 } alias && part.ContainsKey("class"))
             _aliases.AddRange(GetPassedThroughColumns(part).Select(column => (column, alias)));
-        _aliases.AddRange(part.Items("rename_list").Select(jsonNode => ($"{jsonNode!["key"]!["column"]}", $"{jsonNode["value"]}")));
+        _aliases.AddRange(
+            part.Items("rename_list").Select(jsonNode => ($"{jsonNode!["key"]!["column"]}", $"{jsonNode["value"]}")));
         // These lists rename columns by position, so the original name is unknown. A VALUES list reads no file.
         if ($"{(part["subquery"] ?? part["query"])?["node"]?["from_table"]?["type"]}" != "EXPRESSION_LIST")
             _aliases.AddRange(part.Items("column_name_alias").Concat(part.Items("aliases"))
@@ -249,7 +260,8 @@ internal sealed class ColumnUses
         var function = $"{part["function_name"]}";
         if (part.ContainsKey("cast_type"))
             _converted.AddRange(GetPassedThroughColumns(part["child"]));
-        else if (function is not ("" or "count" or "least" or "greatest" or "median") && !GetPassedThroughColumns(part).Any())
+        else if (function is not ("" or "count" or "least" or "greatest" or "median")
+            && !GetPassedThroughColumns(part).Any())
             _converted.AddRange(part.Items("children").SelectMany(GetPassedThroughColumns));
         if (IsCastToTime(part))
             _castToTime.AddRange(GetPassedThroughColumns(UnwrapTrim(part["child"])));
@@ -267,7 +279,8 @@ internal sealed class ColumnUses
         if (part.Text("type") == "STAR")
             _expanded.Add(part.Text("relation_name"));
         HasNaturalJoin |= $"{part["ref_type"]}" == "NATURAL";
-        _comparedColumnGroups.AddRange(part.Items("using_columns").Select(jsonNode => new List<string> { $"{jsonNode}" }));
+        _comparedColumnGroups.AddRange(
+            part.Items("using_columns").Select(jsonNode => new List<string> { $"{jsonNode}" }));
         JsonNode?[] operands = [];
         if (IsComparison(part))
             operands = GetOperands(part);
@@ -339,9 +352,11 @@ internal sealed class ColumnUses
         part["left"] is { } left ? [left, part["right"]] : [.. part.Items("children")];
 
     // A number in quotes.
-    private static bool IsQuotedNumber(JsonNode? operand) => GetStringLiteral(operand) is not null && !IsNonNumericString(operand);
+    private static bool IsQuotedNumber(JsonNode? operand) =>
+        GetStringLiteral(operand) is not null && !IsNonNumericString(operand);
 
-    private static bool IsNonNumericString(JsonNode? operand) => GetStringLiteral(operand) is { } text && double.IsNaN(Column.ParseNumber(text));
+    private static bool IsNonNumericString(JsonNode? operand) =>
+        GetStringLiteral(operand) is { } text && double.IsNaN(Column.ParseNumber(text));
 
     private static string? GetStringLiteral(JsonNode? operand) =>
         operand?["value"]?["value"] is { } value && value.GetValueKind() == JsonValueKind.String ? $"{value}" : null;

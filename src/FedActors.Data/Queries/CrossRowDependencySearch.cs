@@ -57,7 +57,8 @@ internal sealed class CrossRowDependencySearch
             [.. scans.DistinctBy(scan => (scan.Schema, scan.Table, string.Concat(scan.Ids)))];
     }
 
-    private List<Scan> VisitSetOperation(JsonNode union, List<QueryTerm> ids, ImmutableDictionary<string, Subquery> with)
+    private List<Scan> VisitSetOperation(
+        JsonNode union, List<QueryTerm> ids, ImmutableDictionary<string, Subquery> with)
     {
         VisitExpressions(union, isGrouped: false);
         var left = union["left"]!;
@@ -84,7 +85,8 @@ internal sealed class CrossRowDependencySearch
         var patientIds = new PatientIds(select, ids, table => FindSubquery(table, with)?.Outputs ?? []);
         _selectsPatientId |= patientIds.IsIdInSelectList;
         var isPivot = select.Text("type") == "PIVOT";
-        VisitExpressions(select, isPivot ? ContainsPatientId(select.Names("groups"), ids) : IsGroupedByPatient(select, patientIds));
+        VisitExpressions(
+            select, isPivot ? ContainsPatientId(select.Names("groups"), ids) : IsGroupedByPatient(select, patientIds));
         return VisitFrom(from);
 
         List<Scan> VisitFrom(JsonNode table)
@@ -94,7 +96,8 @@ internal sealed class CrossRowDependencySearch
             VisitExpressions(table, isGrouped: false);
             if (table.Text("type") == "JOIN")
                 return CheckJoin(
-                    VisitFrom(table["left"]!), VisitFrom(table["right"]!), _selectsPatientId && !patientIds.HasCompositeId);
+                    VisitFrom(table["left"]!), VisitFrom(table["right"]!), _selectsPatientId
+                        && !patientIds.HasCompositeId);
             if (FindSubquery(table, with) is var (query, outputs, scope))
                 return VisitQuery(query, RenameByPosition(patientIds.In(table), outputs, query.Outputs()), scope);
             return GetSourceName(table) is [_, ..] name
@@ -107,9 +110,11 @@ internal sealed class CrossRowDependencySearch
     // patients.
     private List<Scan> CheckJoin(List<Scan> left, List<Scan> right, bool allowsLookupTables)
     {
-        if (left.Find(scan => right.Exists(other => IsSameTable(scan, other) && !IsSelfJoinSafe(scan, other, allowsLookupTables)))
+        if (left.Find(
+            scan => right.Exists(other => IsSameTable(scan, other) && !IsSelfJoinSafe(scan, other, allowsLookupTables)))
             is { } selfJoined)
-            _firstDependency ??= $"a join of the table {Path.GetFileName(selfJoined.Table)} with itself, not by patient";
+            _firstDependency ??= $"a join of the table {Path.GetFileName(selfJoined.Table)} with itself, not by "
+                + "patient";
         return [.. left, .. right];
 
         static bool IsSameTable(Scan scan, Scan other) => Same(scan.Table, other.Table)
@@ -121,7 +126,8 @@ internal sealed class CrossRowDependencySearch
         ([], []) => allowsLookupTables,
         ([], _) or (_, []) => false,
         // One file of FHIR can hold a patient and the patient's findings.
-        _ => scan.Ids.Intersect(other.Ids).Any() || scan.Ids.Concat(other.Ids).SelectMany(id => id.Columns).Any(column =>
+        _ => scan.Ids.Intersect(other.Ids).Any()
+            || scan.Ids.Concat(other.Ids).SelectMany(id => id.Columns).Any(column =>
             column.EndsWith("subject.reference", StringComparison.OrdinalIgnoreCase)
             || column.EndsWith("patient.reference", StringComparison.OrdinalIgnoreCase)),
     };
@@ -135,7 +141,8 @@ internal sealed class CrossRowDependencySearch
     }
 
     // These children have their own scope of patient ids. VisitQuery and VisitSelect handle them.
-    private static bool IsVisitedSeparately(JsonNode node, JsonNode child) => node is JsonObject && node["class"] is null
+    private static bool IsVisitedSeparately(JsonNode node, JsonNode child) =>
+        node is JsonObject && node["class"] is null
         && child.GetPropertyName() is "cte_map" or "from_table" or "source" or "subquery" or "left" or "right";
 
     private string? DescribeDependency(JsonNode node, bool isGrouped) =>
@@ -172,7 +179,8 @@ internal sealed class CrossRowDependencySearch
     {
         List<JsonNode> items = [.. select.Selected().OfType<JsonNode>()];
         if (select.Text("aggregate_handling") == "FORCE_AGGREGATES")            // GROUP BY ALL
-            return patientIds.AreDeterminedBy(items.Where(item => !item.OwnParts().Select(GetFunctionName).Any(IsAggregate)));
+            return patientIds.AreDeterminedBy(
+                items.Where(item => !item.OwnParts().Select(GetFunctionName).Any(IsAggregate)));
         // A group can name an item of the SELECT by its place or by its alias.
         var groups = select.Items("group_expressions").Select(group => items
             .Where((item, k) => group!["value"].Text("value") == $"{k + 1}"
@@ -180,7 +188,8 @@ internal sealed class CrossRowDependencySearch
             .Append(group!)).ToList();
         // ROLLUP, CUBE and GROUPING SETS have several sets of columns. Each set needs the patient.
         return select.Items("group_sets") is { Count: > 0 } sets
-            && sets.All(set => patientIds.AreDeterminedBy(set.Children().SelectMany(groupIndex => groups[(int)groupIndex])));
+            && sets.All(
+                set => patientIds.AreDeterminedBy(set.Children().SelectMany(groupIndex => groups[(int)groupIndex])));
     }
 
     // Renames each column to the name at the same position in the new list. Positions after a star are unknown.
@@ -220,7 +229,8 @@ internal sealed class CrossRowDependencySearch
         return lastFile?["value"].Text("value") ?? "";
     }
 
-    private static bool ReadsFile(JsonNode table) => GetFunctionName(table["function"]).Split('_')[0] is "read" or "parquet";
+    private static bool ReadsFile(JsonNode table) =>
+        GetFunctionName(table["function"]).Split('_')[0] is "read" or "parquet";
 
     private static string GetFunctionName(JsonNode? node) => node.Text("function_name").ToLowerInvariant();
 }

@@ -130,13 +130,15 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
     // empty, repeats one value, or has a fraction (such as a mean) in a column of integers.
     private static bool LooksLikeFooter(ImmutableArray<string> cells, List<ImmutableArray<string>> regularLines)
     {
-        var hasRareShape = 20 * regularLines.Count(line => GetShape(line[0]) == GetShape(cells[0])) <= regularLines.Count;
+        var hasRareShape =
+            20 * regularLines.Count(line => GetShape(line[0]) == GetShape(cells[0])) <= regularLines.Count;
         if (!hasRareShape || CountFilledCells(cells) == 0)
             return false;
         if (2 * CountFilledCells(cells) <= regularLines.Min(CountFilledCells) || cells.All(cell => cell == cells[0]))
             return true;
         return Enumerable.Range(1, cells.Length - 1)
-            .Any(k => IsNumber(cells[k]) && !IsInteger(cells[k]) && regularLines.TrueForAll(line => IsInteger(line[k])));
+            .Any(k =>
+                IsNumber(cells[k]) && !IsInteger(cells[k]) && regularLines.TrueForAll(line => IsInteger(line[k])));
     }
 
     /// <summary>The name of the encoding for the database, or <see cref="AsciiEncoding"/>.</summary>
@@ -147,7 +149,8 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
             if (Scan is { IsAscii: true })
                 return AsciiEncoding;
             // The reader recognises UTF-16 by the first bytes.
-            using var text = new StreamReader(OpenDecompressed(path), new UTF8Encoding(false, throwOnInvalidBytes: true));
+            using var text =
+                new StreamReader(OpenDecompressed(path), new UTF8Encoding(false, throwOnInvalidBytes: true));
             var letters = new char[ChunkBytes];
             var isPlain = true;
             while (text.Read(letters) is > 0 and var read)
@@ -164,7 +167,8 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
         }
         catch (InvalidDataException)
         {
-            return AsciiEncoding;                                                       // not packed: the database says so
+            // not packed: the database says so
+            return AsciiEncoding;
         }
     }
 
@@ -176,8 +180,8 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
         return file.ReadByte() == 0 != (file.ReadByte() == 0);
     }
 
-    /// <summary>The result of <see cref="CsvScan.TryScan"/>; null for a dialect that the scan does not know. The first use
-    /// reads the whole file.</summary>
+    /// <summary>The result of <see cref="CsvScan.TryScan"/>; null for a dialect that the scan does not know. The first
+    /// use reads the whole file.</summary>
     public CsvScan? Scan
     {
         get
@@ -210,7 +214,8 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
     // The two bytes of ä in UTF-8 are Ã¤ in Latin-1, which no word contains.
     private static string DetectSingleByteEncoding(string path)
     {
-        using var text = new StreamReader(OpenDecompressed(path), Encoding.Latin1, detectEncodingFromByteOrderMarks: false);
+        using var text =
+            new StreamReader(OpenDecompressed(path), Encoding.Latin1, detectEncodingFromByteOrderMarks: false);
         var hasWindowsLetters = false;
         var utf8LineSurplus = 0;
         while (text.ReadLine() is { } line)
@@ -308,12 +313,15 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
 
     private static bool IsNumber(string cell) => !double.IsNaN(Column.ParseNumber(cell));
 
-    private static bool IsInteger(string cell) => Column.ParseNumber(cell) is var number && number == Math.Floor(number);
+    private static bool IsInteger(string cell) =>
+        Column.ParseNumber(cell) is var number && number == Math.Floor(number);
 
-    private static string GetSubtotalLabel(ImmutableArray<string> cells) => SummaryLabelPattern().Match(cells[0]).Groups["word"].Value;
+    private static string GetSubtotalLabel(ImmutableArray<string> cells) =>
+        SummaryLabelPattern().Match(cells[0]).Groups["word"].Value;
 
     private static int CountFilledCells(ImmutableArray<string> cells) => cells.Count(cell => cell.Length > 0);
 
     // Replaces each run of letters by "a" and each run of digits by "0". P17 and P2041 both become "a0".
-    private static string GetShape(string cell) => LetterOrDigitRunPattern().Replace(cell, run => char.IsDigit(run.Value[0]) ? "0" : "a");
+    private static string GetShape(string cell) =>
+        LetterOrDigitRunPattern().Replace(cell, run => char.IsDigit(run.Value[0]) ? "0" : "a");
 }

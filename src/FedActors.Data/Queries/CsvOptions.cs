@@ -35,16 +35,19 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
         NoteHeaders(files);
         NoteComparedMissingMarkers(files);
 
-        options += FormatUnlessDeclared("quote", Sql.Text(dialect.Quote)) + FormatUnlessDeclared("escape", Sql.Text(dialect.Escape));
+        options += FormatUnlessDeclared("quote", Sql.Text(dialect.Quote))
+            + FormatUnlessDeclared("escape", Sql.Text(dialect.Escape));
         options += FormatUnlessDeclared("comment", "''") + FormatUnlessDeclared("skip", "0");
         if (!IsDeclared("delimiter", "sep") && files.Select(file => file.Mark).Distinct().ToList() is [var delimiter])
             options += FormatUnlessDeclared("delim", $"'{delimiter}'");
         if (NeedUnionByName(files))
             options += ", union_by_name = true";
-        if (IsDeclared("decimal_separator") || files.Select(file => file.Scan?.FormatSignature).Distinct().ToList() is not [not null])
+        if (IsDeclared("decimal_separator")
+            || files.Select(file => file.Scan?.FormatSignature).Distinct().ToList() is not [not null])
             options += FormatUnlessDeclared("sample_size", "-1");
         // The database's threads wait for each other's large buffers.
-        if (!IsDeclared("max_line_size", "maximum_line_size") && paths.Sum(path => new FileInfo(path).Length) > LargeInputBytes)
+        if (!IsDeclared("max_line_size", "maximum_line_size")
+            && paths.Sum(path => new FileInfo(path).Length) > LargeInputBytes)
             options += FormatUnlessDeclared("buffer_size", $"{BufferBytes}");
         return options;
     }
@@ -52,7 +55,8 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
     private bool IsDeclared(params string[] options) => dialect.Gives(options);
 
     // The query's own options always win.
-    private string FormatUnlessDeclared(string option, string value) => IsDeclared(option) ? "" : $", {option} = {value}";
+    private string FormatUnlessDeclared(string option, string value) =>
+        IsDeclared(option) ? "" : $", {option} = {value}";
 
     private void ThrowOnFirstMismatch(IEnumerable<CsvMismatch?> findings)
     {
@@ -74,7 +78,8 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
                 $"{file.Name} has lines in UTF-8 and lines in Latin-1, so the same word would have two forms.",
                 "Export the file again. If it was joined from several files, save each in UTF-8 first."),
             CsvFile.Windows => new($"{file.Name} is not in UTF-8, but probably in Windows-1252.", Save),
-            _ when IsDeclared("encoding") => new($"{file.Name} is in {detected}, but the query declares {dialect.Encoding}.",
+            _ when IsDeclared("encoding") =>
+                new($"{file.Name} is in {detected}, but the query declares {dialect.Encoding}.",
                 "Give each encoding its own read_csv, and join them with UNION ALL BY NAME."),
             "utf-16" => new($"{file.Name} is not in UTF-8, but in UTF-16.",
                 $"{Save} Or write: read_csv('FILE', encoding = 'utf-16')."),

@@ -73,7 +73,8 @@ internal sealed class CsvScan
             for (var quotes = MatchByte(current, '"'); quotes != 0; quotes &= quotes - 1, _isQuoted = !_isQuoted)
                 quoted ^= uint.MaxValue << BitOperations.TrailingZeroCount(quotes);
             // After a quote inside a cell, as in 5'10", this method cannot tell the cells apart.
-            var cellStarts = MatchByte(previous, _delimiter) | MatchByte(previous, '\n') | MatchByte(previous, '\r') | MatchByte(previous, '"')
+            var cellStarts = MatchByte(previous, _delimiter) | MatchByte(previous, '\n') | MatchByte(
+                previous, '\r') | MatchByte(previous, '"')
                 // the file's start, or its byte order mark
                 | MatchByte(previous, 0) | MatchByte(previous, 0xbf);
             if ((MatchByte(current, '"') & quoted & ~cellStarts) != 0)
@@ -81,19 +82,22 @@ internal sealed class CsvScan
             var delimiters = MatchByte(current, _delimiter) & ~quoted;
             var lineEnds = MatchByte(current, '\r') | MatchByte(current, '\n') & ~MatchByte(previous, '\r');
             // A quoted line break, an apostrophe that may be a quote, or \" requires the full check.
-            IsRegular &= (lineEnds & quoted | MatchByte(current, '\'') & ~quoted & (cellStarts | MatchByte(previous, ' '))
+            IsRegular &= (lineEnds & quoted | MatchByte(
+                current, '\'') & ~quoted & (cellStarts | MatchByte(previous, ' '))
                 | MatchByte(current, '"') & MatchByte(previous, '\\')) == 0;
             lineEnds &= ~quoted;
             // So does text after a closing quote. Zeros follow the end of the file.
             var afterClosingQuote = MatchByte(previous, '"') & ~quoted;
-            IsRegular &= (afterClosingQuote & ~(MatchByte(current, '"') | delimiters | lineEnds | MatchByte(current, 0))) == 0;
+            IsRegular &= (afterClosingQuote & ~(MatchByte(current, '"') | delimiters | lineEnds | MatchByte(
+                current, 0))) == 0;
             // Each mask marks the digit that reveals a format: 1.5 or 1e-3 (decimal), 12:30 (time), 007 or 1_000
             // (code).
             var exponents = MatchByte(previous, '-') & (MatchByte(secondPrevious, 'e') | MatchByte(secondPrevious, 'E'))
                 | (MatchByte(previous, 'e') | MatchByte(previous, 'E')) & MatchDigits(secondPrevious);
             var decimals = MatchDigits(current) & (MatchByte(previous, '.') | exponents);
             var times = MatchDigits(current) & MatchByte(previous, ':') & MatchDigits(secondPrevious);
-            var codes = MatchDigits(current) & (MatchByte(previous, '0') & ~MatchDigits(secondPrevious) & ~MatchByte(secondPrevious, '.')
+            var codes = MatchDigits(
+                current) & (MatchByte(previous, '0') & ~MatchDigits(secondPrevious) & ~MatchByte(secondPrevious, '.')
                 | MatchByte(previous, '_') & MatchDigits(secondPrevious));
             for (var bits = lineEnds | decimals | codes | times; bits != 0; bits &= bits - 1)
             {

@@ -41,7 +41,8 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
             throw CreateFault(InputFaults.DuplicateName, $"Two columns are named '{duplicate.Key}'.",
                 "Rename one of them. Upper and lower case do not matter.");
         if (Columns.Any(column => column.Cells.Length != first.Cells.Length))
-            throw CreateFault(InputFaults.WrongType, "The columns differ in their length.", "Give one cell for each row.");
+            throw CreateFault(
+                InputFaults.WrongType, "The columns differ in their length.", "Give one cell for each row.");
         return new Table([.. Columns.Select(ToColumn)], first.Cells.Length / sizeof(double));
     }
 
@@ -57,9 +58,11 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
     /// <param name="entry">As <see cref="WithFrameMetadata(DataDictionary)"/> has drafted it.</param>
     public string? ExplainLabels(DeclaredColumn entry)
     {
-        if (Columns.FirstOrDefault(column => column.Name == entry.Name) is not { Values: null, ValueLabels: [_, ..] labels })
+        if (Columns.FirstOrDefault(
+            column => column.Name == entry.Name) is not { Values: null, ValueLabels: [_, ..] labels })
             return null;
-        var examples = TruncatedList.Of([.. labels.Select(valueLabel => $"{Column.ParseNumber(valueLabel.Value)} = {valueLabel.Label}")]);
+        var examples = TruncatedList.Of(
+            [.. labels.Select(valueLabel => $"{Column.ParseNumber(valueLabel.Value)} = {valueLabel.Label}")]);
         return entry.Type switch
         {
             ColumnType.Category =>
@@ -122,7 +125,8 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
         if (PatientRoles.IsRole(column.Name) && Array.Exists(cells, double.IsInfinity))
             throw new FaultException(CreateInfiniteValueFault(column.Name));
         if (column.Values is { } values)
-            return CreateTextColumn(column.Name, cells.Select(index => double.IsNaN(index) ? null : values[(int)index]));
+            return CreateTextColumn(
+                column.Name, cells.Select(index => double.IsNaN(index) ? null : values[(int)index]));
         var numberColumn = new Column(column.Name, cells);
         return PatientRoles.IsName(column.Name)
             ? CreateTextColumn(column.Name, Enumerable.Range(0, cells.Length).Select(numberColumn.Text))
@@ -174,14 +178,16 @@ public sealed record FrameColumn(
     /// <summary>The labelled codes of a column of numbers, ascending. Empty if a cell has any other number.</summary>
     internal ImmutableArray<string> ListLabelledCodes()
     {
-        var codes = (ValueLabels ?? []).Select(label => Column.ParseNumber(label.Value)).Where(double.IsFinite).ToHashSet();
+        var codes = (ValueLabels ?? []).Select(label => Column.ParseNumber(label.Value)).Where(double.IsFinite)
+            .ToHashSet();
         if (codes.Count == 0 || !Array.TrueForAll(ListCells(), cell => double.IsNaN(cell) || codes.Contains(cell)))
             return [];
         return [.. codes.Order().Select(code => code.ToString("R", CultureInfo.InvariantCulture))];
     }
 
     internal string? FindLabel(string value) => ValueLabels?.FirstOrDefault(
-        label => label.Value == value || Values is null && Column.ParseNumber(label.Value) == Column.ParseNumber(value))?.Label;
+        label => label.Value == value
+            || Values is null && Column.ParseNumber(label.Value) == Column.ParseNumber(value))?.Label;
 }
 
 /// <summary>What one value of a <see cref="FrameColumn"/> means.</summary>

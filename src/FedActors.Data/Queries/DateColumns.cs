@@ -40,7 +40,8 @@ internal sealed partial class DateColumns(DbConnection connection, ColumnUses us
                     ? BuildCsvTextQuery(name, arguments, givenOptions)
                     : BuildJsonTextQuery(name, field, arguments);
                 if (FindNonIsoDate(rawTextQuery) is { } value)
-                    throw new FaultException(CreateFormatFault(field, files, $"{reader}('FILE', {kind}format =", value));
+                    throw new FaultException(
+                        CreateFormatFault(field, files, $"{reader}('FILE', {kind}format =", value));
             }
         }
     }
@@ -74,14 +75,16 @@ internal sealed partial class DateColumns(DbConnection connection, ColumnUses us
     {
         var hasAmPm = AmPmPattern().IsMatch(time);
         var specifiers = new Queue<string>([hasAmPm ? "%I" : "%H", "%M", "%S", "%f"]);
-        return DigitsPattern().Replace(AmPmPattern().Replace(time, "%p"), _ => specifiers.TryDequeue(out var part) ? part : "");
+        return DigitsPattern()
+            .Replace(AmPmPattern().Replace(time, "%p"), _ => specifiers.TryDequeue(out var part) ? part : "");
     }
 
     // Builds a query for the column's raw text. Declared date types are replaced by VARCHAR, because they would
     // override all_varchar, and their format would still be guessed.
     private static string BuildCsvTextQuery(string column, string arguments, IReadOnlySet<string> givenOptions)
     {
-        var asText = TypesOptionPattern().Replace(arguments, types => DateTypePattern().Replace(types.Value, "'VARCHAR'"));
+        var asText = TypesOptionPattern()
+            .Replace(arguments, types => DateTypePattern().Replace(types.Value, "'VARCHAR'"));
         var option = givenOptions.Overlaps(["all_varchar", "columns"]) ? "" : ", all_varchar = true";
         return $"SELECT {Sql.Name(column)}::VARCHAR AS spelling FROM read_csv({asText}{option})";
     }

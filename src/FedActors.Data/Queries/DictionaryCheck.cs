@@ -23,7 +23,8 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
     /// from another encoder.</exception>
     public Table Apply(DataDictionary dictionary)
     {
-        if (table.Columns.Count(column => column.DistinctValues.Contains(column.Name, StringComparer.OrdinalIgnoreCase)) > 1)
+        if (table.Columns.Count(
+            column => column.DistinctValues.Contains(column.Name, StringComparer.OrdinalIgnoreCase)) > 1)
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 "The line with the names of the columns is repeated among the patients.", source.Where,
                 "Remove this line from the file."));
@@ -36,7 +37,8 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         var absentColumns = dictionary.Entries.Where(entry => !entry.IsPattern).Select(entry => entry.Name)
             .Except(table.Columns.Select(column => column.Name), StringComparer.OrdinalIgnoreCase);
         List<Fault> faults =
-            [.. absentColumns.Select(CreateAbsentColumnFault), .. results.Select(result => result.Fault).OfType<Fault>()];
+            [.. absentColumns.Select(CreateAbsentColumnFault),
+                .. results.Select(result => result.Fault).OfType<Fault>()];
         if (faults.Count > 0)
             throw new FaultException(faults);
         return table with { Columns = [.. results.Select(result => result.Column)] };
@@ -57,10 +59,13 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
     private CheckedColumn CheckNumbers(Column column, DeclaredColumn declared)
     {
         var isMissing = MissingCodes.FindMissingValues(column, declared.Missing);
-        if (column.IsText && FindViolation(column, IsNonNumeric, "is not a number", AdviseOnNonNumericValues(column), SuggestNumber)
+        if (column.IsText
+            && FindViolation(column, IsNonNumeric, "is not a number", AdviseOnNonNumericValues(column), SuggestNumber)
             is { } nonNumericFault)
             return new CheckedColumn(column, nonNumericFault);
-        var numbers = column.IsText || !declared.Missing.IsEmpty ? ToNumberColumn(column, isMissing, column.Number) : column;
+        var numbers = column.IsText || !declared.Missing.IsEmpty
+            ? ToNumberColumn(column, isMissing, column.Number)
+            : column;
         numbers = SnapToSteps(numbers, declared);
         var (min, max) = numbers.GetRange(table.Rows);
         if (source.Frame is not null && (double.IsInfinity(min) || double.IsInfinity(max)))

@@ -12,7 +12,8 @@ namespace FedActors.Data.Queries;
 public sealed partial class EncoderCheck(Table table)
 {
     private readonly Column[] _provenanceColumns =
-        [.. table.Columns.Where(item => EncodedColumns.IsMarkerColumn(item.Name)).OrderByDescending(item => item.Name.Length)];
+        [.. table.Columns.Where(item => EncodedColumns.IsMarkerColumn(item.Name))
+            .OrderByDescending(item => item.Name.Length)];
 
     /// <summary>Returns FA-2079 for each encoder whose features have a row that names another encoder, or
     /// none.</summary>
@@ -29,7 +30,8 @@ public sealed partial class EncoderCheck(Table table)
     /// </summary>
     public string? FindMostFrequentEncoder(Column column)
     {
-        if (!FeatureNamePattern().IsMatch(column.Name) || FindProvenanceColumn(column) is not { DistinctValues.IsEmpty: false } provenance)
+        if (!FeatureNamePattern().IsMatch(column.Name)
+            || FindProvenanceColumn(column) is not { DistinctValues.IsEmpty: false } provenance)
             return null;
         if (provenance.DistinctValues is [var soleEncoder])
             return soleEncoder;
@@ -54,7 +56,8 @@ public sealed partial class EncoderCheck(Table table)
 
     // The provenance columns are sorted by descending name length, so the longest matching prefix wins.
     private Column? FindProvenanceColumn(Column column) => Array.Find(_provenanceColumns, provenance =>
-        column.Name.StartsWith(provenance.Name[..^EncodedColumns.MarkerColumnName.Length], StringComparison.OrdinalIgnoreCase));
+        column.Name.StartsWith(
+            provenance.Name[..^EncodedColumns.MarkerColumnName.Length], StringComparison.OrdinalIgnoreCase));
 
     // Skips rows without features: a patient without an image has no provenance either.
     private Fault? Check(string encoder, Column? provenance, List<Column> columns, PatientSource source)
@@ -68,9 +71,11 @@ public sealed partial class EncoderCheck(Table table)
         var requirement = $"The numbers in {names} must come from the encoder \"{UntrustedText.Safe(encoder)}\".";
         if (provenance is null)
             return new Fault(AnalysisFaults.EncoderDiffers,
-                $"{requirement} But the table has no column '{EncodedColumns.MarkerColumnName}', which says where they came from.",
+                $"{requirement} But the table has no column '{EncodedColumns.MarkerColumnName}', which says where they "
+                    + "came from.",
                 source.Where,
-                $"Keep the column '{EncodedColumns.MarkerColumnName}' that 'fedactors-images encode' writes, or encode the images "
+                $"Keep the column '{EncodedColumns.MarkerColumnName}' that 'fedactors-images encode' writes, or encode "
+                    + "the images "
                     + "again. If you are sure of the encoder and its options, name it in the query: "
                     + $"SELECT *, {Sql.Text(UntrustedText.Safe(encoder))} AS {EncodedColumns.MarkerColumnName}.");
         var what =

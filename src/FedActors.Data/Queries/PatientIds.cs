@@ -38,7 +38,8 @@ internal sealed class PatientIds
         if (sourceIds is [] && ids is [{ Column: PatientRoles.Patient }] && getOutputs(_tables[0]) is [])
             sourceIds.Add(QueryTerm.Of($"0.{PatientRoles.Patient}"));
         var equalities = _joins.Select(join => join["condition"]).Append(select["where_clause"])
-            .SelectMany(ListEqualities).Concat(_joins.SelectMany(join => ListUsingEqualities(join, sourceIds))).ToList();
+            .SelectMany(ListEqualities).Concat(_joins.SelectMany(join => ListUsingEqualities(join, sourceIds)))
+            .ToList();
         foreach (var (one, other) in equalities)
             MergeEquivalenceClasses(one.Column, other.Column);
         foreach (var id in sourceIds)
@@ -89,7 +90,8 @@ internal sealed class PatientIds
         outputs.Count > 0 ? outputs : [Star, .. paths.Where(path => HasName(table, path[0])).Select(path => path[1])];
 
     // Replaces each column by the first name of its equivalence class.
-    private QueryTerm Canonicalize(QueryTerm term) => term.Substitute(column => QueryTerm.Of(GetEquivalentColumns(column).Min!))!;
+    private QueryTerm Canonicalize(QueryTerm term) =>
+        term.Substitute(column => QueryTerm.Of(GetEquivalentColumns(column).Min!))!;
 
     private SortedSet<string> GetEquivalentColumns(string column) =>
         _equivalenceClasses.GetValueOrDefault(column) ?? new([column], StringComparer.OrdinalIgnoreCase);
@@ -98,7 +100,8 @@ internal sealed class PatientIds
     {
         if (text is null || other is null)
             return;
-        var merged = new SortedSet<string>([.. GetEquivalentColumns(text), .. GetEquivalentColumns(other)], StringComparer.OrdinalIgnoreCase);
+        var merged = new SortedSet<string>(
+            [.. GetEquivalentColumns(text), .. GetEquivalentColumns(other)], StringComparer.OrdinalIgnoreCase);
         foreach (var column in merged)
             _equivalenceClasses[column] = merged;
     }

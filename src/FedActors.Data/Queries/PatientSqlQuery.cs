@@ -73,7 +73,8 @@ public static partial class PatientSqlQuery
             if (source.KeepsPatientsApart)
                 QueryRules.Check(table, source, query.GuessesTypes);
             else if (query.GuessesTypes)
-                table = table.WithTexts(column => !MayMakeText(source.Query, column.Name), column => column.AsInferredText());
+                table = table.WithTexts(
+                    column => !MayMakeText(source.Query, column.Name), column => column.AsInferredText());
             return table.Columns.IsEmpty || table.Rows == 0
                 ? throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "The query returns no row.",
                     source.Where, "Check its conditions and its files. 'fedactors data describe FILE' shows a file."))
@@ -117,7 +118,8 @@ public static partial class PatientSqlQuery
     /// <summary>The function with which a query reads this file: read_csv, read_json or read_parquet.</summary>
     public static string GetReaderFunction(string file) => FileReaders.Choose(file);
 
-    private static bool IsDirectlyReadable(string type) => type is "VARCHAR" or "BOOLEAN" or "DOUBLE" or "FLOAT" or "UUID"
+    private static bool IsDirectlyReadable(string type) =>
+        type is "VARCHAR" or "BOOLEAN" or "DOUBLE" or "FLOAT" or "UUID"
         || type.EndsWith("INT", StringComparison.Ordinal) || type.EndsWith("INTEGER", StringComparison.Ordinal)
         || type.StartsWith("DECIMAL", StringComparison.Ordinal) || type.StartsWith("ENUM", StringComparison.Ordinal);
 }

@@ -119,7 +119,8 @@ internal static class QueryFiles
 
     private static void CheckDates(DateColumns dates, IEnumerable<FileReference> references)
     {
-        foreach (var reference in references.Where(fileReference => fileReference.Reader is FileReaders.Csv or FileReaders.Json))
+        foreach (var reference in references.Where(
+            fileReference => fileReference.Reader is FileReaders.Csv or FileReaders.Json))
         {
             if (reference.UserOptions is not { } options)
                 continue;

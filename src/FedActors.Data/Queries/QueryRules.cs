@@ -57,7 +57,7 @@ internal static partial class QueryRules
                     + "privacy ledger charges too little.", source.Where,
                 "Let each row depend on one patient. Aggregates are allowed with GROUP BY patient. Join their "
                 + "results by the returned id: SELECT p.id AS patient ... ON labs.id = p.id. "
-                + "If jobs with noise have run before, read 'fedactors privacy reconcile --help'."));
+                + "If jobs with differential privacy have run before, read 'fedactors privacy reconcile --help'."));
     }
 
     /// <summary>Checks the result of the query. This happens when the node starts, so no job's refusal depends on a
@@ -127,7 +127,8 @@ internal static partial class QueryRules
         return null;
 
         bool AreFewPatients(IEnumerable<int> rows) =>
-            rows.DistinctBy(row => patientIds is { IsText: true } ? patientIds.Code(row) : row).Take(MaxRowsOfOnePatient + 1).Count()
+            rows.DistinctBy(row => patientIds is { IsText: true } ? patientIds.Code(row) : row)
+                .Take(MaxRowsOfOnePatient + 1).Count()
                 is > 0 and <= MaxRowsOfOnePatient;
 
         // Whether the column would have the pattern's type, but for the values of a few patients.

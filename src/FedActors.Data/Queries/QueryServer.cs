@@ -41,7 +41,8 @@ internal static partial class QueryServer
     /// <exception cref="FaultException">FA-7130: the server cannot be reached.</exception>
     public static OpenQuery Open(PatientSource source)
     {
-        if (HasOtherDriver(source) && NotSingleSelectPattern().IsMatch(LiteralOrCommentPattern().Replace(source.Query, " ")))
+        if (HasOtherDriver(source)
+            && NotSingleSelectPattern().IsMatch(LiteralOrCommentPattern().Replace(source.Query, " ")))
             throw new FaultException(new Fault(DataFaults.QueryFailed, "The query could change the database.",
                 source.Where, "Write one SELECT without anything else. Put a name such as update in quotes."));
         // For PostgreSQL, this check runs after the server has parsed the query, because the server reports typos
@@ -95,7 +96,8 @@ internal static partial class QueryServer
     /// <param name="command">Has the time limit. Later runs the returned text.</param>
     /// <param name="isIdentifier">Whether a column holds identifiers, which must not be rounded.</param>
     /// <exception cref="FaultException">FA-20nn: the query returns no table, or it mixes patients.</exception>
-    public static string ValidateAndRewrite(DbCommand command, string query, PatientSource source, Func<string, bool> isIdentifier)
+    public static string ValidateAndRewrite(
+        DbCommand command, string query, PatientSource source, Func<string, bool> isIdentifier)
     {
         if (source.Database != PostgreSql)
             return query;
@@ -119,7 +121,8 @@ internal static partial class QueryServer
         if (!columns.Exists(column => column.IsDecimal))
             return query;
         var selectList = columns.Select((column, k) => $"{SelectExpression(column, k)} AS {Sql.Name(column.Name)}");
-        var subquery = TrailingSemicolonPattern().Replace(query, match => match.Groups["end"].Success ? "" : match.Value);
+        var subquery = TrailingSemicolonPattern()
+            .Replace(query, match => match.Groups["end"].Success ? "" : match.Value);
         var aliases = columns.Select((_, k) => $"c{k}");
         return $"""
             SELECT {string.Join(", ", selectList)}

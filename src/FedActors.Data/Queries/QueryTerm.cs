@@ -37,7 +37,8 @@ internal sealed record QueryTerm(string Shape, IReadOnlyList<string> Columns)
             if (node.Text("class") == "CAST")
                 return BuildShape(node!["child"]);
             if (ReformattingFunctions.Contains(node.Text("function_name").ToLowerInvariant())
-                && node.Items("children").Where(jsonNode => jsonNode.Text("class") != "CONSTANT").ToList() is [var soleArgument])
+                && node.Items("children").Where(jsonNode => jsonNode.Text("class") != "CONSTANT")
+                    .ToList() is [var soleArgument])
                 return BuildShape(soleArgument);
             if (node is JsonValue or null)
                 return node?.ToJsonString() ?? "";
@@ -53,7 +54,8 @@ internal sealed record QueryTerm(string Shape, IReadOnlyList<string> Columns)
         var terms = Columns.Select(getReplacement).OfType<QueryTerm>().ToList();
         if (terms.Count < Columns.Count)
             return null;
-        var shape = string.Concat(Shape.Split(Placeholder).Select((text, k) => k == 0 ? text : terms[k - 1].Shape + text));
+        var shape =
+            string.Concat(Shape.Split(Placeholder).Select((text, k) => k == 0 ? text : terms[k - 1].Shape + text));
         return new QueryTerm(shape, [.. terms.SelectMany(term => term.Columns)]);
     }
 

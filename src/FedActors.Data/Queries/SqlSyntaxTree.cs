@@ -17,7 +17,8 @@ internal static class SqlSyntaxTree
         [.. node.Items(field).Select(jsonNode => $"{jsonNode}")];
 
     /// <summary>Names in SQL ignore case.</summary>
-    public static bool Same(string text, string other) => string.Equals(text, other, StringComparison.OrdinalIgnoreCase);
+    public static bool Same(string text, string other) =>
+        string.Equals(text, other, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>The list of a SELECT. The first SELECT of a union gives the names.</summary>
     public static JsonArray Selected(this JsonNode? query) =>

@@ -62,5 +62,6 @@ public sealed record ClockRecord
         return this with { Readings = [.. readings.Skip(lastProven)] };
     }
 
-    private static DateTimeOffset Earlier(DateTimeOffset offset, DateTimeOffset other) => offset < other ? offset : other;
+    private static DateTimeOffset Earlier(DateTimeOffset offset, DateTimeOffset other) =>
+        offset < other ? offset : other;
 }

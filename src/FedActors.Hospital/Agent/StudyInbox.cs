@@ -135,7 +135,8 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             && TryMarkLogged(answer))
             log(new Effect.Log(
                 Severity.Warning, LogEvents.Approval + " Study {Study} waits: {Reason}", [waiting.Plan.Name, answer]));
-        if (answer.Verdict != Verdict.Pending || studyLog.FindJob(answer.Request) is not { } job || !TryMarkLogged(answer))
+        if (answer.Verdict != Verdict.Pending || studyLog.FindJob(answer.Request) is not { } job
+            || !TryMarkLogged(answer))
             return;
         var study = studyLog.GetStudy(job).Plan.Name;
         log(new Effect.Log(Severity.Warning, "Job {Job} of {Person} waits: {Reason} Run 'fedactors study show {Study} "
@@ -176,7 +177,8 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         var study = _studies.StudyLog.Read().FindStudy(name)!;
         var limits = site.GatherFacts().Limits;
         if (!signed.Plan.IsRetracted
-            && limits?.CheckAccess(signed.Plan, study.ListJobsForAccessLevel(signed, _studies.Reader)) is { } accessFault)
+            && limits?.CheckAccess(
+                signed.Plan, study.ListJobsForAccessLevel(signed, _studies.Reader)) is { } accessFault)
             log(new Effect.Log(Severity.Warning, "Version {Version} of study {Study} cannot be approved: {Fault}",
                 [signed.Plan.Version, name, accessFault.What]));
         else if (study.FindVerdict(at) == Verdict.Pending || study.Amendment is not null)
@@ -215,9 +217,11 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             throw new FaultException(caseConflict);
         var existing = studyLog.FindStudy(study.Plan.Name);
         if (existing is null && !study.Plan.Hospitals.Contains(site.Hospital))
-            throw CreateException(JobFaults.NotInStudy, "The study does not name this hospital.", "Tell the hub's operator.");
+            throw CreateException(
+                JobFaults.NotInStudy, "The study does not name this hospital.", "Tell the hub's operator.");
         if (existing is not null
-            && StudyVersions.Check([.. existing.Versions.Select(received => received.Study)], study, facts.Now) is { } mismatch)
+            && StudyVersions.Check(
+                [.. existing.Versions.Select(received => received.Study)], study, facts.Now) is { } mismatch)
             throw new FaultException(mismatch);
         if (existing is null || !study.Plan.IsRetracted)
             RequireCapacity(studyLog, study.Author);
@@ -239,7 +243,8 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             throw CreateSignatureException();
         var version = study.FindVersion(job.Study)!;
         if (!version.Plan.People.Contains(job.Author) || !study.Newest.Plan.People.Contains(job.Author))
-            throw CreateException(JobFaults.NotInStudy, $"The study does not name {job.Author}.", "Ask one of its people.");
+            throw CreateException(
+                JobFaults.NotInStudy, $"The study does not name {job.Author}.", "Ask one of its people.");
         if (job.Snapshots.Length > version.Plan.Hospitals.Length)
             throw CreateSignatureException();
         var cost = _throttle.Admit(studyLog, version, job);
@@ -263,11 +268,14 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     private static void RequireCapacity(StudyLog studyLog, string author)
     {
         var unapproved = studyLog.Studies.Where(study => !study.WasApproved);
-        var versions = unapproved.SelectMany(study => study.Versions).Where(received => received.Study.Author == author);
+        var versions = unapproved.SelectMany(study => study.Versions)
+            .Where(received => received.Study.Author == author);
         var jobs = unapproved.Where(study => study.Signed.Author == author).SelectMany(study => study.Jobs);
-        var texts = versions.Select(received => received.Study.Plan.Length).Concat(jobs.Select(job => job.Signed.Job.Length));
+        var texts = versions.Select(received => received.Study.Plan.Length)
+            .Concat(jobs.Select(job => job.Signed.Job.Length));
         if (texts.Sum(length => (long)Math.Max(length, MinSize)) >= MaxUnapprovedCharacters)
-            throw CreateException(JobFaults.ApprovalPending, "Too many requests of this person have never been approved.", "");
+            throw CreateException(
+                JobFaults.ApprovalPending, "Too many requests of this person have never been approved.", "");
     }
 
     private static FaultException CreateSignatureException() => CreateException(JobFaults.SignerUnknown,

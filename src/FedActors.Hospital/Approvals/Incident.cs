@@ -13,7 +13,7 @@ namespace FedActors.Hospital.Approvals;
 /// <param name="Failures">One error, or the crashes and missed deadlines of one study. Oldest first.</param>
 public sealed record Incident(int Number, ImmutableList<StudyEvent.ReadingFailed> Failures)
 {
-    private const string RiskOfSteering = "Another hospital of the study can steer a fit to read single patients' "
+    private const string RiskOfSteering = "Another hospital of the study can manipulate a fit to read single patients' "
         + "rows from the sums. Your node has sent random numbers instead of its sums. The job goes on, and a partner "
         + "can try again with more care. The cause can also be harmless: a column of yours may have another unit or "
         + "coding than at the other hospitals, or the search may have overshot. Ask their officers whether they have "
@@ -24,7 +24,8 @@ public sealed record Incident(int Number, ImmutableList<StudyEvent.ReadingFailed
         "One patient's rows can cause such a failure, and the researchers have seen that this "
         + "hospital stopped. A job can be written to learn about a patient in this way. So read the study's earlier "
         + "jobs too: many similar ones can be a search for her value. If you cannot explain the failure, refuse the "
-        + "job or withdraw from its study before you let jobs with noise continue. Also refuse the job if its script "
+        + "job or withdraw from its study before you let jobs with differential privacy continue. Also refuse the job "
+        + "if its script "
         + "is the cause: a running job keeps the old version, and would fail again. Tell its researchers why.";
 
     /// <summary>Null while the incident waits for the officer.</summary>
@@ -38,8 +39,8 @@ public sealed record Incident(int Number, ImmutableList<StudyEvent.ReadingFailed
 
     /// <summary>The incident and its consequence, without a full stop.</summary>
     public string Headline => IsSteeredFit
-        ? $"Incident {Number}: a partner may have steered a fit"
-        : $"Incident {Number} has stopped all jobs with noise";
+        ? $"Incident {Number}: a partner may have manipulated a fit"
+        : $"Incident {Number} has stopped all jobs with differential privacy";
 
     /// <summary>Why an officer should look closely.</summary>
     public string Risk => IsSteeredFit ? RiskOfSteering : RiskOfFailure;
@@ -60,8 +61,8 @@ public sealed record Incident(int Number, ImmutableList<StudyEvent.ReadingFailed
         if (Acknowledgement is { } seen)
             return $"{text} {seen.Officer} acknowledged it at {seen.At:u}: {seen.Reason}";
         return IsSteeredFit
-            ? $"{text} A partner may have steered the fit to read rows."
-            : $"{text} It stops all jobs with noise until you acknowledge it.";
+            ? $"{text} A partner may have manipulated the fit to read rows."
+            : $"{text} It stops all jobs with differential privacy until you acknowledge it.";
     }
 
     /// <summary>For the hospital's own log and health checks.</summary>

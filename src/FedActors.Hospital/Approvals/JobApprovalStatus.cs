@@ -19,7 +19,8 @@ internal sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, Jo
     public bool IsPlanned => IsPlannedIn(study.Signed) && IsPlannedIn(study.Newest);
 
     /// <summary>Whether the officer has seen the job: in the study's plan, or on its own.</summary>
-    public bool IsReviewedByOfficer => entry.Decision is { IsApproved: true } || entry.Begun is { IsPlanned: true } || IsPlanned;
+    public bool IsReviewedByOfficer =>
+        entry.Decision is { IsApproved: true } || entry.Begun is { IsPlanned: true } || IsPlanned;
 
     /// <summary>Whether the job may take a model only from jobs that the officer has seen. In a study that explores,
     /// she has accepted questions that she has not seen.</summary>
@@ -35,7 +36,8 @@ internal sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, Jo
         {
             var others = entry.Signed.Snapshots.Where(snapshot => snapshot.Hospital != study.Hospital)
                 .DistinctBy(snapshot => snapshot.Hospital);
-            var verifiedSnapshots = others.Where(snapshot => roster is not null && snapshot.HasValidSignature(roster, Version));
+            var verifiedSnapshots =
+                others.Where(snapshot => roster is not null && snapshot.HasValidSignature(roster, Version));
             return verifiedSnapshots.Select(snapshot => snapshot.Name.Number).Append(study.Snapshot.Number)
                 .Sum(number => number - 1L);
         }

@@ -38,7 +38,8 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         var job = studyLog.FindJob(name);
         var answer = Judge(job?.Hash ?? default);
         if (answer.Verdict == Verdict.Approved && job!.Begun is { } begun && begun.Plan != plan)
-            return CreateRefusedVerdict(job, StudyFaults.JobRunsOnce, "The job has begun with another plan. Give it another name.");
+            return CreateRefusedVerdict(
+                job, StudyFaults.JobRunsOnce, "The job has begun with another plan. Give it another name.");
         return answer;
     }
 
@@ -122,7 +123,8 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
             ? site.Limits?.CheckAccess(version.Plan, study.ListJobsForAccessLevel(version, reader).Concat(extraJobs))
             : null;
 
-    private static string FormatKeyOwners(ImmutableArray<MemberKey> keys) => string.Join(", ", keys.Select(key => key.Name));
+    private static string FormatKeyOwners(ImmutableArray<MemberKey> keys) =>
+        string.Join(", ", keys.Select(key => key.Name));
 
     private RequestVerdict JudgeStudy(StudyEntry study)
     {
@@ -161,10 +163,12 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         if (JudgeStudy(study) is { Verdict: not Verdict.Approved } unapproved)
             return unapproved with { Request = job.Hash };
         if (job.Decision is { IsApproved: false } refusal)
-            return CreateRefusedVerdict(job, StudyFaults.ApprovalRefused, $"The data officer has refused this job. {refusal.Reason}");
+            return CreateRefusedVerdict(
+                job, StudyFaults.ApprovalRefused, $"The data officer has refused this job. {refusal.Reason}");
         if (study.IsOutdated(job))
-            return CreateRefusedVerdict(job, StudyFaults.JobRunsOnce, "The job has begun with patients that the hospital has since "
-                + "replaced. Run a planned job without noise again, and give any other job a new name.");
+            return CreateRefusedVerdict(
+                job, StudyFaults.JobRunsOnce, "The job has begun with patients that the hospital has since "
+                + "replaced. Run a planned job without differential privacy again, and give any other job a new name.");
         if (JudgeRestore(job, study) is { } concern)
             return concern;
         if (JudgePolicyFile(job) is { } unusable)
@@ -183,7 +187,8 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
 
     private RequestVerdict? JudgePolicyFile(JobEntry job) => site.PolicyFault is null
         ? null
-        : CreatePendingVerdict(job, HospitalFaults.PolicyUnusable, "This hospital's policy file has a fault, so it releases nothing.");
+        : CreatePendingVerdict(
+            job, HospitalFaults.PolicyUnusable, "This hospital's policy file has a fault, so it releases nothing.");
 
     private RequestVerdict? JudgeRevision(JobEntry job) =>
         ReadJob(job).Run.CheckRevision() is { } revisionFault
@@ -193,7 +198,8 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
     // The hub schedules by the outline, and shows it to operators.
     private RequestVerdict? JudgeOutline(JobEntry job) => job.Signed.Outline == ReadJob(job).Run.Outline
         ? null
-        : CreateRefusedVerdict(job, JobFaults.OfferNotSigned, "The job's outline does not follow from its settings. Submit it with "
+        : CreateRefusedVerdict(
+            job, JobFaults.OfferNotSigned, "The job's outline does not follow from its settings. Submit it with "
             + "the version of FedActors that this hospital has.");
 
     // Otherwise a job could run the network of another study, by naming its hash.
@@ -224,7 +230,8 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         // Every job gets the same message, so the cause of the incident does not leave the hospital.
         if (!studyLog.Incidents.Stopping.IsEmpty)
             return CreatePendingVerdict(job, HospitalFaults.IncidentOpen,
-                "This hospital has stopped its jobs with noise until its data officer has seen an incident.");
+                "This hospital has stopped its jobs with differential privacy until its data officer has seen an "
+                    + "incident.");
         if (study.NeedsPatientRecount(site.NominalPatients))
             return CreatePendingVerdict(job, HospitalFaults.NominalPatientsFarOff,
                 "This hospital has changed its nominal-patients. Its data officer must approve the study again.");

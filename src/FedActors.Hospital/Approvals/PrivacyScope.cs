@@ -16,7 +16,7 @@ public sealed record PrivacyScope(string Scope, Digest Ledger)
     public Fault? FindChange(PrivacyLedger ledger) => Identify(ledger) == this ? null : new Fault(
         HospitalFaults.ScopeChanged,
         $"The ledger of '{ledger.Scope}' is not the one that this node has used for '{Scope}'. "
-            + "So no job with noise runs.",
+            + "So no job with differential privacy runs.",
         "node.hospital.privacy.ledger",
         "Put the former ledger back. If these really are other patients, the data officer records this with "
             + "'fedactors privacy new-population'.");

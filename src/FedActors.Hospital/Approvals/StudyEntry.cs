@@ -131,13 +131,15 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
         if (FindVerdict(now) is not (Verdict.Pending or Verdict.Approved))
             return 0;
         var first = Approval is null ? Plan.Version : Plan.Version + 1;
-        var versions = Versions.Where(received => received.Study.Author == author && received.Study.Plan.Version >= first);
+        var versions =
+            Versions.Where(received => received.Study.Author == author && received.Study.Plan.Version >= first);
         var jobs = Jobs.Where(job => job.Signed.Author == author && job is { Decision: null, Begun: null });
         return versions.Sum(version => version.Cost) + jobs.Sum(job => job.Cost);
     }
 
     /// <summary>The job whose model this one takes; null if it takes none, or if that job has not arrived.</summary>
-    public JobEntry? FindWarmStartSource(JobEntry job) => Jobs.Find(other => other.Name == job.Signed.Job.Terms.EarlierJob);
+    public JobEntry? FindWarmStartSource(JobEntry job) =>
+        Jobs.Find(other => other.Name == job.Signed.Job.Terms.EarlierJob);
 
     /// <summary>The jobs with differential privacy that have begun.</summary>
     public IEnumerable<StudyJob> ListPrivateJobs(StudyReader reader) =>
@@ -163,7 +165,8 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     public StudyTimeline CreateTimeline(DateTimeOffset now)
     {
         var versions = Versions.Select(version => new ReceivedVersion(version.Study.Hash, ToDay(version.At)));
-        var approvals = Approvals.Select(approved => new GivenApproval(approved.Version, approved.Number, ToDay(approved.At)));
+        var approvals =
+            Approvals.Select(approved => new GivenApproval(approved.Version, approved.Number, ToDay(approved.At)));
         var jobs = Jobs.Where(job => job.Begun is not null).Select(DescribeBegin);
         return new StudyTimeline(ToDay(now), [.. versions], [.. approvals], [.. jobs]);
     }

@@ -69,7 +69,8 @@ public sealed record StudyLog
         return new Fault(HospitalFaults.LedgerNotReconciled,
             "This hospital was restored from a backup. It releases nothing until its privacy ledger is reconciled.",
             "node.hospital.privacy.ledger",
-            $"Stop the node, and run 'fedactors privacy reconcile' with --shared-up-to {record}. See docs/deploy/backup.md.");
+            $"Stop the node, and run 'fedactors privacy reconcile' with --shared-up-to {record}. See "
+                + "docs/deploy/backup.md.");
     }
 
     /// <summary>
@@ -171,7 +172,8 @@ public sealed record StudyLog
         StudyEvent.RulesNoted e => this with { Rules = Rules.Add(e) },
         StudyEvent.LedgerReconciled e => this with { Reconciliations = Reconciliations.Add(e.Record) },
         StudyEvent.Restored e => Studies.Aggregate(
-            this with { Restore = e, Restores = Restores.Add(e) }, (studyLog, study) => studyLog.WithStudy(study.Restore(e))),
+            this with { Restore = e, Restores = Restores.Add(e) }, (studyLog, study) =>
+                studyLog.WithStudy(study.Restore(e))),
         _ => throw new InvalidOperationException($"The study log cannot follow a {@event.GetType().Name}."),
     };
 

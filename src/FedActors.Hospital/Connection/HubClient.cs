@@ -70,7 +70,8 @@ public sealed class HubClient : IHubClient
                 AllowTlsResume = false,
                 CertificateChainPolicy = Certificates.CreateChainPolicy(identity.Members.Root),
                 LocalCertificateSelectionCallback = (_, _, _, _, _) => localCertificate.Newest.TargetCertificate,
-                RemoteCertificateValidationCallback = (_, certificate, _, _) => ValidateHubCertificate(certificate as X509Certificate2),
+                RemoteCertificateValidationCallback = (_, certificate, _, _) =>
+                    ValidateHubCertificate(certificate as X509Certificate2),
             },
         })
         { Timeout = System.Threading.Timeout.InfiniteTimeSpan };
@@ -183,7 +184,8 @@ public sealed class HubClient : IHubClient
                 return answer is SessionProtocol.NotLeading ? throw CreateNoLeaderException() : answer;
             }, timeout, cancellationToken);
         }
-        catch (HubException e) when (e.Fault.Number == RuntimeFaults.ProxyLoginNeeded && _proxy.TryFallBackToBasic(isRepeated))
+        catch (HubException e)
+            when (e.Fault.Number == RuntimeFaults.ProxyLoginNeeded && _proxy.TryFallBackToBasic(isRepeated))
         {
             return await AskAsync(exchange, timeout, cancellationToken, isRepeated: true);
         }
@@ -318,7 +320,8 @@ public sealed class HubClient : IHubClient
 
     private Uri? GetProxyAddress(HostPort hub) => _proxy.GetProxy(new Uri($"https://{hub}"));
 
-    private static HubException CreateBadResponseException(HostPort hub, string what) => new(new Fault(RuntimeFaults.HubUnreachable,
+    private static HubException CreateBadResponseException(HostPort hub, string what) =>
+        new(new Fault(RuntimeFaults.HubUnreachable,
         $"The hub's answer cannot be used: {what}", $"{hub}",
         "Check that hub and hospital run the same version of FedActors."));
 
@@ -334,7 +337,8 @@ public sealed class HubClient : IHubClient
             // The handler checks each TLS connection against the hub's certificate, also one to a proxy.
             HttpRequestException or OperationCanceledException when GetProxyAddress(hub) is { Scheme: "https" } =>
                 CreateException(
-                    RuntimeFaults.HubUnreachable, $"The address of the proxy {GetProxyAuthority(hub)} begins with https://.",
+                    RuntimeFaults.HubUnreachable,
+                    $"The address of the proxy {GetProxyAuthority(hub)} begins with https://.",
                     "Write http:// in the variable HTTPS_PROXY. The connection to the hub stays encrypted.",
                     isFinal: true),
             // The exception's message has the proxy's address with its password.
@@ -381,7 +385,8 @@ public sealed class HubClient : IHubClient
 
         HubException CreateException(FaultNumber number, string what, string fix, bool isFinal = false)
         {
-            if (GetProxyAuthority(hub) is { } proxyAuthority && !what.Contains(proxyAuthority, StringComparison.Ordinal))
+            if (GetProxyAuthority(hub) is { } proxyAuthority
+                && !what.Contains(proxyAuthority, StringComparison.Ordinal))
                 fix = $"The connection passes the proxy {proxyAuthority}, which can be the cause. {fix}";
             return new(new Fault(number, what, $"{hub}", fix), isFinal, failure);
         }

@@ -128,7 +128,9 @@ internal sealed class HubInbox : ReceiveActor
     {
         if (message is not RoundProtocol.Upload upload)
             return message.With(message.GetPayload().Name());
-        return upload.Vector.Words is Payload.Lent lent ? lent.Loan.Read(upload.WithChunkChecksums) : upload.WithChunkChecksums();
+        return upload.Vector.Words is Payload.Lent lent
+            ? lent.Loan.Read(upload.WithChunkChecksums)
+            : upload.WithChunkChecksums();
     }
 
     // The hub's last request counts, because the hub knows which bytes it has.

@@ -92,7 +92,8 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     private DataOfficer UseCurrentFile(ConsoleRequest request) => CreateOfficer(ReadNode(), request);
 
     // An approval counts only for what its page has shown.
-    private DataOfficer UsePage(ConsoleRequest request) => CreateOfficer(ReadNode(), request, request.ReadField("seen"));
+    private DataOfficer UsePage(ConsoleRequest request) =>
+        CreateOfficer(ReadNode(), request, request.ReadField("seen"));
 
     private DataOfficer CreateOfficer(HospitalNode node, ConsoleRequest request, string? seen = null) =>
         new(node, request.Person, clock) { IsInBrowser = true, Seen = seen, Log = LogDeletion };

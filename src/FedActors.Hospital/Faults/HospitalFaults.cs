@@ -58,23 +58,25 @@ public static class HospitalFaults
     public static readonly FaultNumber TooManyAttempts = new(6042, ExitCode.Failed);
 
     /// <summary>The policy file of a running node was changed, and now has a fault or another <c>scope</c>. The
-    /// hospital releases nothing, with or without noise. Its own log, its <c>/readyz</c> and <c>fedactors doctor</c>
-    /// name the fault. The hub learns only this number.</summary>
+    /// hospital releases nothing, with or without differential privacy. Its own log, its <c>/readyz</c> and
+    /// <c>fedactors doctor</c> name the fault. The hub learns only this number.</summary>
     /// <remedy>Correct the file. The node needs no restart, and takes part from the next round on. A job that needs
     /// the hospital waits until then.</remedy>
     public static readonly FaultNumber PolicyUnusable = new(6062, ExitCode.BadInput);
 
     /// <summary><c>nominal-patients</c> in the hospital's policy is more than 16 times too large or too small for its
     /// data. If it is too large, the noise hides the result, and the data officer gets a warning. If it is too small,
-    /// rounding is not accounted for, so no study with noise can be approved. If the number is lowered after an
-    /// approval, the study's jobs with noise wait for another one. The hub never learns the true number.</summary>
+    /// rounding is not accounted for, so no study with differential privacy can be approved. If the number is lowered
+    /// after an approval, the study's jobs with differential privacy wait for another one. The hub never learns the
+    /// true number.</summary>
     /// <remedy>Write a rounded number in <c>nominal-patients</c> that is closer to the real one. This number is
     /// public. Then approve the study.</remedy>
     public static readonly FaultNumber NominalPatientsFarOff = new(6090, ExitCode.Refused);
 
-    /// <summary>An incident has stopped all jobs with noise at a hospital. A job with noise has failed while it read
-    /// patients, or a study has had its third crash or missed deadline in that time. One patient's rows can cause such
-    /// a failure, and epsilon does not cover it. Jobs without noise continue. A restart changes nothing.</summary>
+    /// <summary>An incident has stopped all jobs with differential privacy at a hospital. A job with differential
+    /// privacy has failed while it read patients, or a study has had its third crash or missed deadline in that time.
+    /// One patient's rows can cause such a failure, and epsilon does not cover it. Jobs without differential privacy
+    /// continue. A restart changes nothing.</summary>
     /// <remedy>As a researcher, ask the hospital's data officer. A job that needs this hospital waits, and continues by
     /// itself. A job that allows dropouts goes on without it, unless you pause it. As the officer, read the console's
     /// inbox, or run <c>fedactors incidents list</c>. If you cannot explain the failure, or if a script must be
@@ -82,8 +84,8 @@ public static class HospitalFaults
     public static readonly FaultNumber IncidentOpen = new(6091, ExitCode.Refused);
 
     /// <summary>An exact fit has asked for sums at coefficients that this hospital's patients clearly contradict.
-    /// Another hospital may have steered the fit to read single rows. The hospital has sent random numbers instead, so
-    /// the fit halves its step, or ends. No job stops for this incident. The check is a tripwire, and no
+    /// Another hospital may have manipulated the fit to read single rows. The hospital has sent random numbers instead,
+    /// so the fit halves its step, or ends. No job stops for this incident. The check is a tripwire, and no
     /// proof.</summary>
     /// <remedy>As the officer, read the console's inbox, or run <c>fedactors incidents list</c>. Check whether a column
     /// has another unit or coding than at the other hospitals. If you cannot explain the incident, refuse the job or
@@ -144,14 +146,14 @@ public static class HospitalFaults
     public static readonly FaultNumber StudyLogUnusable = new(8111, ExitCode.Failed);
 
     /// <summary>Since an earlier snapshot, 1 to 19 patients have joined, have left, or have other values. Each of the
-    /// three counts is tested alone. Or most patients are gone. Two results without noise can reveal the values of
-    /// these patients. Nothing was approved.</summary>
+    /// three counts is tested alone. Or most patients are gone. Two results without differential privacy can reveal the
+    /// values of these patients. Nothing was approved.</summary>
     /// <remedy>Wait until more patients differ. If you accept the risk, repeat the command with
     /// <c>--accept-difference</c>. The study log records that.</remedy>
     public static readonly FaultNumber SnapshotsDiffer = new(8112, ExitCode.Refused);
 
     /// <summary>The node has another privacy ledger than before. A new ledger begins with nothing spent, so no job with
-    /// noise runs.</summary>
+    /// differential privacy runs.</summary>
     /// <remedy>Put the former ledger back. If these really are other patients, the data officer runs <c>fedactors
     /// privacy new-population --config NODE.conf --reason TEXT</c>.</remedy>
     public static readonly FaultNumber ScopeChanged = new(8113, ExitCode.Refused);
@@ -163,15 +165,16 @@ public static class HospitalFaults
     /// on, <c>study approve</c> needs <c>--study-version</c>.</remedy>
     public static readonly FaultNumber DecisionImpossible = new(8114, ExitCode.BadInput);
 
-    /// <summary>A hospital cannot write or read its [release record](../research/results.md#the-release-record), for example
-    /// because its disk is full. Nothing leaves the hospital without an entry, so it declines the round.</summary>
+    /// <summary>A hospital cannot write or read its [release record](../research/results.md#the-release-record), for
+    /// example because its disk is full. Nothing leaves the hospital without an entry, so it declines the
+    /// round.</summary>
     /// <remedy>Free some disk space, and check that the node's user owns the data folder. The node needs no
     /// restart.</remedy>
     public static readonly FaultNumber ReleaseNotRecorded = new(8200, ExitCode.Failed);
 
-    /// <summary>An entry of a hospital's [release record](../research/results.md#the-release-record) was changed, removed or moved,
-    /// or the record lacks its end or a link that somebody noted. If the end is damaged, the hospital releases
-    /// nothing.</summary>
+    /// <summary>An entry of a hospital's [release record](../research/results.md#the-release-record) was changed,
+    /// removed or moved, or the record lacks its end or a link that somebody noted. If the end is damaged, the hospital
+    /// releases nothing.</summary>
     /// <remedy>Tell the data officer, and compare the record with a backup. To begin a new record, move
     /// <c>releases.jsonl</c> and <c>releases.head</c> from the data folder to an archive. The node needs no
     /// restart. It then reports FA-8140, and the officer approves each study again.</remedy>
@@ -184,10 +187,10 @@ public static class HospitalFaults
     public static readonly FaultNumber JobFilesUnusable = new(8202, ExitCode.Failed);
 
     /// <summary>The hub or another hospital has shown a head that this node has signed, and the node's study log
-    /// or its release record lacks it. So the node runs from an [old copy](../deploy/backup.md#an-old-copy-of-a-disk) of its
-    /// disk. A withdrawal, an opt-out or a stricter policy may be lost. No earlier approval counts.</summary>
-    /// <remedy>Follow [A virtual machine is restored](../deploy/backup.md#a-virtual-machine-is-restored). The node is ready
-    /// again when the data officer has approved or left each study that waits.</remedy>
+    /// or its release record lacks it. So the node runs from an [old copy](../deploy/backup.md#an-old-copy-of-a-disk)
+    /// of its disk. A withdrawal, an opt-out or a stricter policy may be lost. No earlier approval counts.</summary>
+    /// <remedy>Follow [A virtual machine is restored](../deploy/backup.md#a-virtual-machine-is-restored). The node is
+    /// ready again when the data officer has approved or left each study that waits.</remedy>
     public static readonly FaultNumber OldCopy = new(8140, ExitCode.Refused);
 
     /// <summary>After each start, a hospital's node compares its records with the heads that the hub and the other
@@ -198,7 +201,8 @@ public static class HospitalFaults
 
     /// <summary>The hospital was restored from a backup. Its ledger may lack charges, so nothing leaves the
     /// hospital.</summary>
-    /// <remedy>Stop the node, reconcile the ledger as [backup.md](../deploy/backup.md) says, and start the node.</remedy>
+    /// <remedy>Stop the node, reconcile the ledger as [backup.md](../deploy/backup.md) says, and start the
+    /// node.</remedy>
     public static readonly FaultNumber LedgerNotReconciled = new(8404, ExitCode.Refused);
 
     /// <summary>The job reads the numbers of an image encoder that the hospital's policy does not allow.</summary>
@@ -208,6 +212,7 @@ public static class HospitalFaults
 
     /// <summary>A hospital's file names a privacy policy without a ledger, or a ledger without a policy. The node needs
     /// both: the policy sets the limits, and the ledger counts what is spent.</summary>
-    /// <remedy>Name both files, or neither. Without them, the hospital declines every job with noise.</remedy>
+    /// <remedy>Name both files, or neither. Without them, the hospital declines every job with differential
+    /// privacy.</remedy>
     public static readonly FaultNumber PolicyWithoutLedger = new(1087, ExitCode.BadInput);
 }

@@ -33,7 +33,8 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             .. review.Amendment is null ? DescribeStudy(review, description) : [],
             .. review.ReadSources().Describe(),
             new(RisksHeading, ListRemainingRisks(review, description)),
-            new("Decisions so far", ListDecisions(review.Study).Select(studyEvent => DescribeDecision(studyEvent, review.Study))),
+            new("Decisions so far",
+                ListDecisions(review.Study).Select(studyEvent => DescribeDecision(studyEvent, review.Study))),
             new(CommandsHeading, DescribeCommands(review)),
         ];
         return new ApprovalPage(
@@ -69,14 +70,16 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         [
             DescribeAccess(review, version, [job, .. namesakes]).Describe(before: description.Access),
             new(WarningsHeading, warnings.OfType<string>().Concat(review.ListFileObstacles(job.Run.Compiled))),
-            .. namesakes.SelectMany(planned => DescribeJob(planning, CreateDescription(review, review.RequestedVersion), planned)),
+            .. namesakes.SelectMany(
+                planned => DescribeJob(planning, CreateDescription(review, review.RequestedVersion), planned)),
             .. DescribeJob(namesakes.Count == 0 ? "What the job asks" : "What the earlier job asks", description, job),
             new(RisksHeading, job.HasNoise ? [AccessLevelText.SideChannels] : []),
         ];
         return [.. sections.Where(section => !section.IsEmpty())];
 
         IEnumerable<PageSection> DescribeJob(string heading, StudyDescription versionDescription, StudyJob studyJob) =>
-            review.ReadSources(studyJob.Run.Compiled).Describe().Prepend(DescribeQuestion(heading, versionDescription, studyJob));
+            review.ReadSources(studyJob.Run.Compiled).Describe()
+                .Prepend(DescribeQuestion(heading, versionDescription, studyJob));
     }
 
     /// <summary>The used and the remaining allowances of an approved study.</summary>
@@ -173,7 +176,8 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var versions = review.Study.Versions.Select(received => received.Study)
             .Where(study => study.Plan.Version > earlier.Plan.Version && study.Plan.Version <= requested.Plan.Version);
         var reasons = versions.Select(
-            study => $"{review.FormatPerson(study.Author)} gives this reason: {Quotation.QuoteProse(study.Plan.Reason)}");
+            study =>
+                $"{review.FormatPerson(study.Author)} gives this reason: {Quotation.QuoteProse(study.Plan.Reason)}");
         var changes = new StudyChanges(CreateDescription(review, earlier), description).List().ToList();
         if (review is { Amendment: not null, Candidate: { } candidate })
             changes.Add(new Fact("Patients", candidate.IsRenewal
@@ -199,8 +203,9 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
                 + "do not reach the study.";
         if (review.Candidate is not { } candidate)
             return $"The {dataset}.";
-        return $"Today's {candidate.Snapshot.Patients:#,0} patients of {dataset}, without {candidate.OptedOut:#,0} who "
-            + "have opted out. The copy stays here, and is deleted when the study ends.";
+        var optedOut = candidate.OptedOut == 0 ? "" : $" Another {candidate.OptedOut:#,0} have opted out.";
+        return $"Today's {candidate.Snapshot.Patients:#,0} patients of {dataset}.{optedOut} The copy stays here, and "
+            + "is deleted when the study ends.";
     }
 
     // Column labels come from the hospital's data dictionary, and not from the researchers.
@@ -277,7 +282,8 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         }
         var keys = review.NewKeys.IsEmpty ? "" : $" --new-keys {review.NewKeysCode}";
         if (review.MayApprove)
-            yield return $"fedactors study approve {target} --study-version {review.RequestedVersion.Plan.Version}{keys}";
+            yield return $"fedactors study approve {target} --study-version "
+                + $"{review.RequestedVersion.Plan.Version}{keys}";
         if (review.IsUndecided)
             yield return $"fedactors study refuse {target} --reason TEXT";
         foreach (var job in review.WaitingJobs)

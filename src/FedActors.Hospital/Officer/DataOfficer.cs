@@ -31,7 +31,8 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
     // A console makes a new officer for each request. Each job is still read only once.
     private static readonly ConditionalWeakTable<AnalysisCatalog, StudyReader> Readers = [];
 
-    /// <summary>The <see cref="StudyReview.ComputeStamp"/> of the page that the officer has read; null if there was no page.
+    /// <summary>The <see cref="StudyReview.ComputeStamp"/> of the page that the officer has read; null if there was no
+    /// page.
     /// An approval is refused if the stamp has changed since.</summary>
     public string? Seen { get; init; }
 
@@ -98,7 +99,8 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
                 SnapshotCandidate.RequireColumns(Node, amendment.Plan);
             if (review.Verdict == Verdict.Ended || !review.NeedsSnapshot)
                 return review;
-            var candidate = SnapshotCandidate.Take(Node, review.StudyLog, review.Study, review.RequestedVersion.Plan, Snapshots);
+            var candidate =
+                SnapshotCandidate.Take(Node, review.StudyLog, review.Study, review.RequestedVersion.Plan, Snapshots);
             return review with { Candidate = candidate };
         }
         catch (FaultException e)

@@ -118,7 +118,8 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun run)
         var spent = contents.Ledger?.SpentUnder(policy.Lifetime).ToString() ?? "unknown";
         var refusal = contents.Damage ?? TryCharge(contents.Ledger!, now);
         return new RuleVerdict(
-            "epsilon-lifetime", $"{run.ComputePrivacyCost()}; already spent: {spent}", $"at most {policy.Lifetime}", refusal);
+            "epsilon-lifetime", $"{run.ComputePrivacyCost()}; already spent: {spent}", $"at most {policy.Lifetime}",
+            refusal);
     }
 
     // The ledger's answer to the first round. Nothing is written.

@@ -255,7 +255,7 @@ public sealed class ReleaseListing(string? study, string? job)
         }
 
         private static string DescribeProtection(ReleaseEntry entry) => entry.Epsilon is { } epsilon
-            ? $"secure sums, with noise: epsilon {NumberText.Of(epsilon)} for the whole job"
-            : "secure sums, without noise";
+            ? $"secure sums, with differential privacy: epsilon {NumberText.Of(epsilon)} for the whole job"
+            : "secure sums, without differential privacy";
     }
 }

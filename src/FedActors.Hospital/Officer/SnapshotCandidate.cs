@@ -126,7 +126,8 @@ public sealed record SnapshotCandidate(
                 + $"The study's snapshot has {before:#,0}.";
     }
 
-    private static int CountPatients(DatasetRows rows) => rows.Table.Find(PatientSource.PatientColumn)?.DistinctValues.Length ?? 0;
+    private static int CountPatients(DatasetRows rows) =>
+        rows.Table.Find(PatientSource.PatientColumn)?.DistinctValues.Length ?? 0;
 
     private static DatasetOptions FindDataset(HospitalNode node, string name)
     {
@@ -162,7 +163,7 @@ public sealed record SnapshotCandidate(
             if (string.Join(
                 ", ", ListSmallDifferences(snapshot.Fingerprints!, fingerprints)) is { Length: > 0 } groups)
                 yield return $"Today's patients differ from {earlier} in a small group ({groups}). Two results "
-                    + "without noise can reveal the values of these patients.";
+                    + "without differential privacy can reveal the values of these patients.";
         }
     }
 
@@ -181,7 +182,8 @@ public sealed record SnapshotCandidate(
     {
         var differing = study.Hospitals.Except(other.Hospitals).Concat(other.Hospitals.Except(study.Hospitals)).Order();
         return differing.Any()
-            ? $"Study {other.Name} has the same dataset, but other hospitals. Two results without noise can reveal the "
+            ? $"Study {other.Name} has the same dataset, but other hospitals. Two results without differential privacy "
+                + "can reveal the "
                 + $"totals of {string.Join(", ", differing)}."
             : null;
     }

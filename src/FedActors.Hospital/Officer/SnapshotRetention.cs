@@ -76,7 +76,8 @@ public sealed class SnapshotRetention(DataOfficer officer)
     private void DeleteUnused(StudyEntry study, DateTimeOffset confirmed, string closedBy = "")
     {
         foreach (var snapshot in study.ListUnusedSnapshots(confirmed))
-            officer.AppendEvent(studyLog => Delete(officer.Find(studyLog, study.Plan.Name), snapshot, confirmed, closedBy));
+            officer.AppendEvent(
+                studyLog => Delete(officer.Find(studyLog, study.Plan.Name), snapshot, confirmed, closedBy));
         DeleteJobFiles(study, confirmed);
     }
 

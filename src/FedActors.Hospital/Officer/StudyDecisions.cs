@@ -63,7 +63,8 @@ public sealed class StudyDecisions(DataOfficer officer)
     {
         var study = officer.RequireApproved(name);
         _checks.RequireSeen(officer.ReviewWithoutSnapshot(name));
-        return TakeSnapshot(officer.ReviewWithoutSnapshot(name), study.Plan, study.Keys, acceptsDifference, isRenewal: true);
+        return TakeSnapshot(
+            officer.ReviewWithoutSnapshot(name), study.Plan, study.Keys, acceptsDifference, isRenewal: true);
     }
 
     /// <summary>Refuses the amendment that waits. The version in force stays approved.</summary>
@@ -90,7 +91,8 @@ public sealed class StudyDecisions(DataOfficer officer)
                 $"No result of job '{job}' waits for you, or this hospital lacks its copy.", name,
                 "'study show' lists the results that wait. If a copy is missing, check the disk and the node's log."));
         _checks.RequireSeen(review, entry);
-        officer.AppendEvent(_ => new StudyEvent.ResultAccepted(officer.Now, entry.Name, entry.Held.Result, officer.Name));
+        officer.AppendEvent(
+            _ => new StudyEvent.ResultAccepted(officer.Now, entry.Name, entry.Held.Result, officer.Name));
     }
 
     /// <summary>
@@ -100,7 +102,8 @@ public sealed class StudyDecisions(DataOfficer officer)
     /// <returns>Refused or withdrawn.</returns>
     public Verdict Refuse(string name, string reason)
     {
-        officer.AppendEvent(studyLog => officer.Find(studyLog, name).Decisions.LastOrDefault() is StudyEvent.StudyRefused
+        officer.AppendEvent(
+            studyLog => officer.Find(studyLog, name).Decisions.LastOrDefault() is StudyEvent.StudyRefused
             ? null
             : new StudyEvent.StudyRefused(officer.Now, name, officer.Name, reason));
         officer.Retention.DeleteUnusedSnapshots();

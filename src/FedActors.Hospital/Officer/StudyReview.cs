@@ -67,7 +67,8 @@ public sealed record StudyReview(
 
     /// <summary>The access level of the version that an approval would approve.</summary>
     public AccessLevel Level => StudyAccess.Derive(
-        RequestedVersion.Plan, Study.ListJobsForAccessLevel(RequestedVersion, Reader), (Limits ?? PolicyFile.DefaultUpdates).MinimumCount).Level;
+        RequestedVersion.Plan, Study.ListJobsForAccessLevel(RequestedVersion, Reader),
+        (Limits ?? PolicyFile.DefaultUpdates).MinimumCount).Level;
 
     /// <summary>Why the policy forbids the version that an approval would approve; null if it does not.</summary>
     public Fault? AccessFault => Verdict == Verdict.Ended ? null : CheckAccess(RequestedVersion);
@@ -78,7 +79,8 @@ public sealed record StudyReview(
 
     /// <summary>Whether the jobs with differential privacy wait for an approval, because the policy declares fewer
     /// patients now.</summary>
-    public bool NeedsCount => HasApproval && Study.NeedsPatientRecount(Policy?.NominalPatients ?? HospitalFacts.NoPolicy);
+    public bool NeedsCount =>
+        HasApproval && Study.NeedsPatientRecount(Policy?.NominalPatients ?? HospitalFacts.NoPolicy);
 
     /// <summary>Whether an approval would take a snapshot: the first one, or one with an amendment's new columns.
     /// </summary>
@@ -162,7 +164,8 @@ public sealed record StudyReview(
         var ended = $"By this machine's clock, study {Plan.Name} has ended, so nothing leaves for it.";
         if (ClockMonitor.Read(Node.Data).IsWrong)
             return $"{ended} But this clock differs from the hub's. The snapshot stays until both agree.";
-        return $"{ended} Its snapshot stays until the hub confirms the date, or for {ClockRecord.ProbationPeriod.Days} days "
+        return $"{ended} Its snapshot stays until the hub confirms the date, or for {ClockRecord.ProbationPeriod.Days} "
+            + "days "
             + $"of running time. You can confirm the date in the console, or with 'study close {Plan.Name}'.";
     }
 
@@ -175,7 +178,8 @@ public sealed record StudyReview(
         _ => name,
     };
 
-    /// <summary>The version with which the officer should compare <see cref="RequestedVersion"/>; null if there is none.</summary>
+    /// <summary>The version with which the officer should compare <see cref="RequestedVersion"/>; null if there is
+    /// none.</summary>
     public SignedStudy? FindBaselineVersion()
     {
         if (Amendment is not null)
@@ -279,7 +283,8 @@ public sealed record StudyReview(
         warnings.AddRange(Incidents.Select(incident => incident.Summarise()));
         warnings.AddRange(Unknown.Select(DescribeUnknown));
         warnings.AddRange(DescribeOtherRevisions());
-        warnings.AddRange(ListFileObstacles(RequestedVersion.Plan.Jobs.Concat(Study.Jobs.Select(job => job.Signed.Job))));
+        warnings.AddRange(
+            ListFileObstacles(RequestedVersion.Plan.Jobs.Concat(Study.Jobs.Select(job => job.Signed.Job))));
         if (MayApprove && ReadSources().FindObstacle() is { } sourceObstacle)
             warnings.Add($"The study cannot be approved now. {sourceObstacle}");
         warnings.AddRange(Obstacles.Select(fault => $"The study cannot be approved now. {FormatFault(fault)}"));
@@ -312,7 +317,8 @@ public sealed record StudyReview(
         }
         catch (FaultException e)
         {
-            warnings.Add($"Nothing leaves this hospital until its policy file is corrected. {FormatFault(e.Faults[0])}");
+            warnings.Add(
+                $"Nothing leaves this hospital until its policy file is corrected. {FormatFault(e.Faults[0])}");
         }
     }
 
@@ -370,13 +376,13 @@ public sealed record StudyReview(
             || Study.Versions.Exists(version => !version.Study.Plan.Hospitals.Contains(Study.Hospital));
         if (hasMissedVersion && Verdict == Verdict.Pending && !HasApproval && Level > AccessLevel.Private)
             yield return "An amendment has added this hospital. The study's jobs may have run without it. Two results "
-                + "without noise, with and without this hospital, reveal its own totals.";
+                + "without differential privacy, with and without this hospital, reveal its own totals.";
         if (Amendment?.Plan.Hospitals is not { } next)
             yield break;
         var differing = next.Except(Plan.Hospitals).Concat(Plan.Hospitals.Except(next)).ToList();
         if (differing.Count > 0)
             yield return "The amendment changes the hospitals, and each planned job may then run once more. Two "
-                + "results without noise, of this study or of another, can reveal the totals of "
+                + "results without differential privacy, of this study or of another, can reveal the totals of "
                 + $"{string.Join(", ", differing)}.";
     }
 
@@ -424,7 +430,7 @@ public sealed record StudyReview(
             yield return FormatFault(change);
         if (Study.Jobs.Exists(Study.IsOutdated))
             yield return "Earlier jobs of this study have read an earlier snapshot. Each planned job may run once "
-                + "more. A similar job without noise reveals the patients by whom the snapshots differ.";
+                + "more. A similar job without differential privacy reveals the patients by whom the snapshots differ.";
         if (HasStoppedExploring)
             yield return "Exploring has stopped, because the snapshot was renewed. An approval allows it again.";
     }
@@ -433,7 +439,7 @@ public sealed record StudyReview(
     {
         if (NeedsCount)
             yield return "The policy's nominal-patients are fewer than at the last approval, or are new. The study's "
-                + "jobs with noise wait until you approve it again.";
+                + "jobs with differential privacy wait until you approve it again.";
         if (Patients is { } patients && policy.Misjudges(patients) is { } misjudged)
             yield return FormatFault(misjudged);
         if (ReadLedger() is not { } ledger)

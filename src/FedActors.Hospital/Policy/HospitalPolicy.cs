@@ -77,7 +77,7 @@ public sealed record HospitalPolicy(
     {
         if (patients <= MostPatientsPerNominal * NominalPatients)
             return null;
-        return DescribeMisjudgement(patients, "No study with noise can be approved.");
+        return DescribeMisjudgement(patients, "No study with differential privacy can be approved.");
     }
 
     private Fault DescribeMisjudgement(long patients, string consequence) => new(HospitalFaults.NominalPatientsFarOff,
@@ -105,7 +105,8 @@ public sealed record HospitalPolicy(
                 "assumed-colluders", "So many colluders could remove all noise.", "minimum-survivors - 1");
         if (Updates?.MaximumAccess == AccessLevel.Private && Modes.IsEmpty)
             yield return new Fault(HospitalFaults.PolicyContradicts,
-                "The access level private needs noise, but no mode with noise is allowed. So every job is refused.",
+                "The access level private needs noise, but no mode with differential privacy is allowed. So every job "
+                    + "is refused.",
                 "modes", "Allow a mode, for example [patient-local].");
     }
 

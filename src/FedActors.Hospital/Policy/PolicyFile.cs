@@ -128,7 +128,8 @@ public static class PolicyFile
     }
 
     private static PrivacyBudget ReadBudget(HoconReader reader, string epsilon, string delta) =>
-        new(ReadValidatedNumber(reader, epsilon, PrivacyRange.Epsilon), ReadValidatedNumber(reader, delta, PrivacyRange.Delta));
+        new(ReadValidatedNumber(reader, epsilon, PrivacyRange.Epsilon),
+            ReadValidatedNumber(reader, delta, PrivacyRange.Delta));
 
     private static double ReadValidatedNumber(HoconReader reader, string key, Func<double, IEnumerable<Fault>> check)
     {

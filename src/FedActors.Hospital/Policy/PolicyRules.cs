@@ -23,7 +23,9 @@ public static class PolicyRules
     /// <exception cref="FaultException">No noise reaches the job's epsilon.</exception>
     public static ImmutableArray<RuleVerdict> Check(HospitalPolicy policy, AnalysisRun run, int? invited = null)
     {
-        var privacyVerdicts = run.Job.HasNoise ? CheckDifferentialPrivacy(policy, run, invited) : CheckWithoutDifferentialPrivacy(policy, run);
+        var privacyVerdicts = run.Job.HasNoise
+            ? CheckDifferentialPrivacy(policy, run, invited)
+            : CheckWithoutDifferentialPrivacy(policy, run);
         var limitVerdicts = policy.Updates is { } updates ? CheckJob(updates, run) : [];
         return
         [
@@ -110,7 +112,9 @@ public static class PolicyRules
     {
         var run = round.Run;
         var invited = round.Participants.Length;
-        var jobVerdicts = run.Job.HasNoise ? CheckDifferentialPrivacy(policy, run, invited) : CheckWithoutDifferentialPrivacy(policy, run);
+        var jobVerdicts = run.Job.HasNoise
+            ? CheckDifferentialPrivacy(policy, run, invited)
+            : CheckWithoutDifferentialPrivacy(policy, run);
         var stepVerdicts = round.Step.Noise is { } noise ? CheckReleases(policy, run, [noise]) : [];
         return
         [
@@ -129,7 +133,8 @@ public static class PolicyRules
             $"{rounds} rounds", $"at most {policy.MaximumRounds}");
     }
 
-    private static IEnumerable<RuleVerdict> CheckDifferentialPrivacy(HospitalPolicy policy, AnalysisRun run, int? invited)
+    private static IEnumerable<RuleVerdict> CheckDifferentialPrivacy(
+        HospitalPolicy policy, AnalysisRun run, int? invited)
     {
         var privacy = run.Job.Privacy;
         var modes = string.Join(" or ", policy.Modes.Select(mode => EnumText.Of(mode)));

@@ -44,7 +44,8 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
     public FileHead Check() => WriteUnderLock((_, head) => head);
 
     /// <summary>Adds an entry durably.</summary>
-    public FileHead Append(DateTimeOffset time, T entry) => WriteUnderLock((lines, head) => AddLine(lines, head, time, entry));
+    public FileHead Append(DateTimeOffset time, T entry) =>
+        WriteUnderLock((lines, head) => AddLine(lines, head, time, entry));
 
     /// <summary>Checks the lines after a head, and passes on each sound one in order. Writers go on meanwhile.
     /// </summary>

@@ -47,7 +47,8 @@ public sealed class HospitalPatients
             };
         var datasets = node.Settings.Datasets
             .Select(dataset => dataset with { Source = dataset.Source with { MayQuote = isOnScreen } });
-        return new HospitalPatients(openTrainer([.. datasets], runnerOptions, key, GetSnapshotFolder(node)), key, isNew);
+        return new HospitalPatients(
+            openTrainer([.. datasets], runnerOptions, key, GetSnapshotFolder(node)), key, isNew);
     }
 
     public static SnapshotFolder GetSnapshotFolder(HospitalNode node) =>

@@ -40,7 +40,8 @@ public sealed record LedgerContents(PrivacyLedger? Ledger, PrivacyRefusal? Damag
         file.ReadExactly(rest);
         for (var index = 0; index < rest.Length;)
         {
-            (last, index) = LedgerCodec.Read(rest.AsSpan(index), out var record, out var length) == LedgerCodec.Reading.Whole
+            (last, index) =
+                LedgerCodec.Read(rest.AsSpan(index), out var record, out var length) == LedgerCodec.Reading.Whole
                 ? (Math.Max(last, record!.Sequence), index + length)
                 : (last, index + 1);
         }

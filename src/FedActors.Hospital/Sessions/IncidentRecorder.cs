@@ -66,7 +66,8 @@ public sealed class IncidentRecorder(
     {
         lock (_writeLock)
         {
-            if (!studyLog.Read().Incidents.HasSteeredFit(id.Job) && !_unwrittenFailures.Any(other => other.Job == id.Job))
+            if (!studyLog.Read().Incidents.HasSteeredFit(id.Job)
+                && !_unwrittenFailures.Any(other => other.Job == id.Job))
                 Report(id, DataAccessFailure.SteeredFit);
             TrySave();
         }
@@ -104,7 +105,8 @@ public sealed class IncidentRecorder(
         }
         catch (FaultException e)
         {
-            log(new Effect.Log(Severity.Error, "No job with noise runs until this is mended: {Fault}", [e.Faults[0]]));
+            log(new Effect.Log(
+                Severity.Error, "No job with differential privacy runs until this is mended: {Fault}", [e.Faults[0]]));
         }
     }
 
@@ -149,7 +151,7 @@ public sealed class IncidentRecorder(
             log(new Effect.Log(Severity.Error, "{Fault}", [raised.ToFault()]));
         else
             log(new Effect.Log(Severity.Warning, "{Failure} {Count} such interruptions of one study stop all jobs with "
-                + "noise", [failure.Describe(), IncidentLog.InterruptionsPerIncident]));
+                + "differential privacy", [failure.Describe(), IncidentLog.InterruptionsPerIncident]));
     }
 
     private ImmutableArray<ReadOnlyMemory<byte>> EncodeMarker(RoundId id) =>

@@ -247,7 +247,8 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
         }
     }
 
-    private RoundRefusedException RecordRejection(RoundId id, ImmutableArray<HospitalId> hospitals, SessionContext context)
+    private RoundRefusedException RecordRejection(
+        RoundId id, ImmutableArray<HospitalId> hospitals, SessionContext context)
     {
         var entry = ReleaseEntry.DescribeRejection(context.Authorization, id, hospitals);
         _lastRelease = ReadLastRelease(context).After(entry);

@@ -235,7 +235,8 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
             ResultProtocol.ResultOffered { Result.Content.IsInMemory: false } named =>
                 ResultSigner.ExpectDownload(named, history, key, context),
             ResultProtocol.ResultOffered offered =>
-                ResultSigner.VerifyAndSign(offered, history, key, protection.ChooseReleaseRule(history, context), context),
+                ResultSigner.VerifyAndSign(
+                    offered, history, key, protection.ChooseReleaseRule(history, context), context),
             var requested => ResultSigner.Propose(requested.Id, history, key, context),
         };
         context.Effects.Send(question.Sender, answer);
@@ -323,7 +324,8 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
     private IRoundAnswer Send(IRoundAnswer answer, SessionContext context)
     {
         if (answer is RoundProtocol.Upload upload)
-            answer = LeaseUploadBuffer(upload) with { Iteration = _replay.History!.NextStep!.Iteration, Stored = _replay.Stored };
+            answer = LeaseUploadBuffer(
+                upload) with { Iteration = _replay.History!.NextStep!.Iteration, Stored = _replay.Stored };
         context.Reply(answer);
         if (answer is RoundProtocol.Upload && _replay.IsStorageDue)
             context.Tell(new SessionNotification.StorageDue());
@@ -378,7 +380,8 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
     }
 
     // With differential privacy, each attempt has a new update and a new charge.
-    private bool ShouldCacheUpdate(SessionContext context) => !context.Job.Outline.HasNoise && protection.RepeatsAnswers;
+    private bool ShouldCacheUpdate(SessionContext context) =>
+        !context.Job.Outline.HasNoise && protection.RepeatsAnswers;
 
     // The hub can end a session in many ways. The kept update must survive each of them.
     private void Close(SessionContext context)

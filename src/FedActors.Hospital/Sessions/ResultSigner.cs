@@ -49,7 +49,9 @@ internal static class ResultSigner
         using var key = offered.Result.Unwrap(jobKey, history.Link) ?? throw CreateBadResultException();
         var local = history.CreateOutcome(context.StudyHospitals).ToBytes();
         var length = Cipher.MeasurePadded(OutcomePadding.Measure(history, local.Length));
-        return offered.Result.Content.Length == length ? new ExpectedFile(offered, length) : throw CreateBadResultException();
+        return offered.Result.Content.Length == length
+            ? new ExpectedFile(offered, length)
+            : throw CreateBadResultException();
     }
 
     /// <summary>Compares another hospital's outcome with this one's, records the verdict, and signs it.</summary>
@@ -110,7 +112,8 @@ internal static class ResultSigner
         return new ResultProtocol.Released(request.Id, context.Hospital, request.Result, wrappedKeys, model);
     }
 
-    private static RoundRefusedException CreateBadResultException() => new(DropReason.Withdrew, SumFaults.SecaggMalformed,
+    private static RoundRefusedException CreateBadResultException() =>
+        new(DropReason.Withdrew, SumFaults.SecaggMalformed,
         "The offered result cannot be opened, or belongs to other sums than this hospital has folded.");
 
     private static StoredResult LiftHold(

@@ -69,7 +69,8 @@ public sealed class RollbackDetector(
         }
         var localHead = TrySign();
         _hasReceivedAllHeads |= shown?.Complete == _runId;
-        if (localHead is not null && _headsAtHub.GetHeads(site.Hospital).Exists(head => head.StudyLog == localHead.StudyLog))
+        if (localHead is not null
+            && _headsAtHub.GetHeads(site.Hospital).Exists(head => head.StudyLog == localHead.StudyLog))
             OnWitnessed(localHead.StudyLog.Entries);
         // A job adds releases in each round. If each answer named them, the hub would show the new head to the other
         // hospitals, and these would answer with theirs, without end. So an answer repeats the last own head,
@@ -166,7 +167,8 @@ public sealed class RollbackDetector(
                 _uncheckedHeads.Add(head);
         }
 
-        var newHeads = _peerHeads.SelectNewVerifiedHeads(headsByIsLocal[false], site.WithCurrentRoster().Security.Roster);
+        var newHeads =
+            _peerHeads.SelectNewVerifiedHeads(headsByIsLocal[false], site.WithCurrentRoster().Security.Roster);
         _peerHeads = _peerHeads.Remember(newHeads);
         if (_isUnsaved || !newHeads.IsEmpty)
             _isUnsaved = !Save(_peerHeads.ListAll());

@@ -164,7 +164,8 @@ internal sealed class SecureAggregationClient : ISumProtection
     }
 
     // The ledger must contain every head that this hospital has signed.
-    private static SignedLedgerHead VerifyAndSignLedgerHead(KeyProtocol.AnnouncementRequested request, SessionContext context)
+    private static SignedLedgerHead VerifyAndSignLedgerHead(
+        KeyProtocol.AnnouncementRequested request, SessionContext context)
     {
         var rules = context.Site.Privacy;
         var refusal = rules?.ForRound(context.Site.Security.Key.Public) is { } privacy
@@ -180,7 +181,8 @@ internal sealed class SecureAggregationClient : ISumProtection
         if (context.Site.RollbackDetector is { } rollbackDetector)
         {
             var ownHead = context.UseDisk(rollbackDetector.Sign);
-            handshake.Exchange.GetWitnessedHeads = (receiver, all) => rollbackDetector.ListHeadsFor(ownHead, receiver, all);
+            handshake.Exchange.GetWitnessedHeads = (receiver, all) =>
+                rollbackDetector.ListHeadsFor(ownHead, receiver, all);
         }
         var keys = handshake.Exchange.Answer(members, context.StudyHospitals, _keys!, context.Site.ToSigner());
         if (!context.Job.Outline.HasNoise)
@@ -199,7 +201,8 @@ internal sealed class SecureAggregationClient : ISumProtection
         if (isShown && conflictingHead is null)
             return;
         var refusal = RoundRefusal.Of(DropReason.Withdrew, SumFaults.SecaggLedgerBehind,
-            $"The privacy ledger of {announcement.Hospital} is missing, or lacks a record that this hospital has seen.");
+            $"The privacy ledger of {announcement.Hospital} is missing, or lacks a record that this hospital has "
+                + "seen.");
         throw new RoundRefusedException(refusal with { Ledger = conflictingHead });
     }
 
@@ -250,7 +253,8 @@ internal sealed class SecureAggregationClient : ISumProtection
         var secret = exported.Span.ToArray();
         try
         {
-            context.Write(context.JobName, JobFileKind.Keys, secret, OutcomeJson.Write(_nonReviewingHospitals.ToArray()));
+            context.Write(
+                context.JobName, JobFileKind.Keys, secret, OutcomeJson.Write(_nonReviewingHospitals.ToArray()));
         }
         finally
         {

@@ -94,7 +94,8 @@ internal sealed class WarmStartResult
             DropReason.Refused, SumFaults.SecaggStartUnknown, $"This hospital has lost the model of job '{_job}'.");
     }
 
-    private static bool HasEnoughSignatures(StoredResult stored, ReadOnlySpan<byte> weights, string name, SessionContext context)
+    private static bool HasEnoughSignatures(
+        StoredResult stored, ReadOnlySpan<byte> weights, string name, SessionContext context)
     {
         if (JobOutcome.Parse(stored.Outcome) is not { Result: { } bytes } outcome)
             return false;

@@ -32,7 +32,8 @@ internal static class GridReport
     {
         var view = await hub.GetJobAsync(request.Job, cancellationToken);
         var job = view.Job;
-        var study = (await hub.GetViewAsync(cancellationToken)).Studies.First(signedStudy => signedStudy.Hash == job.Signed.Study);
+        var study = (await hub.GetViewAsync(cancellationToken))
+            .Studies.First(signedStudy => signedStudy.Hash == job.Signed.Study);
         var grid =
             Describe(job.Name, study.Plan.Hospitals, await hub.GetRecordsAsync(view, cancellationToken), request.Round);
         return grid with { Hidden = view.HidesRounds };

@@ -34,7 +34,8 @@ internal static class JobCommands
     }
 
     // The hub cannot read the reason of these faults. The researcher's client decrypts it while following the job.
-    private static bool HasEncryptedReason(Fault fault) => fault.Number.IsAnyOf(SumFaults.EndedBySum, SumFaults.ReasonSealed);
+    private static bool HasEncryptedReason(Fault fault) =>
+        fault.Number.IsAnyOf(SumFaults.EndedBySum, SumFaults.ReasonSealed);
 
     internal static async Task<HubReply> AbortAsync(
         OperatorHub hub, AbortJob request, CancellationToken cancellationToken)
@@ -69,7 +70,8 @@ internal static class JobCommands
     {
         var view = await hub.GetViewAsync(cancellationToken);
         var storage = hub.Storage();
-        return new JobListing([.. view.Jobs.Select(job => Describe(job, RoundReport.DescribeReason(view, job, storage)))]);
+        return new JobListing(
+            [.. view.Jobs.Select(job => Describe(job, RoundReport.DescribeReason(view, job, storage)))]);
     }
 
     internal static async Task<HubReply> ShowAsync(

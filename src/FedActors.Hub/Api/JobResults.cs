@@ -57,7 +57,8 @@ public static class JobResults
             Boxes = await FindBoxesAsync(hub, job.Job.Name, result, cancellationToken),
             Model = result.Model.WithoutBytes(),
         };
-        var study = (await hub.GetViewAsync(cancellationToken)).Studies.First(signedStudy => signedStudy.Hash == job.Job.Signed.Study);
+        var study = (await hub.GetViewAsync(cancellationToken))
+            .Studies.First(signedStudy => signedStudy.Hash == job.Job.Signed.Study);
         return new SealedExport(study, job.Job.Signed, own);
     }
 

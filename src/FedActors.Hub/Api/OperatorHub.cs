@@ -180,7 +180,8 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     }
 
     /// <summary>The state of the job's open round. Null if none is open, or if the job hides it.</summary>
-    public async Task<RoundStatus?> GetRoundStatusAsync(SchedulerProtocol.JobView job, CancellationToken cancellationToken)
+    public async Task<RoundStatus?> GetRoundStatusAsync(
+        SchedulerProtocol.JobView job, CancellationToken cancellationToken)
     {
         if (job.Stage != JobStage.Running || job.HidesRounds)
             return null;
@@ -262,7 +263,9 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
             answer = Scheduler.IsNobody()
                 ? new SchedulerProtocol.NoScheduler(IsBeginning: false)
                 : await Scheduler.Ask<object>(
-                    question, _lastContact.IsSilent || Storage() is not null ? ShortTimeout : timeout, cancellationToken);
+                    question, _lastContact.IsSilent || Storage() is not null
+                        ? ShortTimeout
+                        : timeout, cancellationToken);
             _lastContact.IsSilent = false;
         }
         catch (AskTimeoutException)

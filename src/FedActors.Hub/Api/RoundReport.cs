@@ -19,7 +19,8 @@ internal static class RoundReport
         open is null ? CreateWaitingReply(view, job, storage) : ToReply(open, view);
 
     /// <summary>The reason why a job waits.</summary>
-    public static JobWaiting CreateWaitingReply(SchedulerProtocol.View view, SchedulerProtocol.JobView job, Fault? storage) =>
+    public static JobWaiting CreateWaitingReply(
+        SchedulerProtocol.View view, SchedulerProtocol.JobView job, Fault? storage) =>
         new(job.Job.Name, Waiting: true, DescribeWait(view, job, storage));
 
     public static RoundExplanation Explain(
@@ -81,7 +82,8 @@ internal static class RoundReport
 
     // An open round waits for a lost hospital until its deadline.
     private static ImmutableArray<string> ListAbsent(SchedulerProtocol.View view) => Replies.ListNames(
-        view.Hospitals.Where(hospital => hospital is { IsAttached: false, Suspended: null }).Select(hospitalView => hospitalView.Hospital));
+        view.Hospitals.Where(hospital => hospital is { IsAttached: false, Suspended: null })
+            .Select(hospitalView => hospitalView.Hospital));
 
     /// <summary>Why a job does not train now, and what to do.</summary>
     /// <param name="storage">The fault of the hub's database, or null.</param>
@@ -111,19 +113,22 @@ internal static class RoundReport
 
     // The caller may have asked for the job before it began, and for the view afterwards.
     private static SchedulerProtocol.JobView Refresh(SchedulerProtocol.View view, SchedulerProtocol.JobView job) =>
-        view.Jobs.FirstOrDefault(jobView => jobView.Job.Name == job.Job.Name && jobView.Stage == JobStage.Running) ?? job;
+        view.Jobs.FirstOrDefault(jobView => jobView.Job.Name == job.Job.Name && jobView.Stage == JobStage.Running)
+            ?? job;
 
     // Null if the hospitals that the job needs are attached.
     private static string? DescribeMissingHospitals(SchedulerProtocol.View view, SchedulerProtocol.JobView job)
     {
-        var away = view.Hospitals.Where(hospital => !hospital.IsAttached).Select(hospitalView => hospitalView.Hospital).ToImmutableArray();
+        var away = view.Hospitals.Where(hospital => !hospital.IsAttached).Select(hospitalView => hospitalView.Hospital)
+            .ToImmutableArray();
         var attached = view.Hospitals.Length - away.Length;
         var participation = job.Job.Signed.Job.Terms.Participation;
         if (attached >= participation.CountMin() && !participation.Require.Any(away.Contains))
             return null;
         var required = participation.Require.IsEmpty ? "" : $" and {JoinNames(participation.Require)}";
         ImmutableArray<HospitalId> suspended =
-            [.. view.Hospitals.Where(hospital => hospital.Suspended is not null).Select(hospitalView => hospitalView.Hospital)];
+            [.. view.Hospitals.Where(hospital => hospital.Suspended is not null)
+                .Select(hospitalView => hospitalView.Hospital)];
         return $"Job {job.Job.Name} waits for hospitals: {attached} are attached, but it needs "
             + $"{participation.CountMin()}{required}."
             + (suspended.IsEmpty ? "" : $" Suspended until 'hospitals resume': {JoinNames(suspended)}.")

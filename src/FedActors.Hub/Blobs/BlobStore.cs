@@ -31,7 +31,8 @@ public sealed class BlobStore : ReceiveActor
         _database = database;
         Receive<Put>(put => Store(put.Name, put.Owner, OpenBytes(put.Bytes)));
         Receive<PutFile>(put => Store(put.Name, put.Owner, put.Content));
-        Receive<Get>(get => ExecuteAndReply(get.Name, isWrite: false, connection => ReadVerified(connection, get.Name)));
+        Receive<Get>(
+            get => ExecuteAndReply(get.Name, isWrite: false, connection => ReadVerified(connection, get.Name)));
         Receive<GetPart>(get => ExecuteAndReply(get.Name, isWrite: false, connection => ReadPart(connection, get)));
         Receive<ListMissingBlobs>(list => ExecuteAndReply(name: default, isWrite: false, connection =>
             new MissingBlobs([.. list.Owner.Needed.Except(ListOwned(connection, list.Owner).Select(Digest.Parse))])));
@@ -47,7 +48,8 @@ public sealed class BlobStore : ReceiveActor
         ? new MemoryStream(part.Array!, part.Offset, part.Count, writable: false)
         : new MemoryStream(bytes.Span.ToArray());
 
-    private void Store(Digest name, OwnedBlobs owner, Stream content) => ExecuteAndReply(name, isWrite: true, connection =>
+    private void Store(Digest name, OwnedBlobs owner, Stream content) =>
+        ExecuteAndReply(name, isWrite: true, connection =>
     {
         using var transaction = connection.BeginTransaction();
         // Delete first, so that the new blob can use the space of the old ones.

@@ -83,7 +83,8 @@ internal static class ControlSerializer
     // Hyperion allocates up to two gigabytes for a length before it checks that the bytes exist. It also reads numbers,
     // texts and arrays without asking the filter. So Hyperion only gets bytes that have the shape of a listed type, and
     // whose lengths all fit.
-    private static bool HasShapeOf(ReadOnlySpan<byte> bytes, Type type) => TrySkipValue(ref bytes, type) && bytes.IsEmpty;
+    private static bool HasShapeOf(ReadOnlySpan<byte> bytes, Type type) =>
+        TrySkipValue(ref bytes, type) && bytes.IsEmpty;
 
     // Checks one value and advances past it. Null values are refused.
     private static bool TrySkipValue(ref ReadOnlySpan<byte> bytes, Type type)

@@ -23,8 +23,8 @@ public static class HubFaults
     /// budget of the lost rounds stays spent.</remedy>
     public static readonly FaultNumber HubBehind = new(4009, ExitCode.Failed);
 
-    /// <summary>A direct attempt of a job with noise has lost a hospital. Its masks cannot be removed, so there is no
-    /// sum. The attempt has cost a spare release, and does not count towards
+    /// <summary>A direct attempt of a job with differential privacy has lost a hospital. Its masks cannot be removed,
+    /// so there is no sum. The attempt has cost a spare release, and does not count towards
     /// <c>job.participation.attempts</c>.</summary>
     /// <remedy>Nothing. The next attempt is guarded, and survives dropouts.</remedy>
     public static readonly FaultNumber DirectAttemptLost = new(4022, ExitCode.Failed);
@@ -60,14 +60,14 @@ public static class HubFaults
     /// <remedy>Wait until a round is committed (<c>fedactors rounds watch</c>), then try again.</remedy>
     public static readonly FaultNumber NothingCommitted = new(7161, ExitCode.NotReady);
 
-    /// <summary>The person has reached one of the hub's [quotas](../deploy/network.md#quotas). The hub has not stored the
-    /// request.</summary>
+    /// <summary>The person has reached one of the hub's [quotas](../deploy/network.md#quotas). The hub has not stored
+    /// the request.</summary>
     /// <remedy>End jobs that you no longer need with <c>job abort</c>, or wait. If you did not send these requests, ask
     /// the office to revoke your key.</remedy>
     public static readonly FaultNumber QuotaReached = new(8125, ExitCode.Refused);
 
-    /// <summary>A data officer [reviews](../govern/approval.md#check-results-before-they-leave) the job's result. Until the
-    /// release, its researchers see no round, because the number of rounds can reveal a small group.</summary>
+    /// <summary>A data officer [reviews](../govern/approval.md#check-results-before-they-leave) the job's result. Until
+    /// the release, its researchers see no round, because the number of rounds can reveal a small group.</summary>
     /// <remedy>Wait for the release. <c>job show</c> says where the job stands. If it seems stuck, ask the hub's
     /// operator.</remedy>
     public static readonly FaultNumber RoundsHidden = new(8142, ExitCode.NotReady);

@@ -505,7 +505,8 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
             mailbox.Outbox.Close(conversation);
     }
 
-    private Mailbox GetOrAddMailbox(HospitalId hospital) => _mailboxes.GetValueOrDefault(hospital) ?? (_mailboxes[hospital] = new());
+    private Mailbox GetOrAddMailbox(HospitalId hospital) =>
+        _mailboxes.GetValueOrDefault(hospital) ?? (_mailboxes[hospital] = new());
 
     private sealed class LogLimit
     {

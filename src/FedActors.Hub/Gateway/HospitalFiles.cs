@@ -44,7 +44,8 @@ public sealed class HospitalFiles(string folder)
     }
 
     /// <summary>Lets the job's hospitals upload files of at most this length.</summary>
-    public void AllowUploads(string job, long maxBytes) => GetOrAddJob(job).MaxBytes = Math.Min(maxBytes, Array.MaxLength);
+    public void AllowUploads(string job, long maxBytes) =>
+        GetOrAddJob(job).MaxBytes = Math.Min(maxBytes, Array.MaxLength);
 
     /// <summary>Ends the transfers of a job that has ended or pauses.</summary>
     public void CloseJob(string job)
@@ -158,7 +159,8 @@ public sealed class HospitalFiles(string folder)
             return true;
         if (upload.Pieces.Length == 0 && !areRequired)
             return true;
-        return upload.Vector.IsWellFormed && upload.Pieces.Length == ChunkChecksums.GetLength(upload.Vector.Words.Length);
+        return upload.Vector.IsWellFormed
+            && upload.Pieces.Length == ChunkChecksums.GetLength(upload.Vector.Words.Length);
     }
 
     private JobFiles GetOrAddJob(string job) => _jobs.GetOrAdd(job, _ => new JobFiles());

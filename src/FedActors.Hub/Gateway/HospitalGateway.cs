@@ -71,7 +71,8 @@ public sealed class HospitalGateway(HubIdentity identity, TimeProvider clock, Ho
                 OnReceive(new GatewayMachine.FileAwaited(file, isAllowed));
                 break;
             case GatewayMachine.KeepOnlyNodes keep:
-                HubCluster.DownRevokedHospitals(keep.Readers.Select(peer => Host.Find(peer).Path.Address), Context.System);
+                HubCluster.DownRevokedHospitals(
+                    keep.Readers.Select(peer => Host.Find(peer).Path.Address), Context.System);
                 break;
             default:
                 base.CarryOut(effect);

@@ -67,8 +67,10 @@ public sealed class HospitalPort : IAsyncDisposable
     // Longer than any question may wait for its answer.
     private static readonly TimeSpan AnswerLimit = TimeSpan.FromMinutes(2);
 
-    private readonly ConnectionLimit<IPAddress> _unauthenticatedLimit = new(MaxUnauthenticatedConnections, MaxUnauthenticatedConnections);
-    private readonly ConnectionLimit<SigningPublicKey> _authenticatedLimit = new(MaxConnectionsPerHospital, int.MaxValue);
+    private readonly ConnectionLimit<IPAddress> _unauthenticatedLimit =
+        new(MaxUnauthenticatedConnections, MaxUnauthenticatedConnections);
+    private readonly ConnectionLimit<SigningPublicKey> _authenticatedLimit =
+        new(MaxConnectionsPerHospital, int.MaxValue);
     private readonly WebApplication _web;
     private readonly MemberIdentity _identity;
     private readonly WaitingRequests? _requests;
@@ -204,7 +206,8 @@ public sealed class HospitalPort : IAsyncDisposable
     {
         var address = (connection.RemoteEndPoint as IPEndPoint)?.Address ?? IPAddress.None;
         using var slot = _unauthenticatedLimit.Enter(address, () =>
-            Abort(connection, $"more than {MaxUnauthenticatedConnections} connections have not shown a certificate yet"));
+            Abort(
+                connection, $"more than {MaxUnauthenticatedConnections} connections have not shown a certificate yet"));
         connection.Items[_unauthenticatedLimit] = slot;
         await next(connection);
     }
@@ -500,7 +503,8 @@ public sealed class HospitalPort : IAsyncDisposable
         if (!long.TryParse(context.Request.Query["from"], out var from) || from < 0)
             return StatusCodes.Status400BadRequest;
         context.Features.Get<IHttpMaxRequestBodySizeFeature>()!.MaxRequestBodySize = null;
-        switch (await _files.ReceiveUploadAsync(member.Hospital, name, from, context.Request.Body, context.RequestAborted))
+        switch (await _files.ReceiveUploadAsync(
+            member.Hospital, name, from, context.Request.Body, context.RequestAborted))
         {
             case null:
                 return StatusCodes.Status201Created;

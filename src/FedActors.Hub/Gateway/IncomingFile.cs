@@ -167,7 +167,7 @@ internal sealed class IncomingFile(
         return payload;
     }
 
-    private Payload ReadSpool()
+    private Payload.Plain ReadSpool()
     {
         using var spool = _spool!;
         var bytes = LargeObjectCollector.Allocate((int)_length);

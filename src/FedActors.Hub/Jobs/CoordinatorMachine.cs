@@ -282,7 +282,8 @@ internal sealed class CoordinatorMachine : StateMachine
         if (opening.Generation is not { } generation)
         {
             var quorum = job.Signed.Quorum;
-            var dropped = _state.Roster.Select(hospital => ExplainAbsence(job, hospital)).Where(drop => drop.Detail.Length > 0);
+            var dropped = _state.Roster.Select(hospital => ExplainAbsence(job, hospital))
+                .Where(drop => drop.Detail.Length > 0);
             OnAttemptFailed(job, QuorumCheck.Explain(_state.Next, [], quorum, _state.Roster.Length, [.. dropped]));
             return;
         }
@@ -505,7 +506,8 @@ internal sealed class CoordinatorMachine : StateMachine
         Record(new FederationEvent.AttemptFailed(Now, failed.Id, failed.Number, failed.Reason, failed.Dropped));
         RememberRefusals(failed.Dropped);
         var fatal =
-            JobFailurePolicy.FindFatalFault(job.Signed, participants, failed, [.. _state.ListFailuresSince(job.SubmittedAt)]);
+            JobFailurePolicy.FindFatalFault(
+                job.Signed, participants, failed, [.. _state.ListFailuresSince(job.SubmittedAt)]);
         if (job.Start.WantsNewestModel)
             fatal ??= new Fault(failed.Number, failed.Reason, "", "Export the job again.");
 
@@ -593,7 +595,8 @@ internal sealed class CoordinatorMachine : StateMachine
         _archive.Clear();
     }
 
-    private void Fail(FaultNumber number, string reason) => Fail(new Fault(number, reason, "", JobFailurePolicy.ResubmitAdvice));
+    private void Fail(FaultNumber number, string reason) =>
+        Fail(new Fault(number, reason, "", JobFailurePolicy.ResubmitAdvice));
 
     private void Fail(Fault fault)
     {

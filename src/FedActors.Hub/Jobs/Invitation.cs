@@ -54,7 +54,8 @@ internal abstract record Invitation
         if (NameAbsent(study, absence) is not { Length: > 0 } absent)
             return new Complete(study);
         return new Blocked(JobFaults.SameHospitalsOnly,
-            $"{JobFaults.SameHospitalsOnly.Code()}: Without noise, every sum must hold all hospitals of the study. "
+            $"{JobFaults.SameHospitalsOnly.Code()}: Without differential privacy, every sum must hold all hospitals of "
+                + "the study. "
                 + $"Not there: {absent}.");
     }
 

@@ -13,7 +13,8 @@ namespace FedActors.Hub.Jobs;
 internal static class JobFailurePolicy
 {
     /// <summary>The fix for a fault whose cause lies outside the job.</summary>
-    public const string ResubmitAdvice = "What was committed stays. When the cause is gone, submit the same job file again: the "
+    public const string ResubmitAdvice =
+        "What was committed stays. When the cause is gone, submit the same job file again: the "
         + "job goes on from the last committed round.";
 
     private const int MaxNamesShown = 5;
@@ -49,7 +50,8 @@ internal static class JobFailurePolicy
                     + "this hub's journal is older than what they remember.", "", "Submit the job under another name.");
 
         var countedFailures = failures.Where(failure => failure.Number != HubFaults.JobAborted).ToList();
-        var transientFailures = countedFailures.Count(attemptFailed => IsTransientFailure(attemptFailed, quorum, participants.Length));
+        var transientFailures =
+            countedFailures.Count(attemptFailed => IsTransientFailure(attemptFailed, quorum, participants.Length));
         if (countedFailures.Count - transientFailures < rules.Attempts && transientFailures < MaxTransientFailures)
             return null;
         var isSealed = failed.Dropped.Any(drop => drop.Number == SumFaults.ReasonSealed);
@@ -107,7 +109,8 @@ internal static class JobFailurePolicy
             ? "a hospital that the job requires is missing"
             : "too few hospitals are left";
         var verb = first.Reason == DropReason.Failed ? "failed" : "refused";
-        return new Fault(number, $"{prefix} {consequence}, since {FormatNames(refused)} {verb}. {first.Detail}", "", fix);
+        return new Fault(
+            number, $"{prefix} {consequence}, since {FormatNames(refused)} {verb}. {first.Detail}", "", fix);
     }
 
     private static string FormatNames(ImmutableArray<Dropout> dropped) =>

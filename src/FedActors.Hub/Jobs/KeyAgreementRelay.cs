@@ -64,7 +64,8 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
     {
         switch (input)
         {
-            case AnnouncementSent sent when _generation is null && sent.Ticket == _ticket && _pending.Take(sent.Hospital):
+            case AnnouncementSent sent
+                when _generation is null && sent.Ticket == _ticket && _pending.Take(sent.Hospital):
                 OnAnswer(sent.Announcement);
                 break;
             case Keys keys when keys.Generation == _generation && _pending.Take(keys.Hospital):
@@ -112,7 +113,8 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
     {
         if (hub.HospitalsUseMasks
             && (announcement.Job != job.Signed.Hash || !announcement.HasValidSignature(hub.Identity.Roster)))
-            _pending.Drop(announcement.Hospital, SumFaults.SecaggBadSignature, "It has not signed its key for this job.");
+            _pending.Drop(
+                announcement.Hospital, SumFaults.SecaggBadSignature, "It has not signed its key for this job.");
         else
             _announcements[announcement.Hospital] = announcement;
     }

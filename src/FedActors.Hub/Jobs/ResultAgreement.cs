@@ -65,7 +65,8 @@ internal sealed class ResultAgreement(
     /// <summary>Whether a hospital could sign after a new key generation.</summary>
     public bool WantsKeys { get; private set; }
 
-    private IEnumerable<HospitalId> Agreeing => _verdicts.Values.Where(verdict => verdict.Agrees).Select(verdict => verdict.Hospital);
+    private IEnumerable<HospitalId> Agreeing =>
+        _verdicts.Values.Where(verdict => verdict.Agrees).Select(verdict => verdict.Hospital);
 
     public void Begin(DateTimeOffset now)
     {
@@ -121,7 +122,8 @@ internal sealed class ResultAgreement(
                 _verdicts[hospital] = verdict;
                 _pending.Take(hospital);
                 break;
-            case Released released when _step == Step.Releasing && released.Result == _resultHash && released.Model.IsInMemory
+            case Released released
+                when _step == Step.Releasing && released.Result == _resultHash && released.Model.IsInMemory
                 && released.Boxes.Sum(wrappedKey => wrappedKey.CountBytes()) <= EncryptedProgress.MaxBytes:
                 _wrappedKeys[hospital] = released.Boxes;
                 _model = hospital == _modelSender ? released.Model : _model;

@@ -76,7 +76,8 @@ public static class NodeMetrics
     {
         if (OpenRoundsByPhase.Values.All(count => count == 0))
             return [];
-        return Phases.Select(phase => new Measurement<int>(OpenRoundsByPhase.GetValueOrDefault(phase), Label("phase", phase)));
+        return Phases.Select(
+            phase => new Measurement<int>(OpenRoundsByPhase.GetValueOrDefault(phase), Label("phase", phase)));
     }
 
     private static KeyValuePair<string, object?> Label(string name, RoundPhase phase) =>

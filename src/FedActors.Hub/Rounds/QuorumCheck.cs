@@ -61,5 +61,6 @@ internal static class QuorumCheck
         return (HubFaults.DirectAttemptLost, "A direct attempt needs every invited hospital. The next one is guarded.");
     }
 
-    private static string NameSome(HospitalId[] hospitals) => TruncatedList.Of(hospitals.Select(hospital => $"{hospital}"));
+    private static string NameSome(HospitalId[] hospitals) =>
+        TruncatedList.Of(hospitals.Select(hospital => $"{hospital}"));
 }

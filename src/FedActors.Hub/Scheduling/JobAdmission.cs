@@ -38,7 +38,8 @@ internal static class JobAdmission
     public static Fault? CheckNew(SignedStudy study, SchedulerState state, DateTimeOffset now)
     {
         if (StudyRules.CheckCase(
-            study.Plan.Name, state.Studies.Select(signedStudy => signedStudy.Plan.Name), "study.name") is { } caseConflict)
+            study.Plan.Name, state.Studies.Select(signedStudy => signedStudy.Plan.Name),
+            "study.name") is { } caseConflict)
             return caseConflict;
         var knownVersions = state.ListVersions(study.Plan.Name);
         if (knownVersions.Count > 0 && StudyVersions.Check(knownVersions, study, now) is { } mismatch)
@@ -105,7 +106,8 @@ internal static class JobAdmission
             return [new Fault(
                 JobFaults.JobBeyondStudy, "The job was not made for this study, or it is too long.", "job",
                 "Submit it with 'fedactors job run'.")];
-        if (state.Find(terms.FullName) is null && state.GetNewestStudyVersion(signed).Plan.CheckName(signed.Job) is { } reserved)
+        if (state.Find(terms.FullName) is null
+            && state.GetNewestStudyVersion(signed).Plan.CheckName(signed.Job) is { } reserved)
             return [reserved];
         if (StudyRules.CheckCase(terms.FullName, state.Jobs.Select(job => job.Name), "job.name") is { } caseConflict)
             return [caseConflict];

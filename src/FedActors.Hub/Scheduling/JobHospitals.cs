@@ -49,14 +49,16 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
     public List<HospitalId> ListReceiving()
     {
         var answers = Approvals.Answers;
-        return [.. ListAttached().Where(hospital => answers.GetValueOrDefault(hospital)?.Number == JobFaults.FilesInTransit)];
+        return [.. ListAttached()
+            .Where(hospital => answers.GetValueOrDefault(hospital)?.Number == JobFaults.FilesInTransit)];
     }
 
     /// <summary>Why no round can open now; null if one can.</summary>
     public Invitation.Blocked? FindObstacle()
     {
         var approvals = Approvals;
-        return InviteWithout(hospital => View.ExplainAbsence(hospital) ?? approvals.ExplainAbsence(hospital)) as Invitation.Blocked;
+        return InviteWithout(
+            hospital => View.ExplainAbsence(hospital) ?? approvals.ExplainAbsence(hospital)) as Invitation.Blocked;
     }
 
     /// <summary>Why the job can never begin, even if all absent hospitals return and all pending ones approve it. Null
@@ -73,7 +75,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
         var reasons = lostHospitals.Order()
             .GroupBy(id => approvals.Answers.GetValueOrDefault(id)?.Reason ?? "It is revoked.",
             (reason, hospitals) => $"{string.Join(", ", hospitals)}: {reason}");
-        var rule = Job.Signed.NeedsAll ? "Every sum without noise must hold all hospitals of the study."
+        var rule = Job.Signed.NeedsAll ? "Every sum without differential privacy must hold all hospitals of the study."
             : "The job needs them.";
         var number = approvals.Refusing.Select(id => approvals.Answers[id].Number)
             .FirstOrDefault(faultNumber => faultNumber?.IsRefusal() == true);

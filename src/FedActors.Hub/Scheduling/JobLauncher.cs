@@ -400,7 +400,9 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             return false;
         AnswerSubmitter(notice: null);
         _blockedSince = null;
-        var advice = Now - Job.SubmittedAt > UploadAdviceDelay ? " If the upload was interrupted, submit the job again." : "";
+        var advice = Now - Job.SubmittedAt > UploadAdviceDelay
+            ? " If the upload was interrupted, submit the job again."
+            : "";
         Wait($"Its files are on their way to {string.Join(", ", receivingHospitals)}.{advice}");
         return true;
     }
@@ -409,7 +411,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     {
         Wait(obstacle.Reason);
         if (Hospitals.IsExact && Now - _blockedSince > Terms.Participation.Timeout)
-            Fail(new Fault(obstacle.Number, obstacle.Reason, "job.participation.timeout", JobFailurePolicy.ResubmitAdvice));
+            Fail(new Fault(
+                obstacle.Number, obstacle.Reason, "job.participation.timeout", JobFailurePolicy.ResubmitAdvice));
     }
 
     // The log reports only the first reason. The list of jobs shows the current reason.

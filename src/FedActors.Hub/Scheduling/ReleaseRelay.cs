@@ -31,7 +31,8 @@ internal sealed class ReleaseRelay(ReactionBuilder effects)
     /// <summary>Takes a hospital's answer, or learns that it cannot be asked.</summary>
     public void Take(string job, HospitalId hospital, ImmutableArray<WrappedKey> boxes)
     {
-        foreach (var waiting in _waiting.Where(item => item.Wanted.Job == job && item.Awaited.Remove(hospital)).ToArray())
+        foreach (var waiting in _waiting.Where(item => item.Wanted.Job == job && item.Awaited.Remove(hospital))
+            .ToArray())
         {
             waiting.Boxes.AddRange(boxes.Where(wrappedKey => wrappedKey.Reader == waiting.Wanted.Reader).Take(1));
             if (waiting.Awaited.Count == 0)

@@ -165,7 +165,8 @@ internal sealed class SchedulerMachine(HubContext hub) : StateMachine
         var roster = hub.Identity.Roster.Hospitals;
         _owingLedgers.UnionWith(roster);
         foreach (var hospital in roster)
-            Effects.Tell(hospital, new WitnessProtocol.LedgersAsked(LedgerWitness.ListWatchedHospitals(hospital, roster)));
+            Effects.Tell(
+                hospital, new WitnessProtocol.LedgersAsked(LedgerWitness.ListWatchedHospitals(hospital, roster)));
     }
 
     private void OnLedgersRemembered(WitnessProtocol.LedgersRemembered answer)

@@ -134,7 +134,8 @@ internal sealed record SchedulerState
         if (!existing.Signers.IsEmpty && !existing.Signed.Outline.HasNoise
             && existing.Fault?.Number != SumFaults.EndedBySum)
             return Decision<SchedulerEvent>.Reject(
-                $"The hospitals have released a model of job '{job}'. Without noise, only a new job with start-from "
+                $"The hospitals have released a model of job '{job}'. Without differential privacy, only a new job "
+                    + "with start-from "
                 + "can go on from it.");
         // The hospitals know the job under its first author.
         return existing.Signed.Author == signed.Author
@@ -290,7 +291,8 @@ internal sealed record SchedulerState
         Jobs = [.. snapshot.Jobs],
         Proposals = [.. snapshot.Studies],
         JobIndexes = snapshot.Jobs.Index().ToImmutableDictionary(job => job.Item.Name, job => job.Index),
-        Suspended = snapshot.Suspended.ToImmutableSortedDictionary(suspended => suspended.Hospital, suspended => suspended.Reason),
+        Suspended = snapshot.Suspended.ToImmutableSortedDictionary(
+            suspended => suspended.Hospital, suspended => suspended.Reason),
         Witness = LedgerWitness.Empty.Remember(snapshot.Ledgers),
         Records = RecordWitness.Empty.Remember(snapshot.Records),
         LastEndedName = snapshot.LastEnded,

@@ -242,7 +242,8 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
 
     private void AnswerPeople()
     {
-        foreach (var person in _waiting.Where(waitingPerson => waitingPerson.Awaited.Count == 0 || waitingPerson.Until <= scheduler.Now).ToArray())
+        foreach (var person in _waiting.Where(
+            waitingPerson => waitingPerson.Awaited.Count == 0 || waitingPerson.Until <= scheduler.Now).ToArray())
         {
             _waiting.Remove(person);
             Effects.Send(person.Asker, person.WantsDatasets ? DescribeDatasets() : DescribeStudies());

@@ -69,7 +69,8 @@ internal sealed class UserQuota(SchedulerState state, string person, DateTimeOff
     private Fault? CheckFiles(IEnumerable<JobTerms> added, string? replaced)
     {
         var newest = state.Studies.Reverse().DistinctBy(study => study.Plan.Name);
-        var own = newest.Where(signedStudy => signedStudy.Author == person && signedStudy.Plan.Name != replaced && !signedStudy.Plan.HasEnded(now));
+        var own = newest.Where(signedStudy =>
+            signedStudy.Author == person && signedStudy.Plan.Name != replaced && !signedStudy.Plan.HasEnded(now));
         var unfinished = Jobs.Where(job => !job.Stage.IsOver()).Select(job => job.Signed.Job);
         var jobs = own.SelectMany(study => study.Plan.Jobs).Concat(unfinished).Select(job => job.Terms).Concat(added);
         var byStudy = jobs.GroupBy(job => job.Study);

@@ -101,7 +101,8 @@ internal sealed class WitnessRelay(SchedulerMachine scheduler)
             return;
         scheduler.Record(new SchedulerEvent.RecordsWitnessed(scheduler.Now, newHeads));
         var owners = newHeads.Select(head => head.Hospital).ToHashSet();
-        foreach (var hospital in Hospitals.Members.Where(hospital => ListRelevantHospitals(hospital).Any(owners.Contains)))
+        foreach (var hospital in Hospitals.Members.Where(
+            hospital => ListRelevantHospitals(hospital).Any(owners.Contains)))
             GetOrAddPartner(hospital).LacksNews = true;
     }
 
@@ -132,7 +133,8 @@ internal sealed class WitnessRelay(SchedulerMachine scheduler)
     {
         if (!partner.IsWaiting)
             return false;
-        var haveAllAnswered = Hospitals.Members.Where(IsAttached).All(other => GetOrAddPartner(other).ReadAt is not null);
+        var haveAllAnswered = Hospitals.Members.Where(IsAttached)
+            .All(other => GetOrAddPartner(other).ReadAt is not null);
         return haveAllAnswered || _polls - partner.StartedAt >= PollsForAnswer;
     }
 

@@ -49,7 +49,8 @@ internal static class DicomCodecs
     }
 
     /// <summary>Whether the stream is lossy 8-bit JPEG.</summary>
-    public static bool IsBaseline(ReadOnlySpan<byte> jpeg) => ReadHeaders(jpeg) is { Process: not Lossless, Bits: <= 8 };
+    public static bool IsBaseline(ReadOnlySpan<byte> jpeg) =>
+        ReadHeaders(jpeg) is { Process: not Lossless, Bits: <= 8 };
 
     /// <summary>Decodes lossy or lossless JPEG with 8 to 16 bits.</summary>
     /// <param name="isYbr">Whether the file declares YCbCr colours. They are converted to RGB only if
@@ -175,7 +176,8 @@ internal static class DicomCodecs
         var process = 0;
         var bits = 0;
         var hasRestarts = false;
-        for (var index = 2; index + 4 < jpeg.Length; index += 2 + BinaryPrimitives.ReadUInt16BigEndian(jpeg[(index + 2)..]))
+        for (var index = 2; index + 4 < jpeg.Length; index += 2
+            + BinaryPrimitives.ReadUInt16BigEndian(jpeg[(index + 2)..]))
         {
             var marker = jpeg[index + 1];
             // The start-of-frame markers SOF0 to SOF15. DHT, JPG and DAC lie in the same range.

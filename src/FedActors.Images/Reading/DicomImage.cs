@@ -56,7 +56,8 @@ internal sealed class DicomImage
     public int Frames { get; }
 
     public ImageFacts Facts =>
-        new($"{_width} x {_height} pixels", _bitsStored, Frames > 1, _file.GetString(DicomTag.BurnedInAnnotation) == "YES");
+        new($"{_width} x {_height} pixels", _bitsStored, Frames > 1,
+            _file.GetString(DicomTag.BurnedInAnnotation) == "YES");
 
     /// <param name="window">Replaces the file's own window, unless the file has plain greys of 8 bits.</param>
     public IEnumerable<Picture> Read(GreyWindow? window)
@@ -178,12 +179,15 @@ internal sealed class DicomImage
 
     private StoredFrame DecodeFrame(int frame) => _coding switch
     {
-        PixelCoding.None => new StoredFrame(_width, _height, _samplesPerPixel, Unpack(GetUncompressedFrame(frame), IsPlanar)),
+        PixelCoding.None =>
+            new StoredFrame(_width, _height, _samplesPerPixel, Unpack(GetUncompressedFrame(frame), IsPlanar)),
         PixelCoding.RunLength => new StoredFrame(_width, _height, _samplesPerPixel, Unpack(
-            DicomCodecs.DecodeRunLength(GetCompressedFrame(frame).Span, _width * _height * _samplesPerPixel * _bytesPerSample, _bytesPerSample),
+            DicomCodecs.DecodeRunLength(
+                GetCompressedFrame(frame).Span, _width * _height * _samplesPerPixel * _bytesPerSample, _bytesPerSample),
             isPlanar: true)),
         PixelCoding.Jpeg =>
-            DicomCodecs.DecodeJpeg(GetCompressedFrame(frame), _samplesPerPixel, _photometricInterpretation.StartsWith("YBR", StringComparison.Ordinal)),
+            DicomCodecs.DecodeJpeg(GetCompressedFrame(frame), _samplesPerPixel,
+                _photometricInterpretation.StartsWith("YBR", StringComparison.Ordinal)),
         PixelCoding.Jpeg2000 => DicomCodecs.DecodeJpeg2000(GetCompressedFrame(frame), isHighThroughput: false),
         PixelCoding.HighThroughput => DicomCodecs.DecodeJpeg2000(GetCompressedFrame(frame), isHighThroughput: true),
         PixelCoding.JpegLs => InstalledCodecs.DecodeJpegLs(GetCompressedFrame(frame)),
@@ -228,7 +232,8 @@ internal sealed class DicomImage
                 from = i / 6 * 4 + (i % 6) switch { 0 => 0, 3 => 1, 1 or 4 => 2, _ => 3 };
             else if (isPlanar)
                 from = i % _samplesPerPixel * plane + i / _samplesPerPixel;
-            stored[i] = (ushort)((_bytesPerSample == 1 ? bytes[from] : bytes[2 * from] | bytes[2 * from + 1] << 8) >> shift);
+            stored[i] =
+                (ushort)((_bytesPerSample == 1 ? bytes[from] : bytes[2 * from] | bytes[2 * from + 1] << 8) >> shift);
         }
         return stored;
     }

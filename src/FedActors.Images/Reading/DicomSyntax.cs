@@ -18,13 +18,16 @@ internal static partial class DicomSyntax
         ImplicitLittleEndian or ExplicitLittleEndian or EncapsulatedUncompressed or Deflated or BigEndian =>
             PixelCoding.None,
         RunLength => PixelCoding.RunLength,
-        JpegPrefix + "50" or JpegPrefix + "51" or JpegPrefix + "53" or JpegPrefix + "55" or JpegPrefix + "57" or JpegPrefix + "70" => PixelCoding.Jpeg,
+        JpegPrefix + "50" or JpegPrefix + "51" or JpegPrefix + "53" or JpegPrefix + "55" or JpegPrefix
+            + "57" or JpegPrefix + "70" => PixelCoding.Jpeg,
         JpegPrefix + "90" or JpegPrefix + "91" => PixelCoding.Jpeg2000,
         JpegPrefix + "201" or JpegPrefix + "202" or JpegPrefix + "203" => PixelCoding.HighThroughput,
         JpegPrefix + "80" or JpegPrefix + "81" => PixelCoding.JpegLs,
         JpegPrefix + "110" or JpegPrefix + "111" or JpegPrefix + "112" => PixelCoding.JpegXl,
-        JpegPrefix + "100" or JpegPrefix + "100.1" or JpegPrefix + "101" or JpegPrefix + "101.1" or JpegPrefix + "102" or JpegPrefix + "102.1"
-            or JpegPrefix + "103" or JpegPrefix + "103.1" or JpegPrefix + "104" or JpegPrefix + "104.1" or JpegPrefix + "107" or JpegPrefix + "108" =>
+        JpegPrefix + "100" or JpegPrefix + "100.1" or JpegPrefix + "101" or JpegPrefix + "101.1" or JpegPrefix
+            + "102" or JpegPrefix + "102.1"
+            or JpegPrefix + "103" or JpegPrefix + "103.1" or JpegPrefix + "104" or JpegPrefix + "104.1" or JpegPrefix
+                + "107" or JpegPrefix + "108" =>
             PixelCoding.Video,
         "" => throw new NotSupportedException("a file without a transfer syntax"),
         // In a damaged file, a value can run into the next element, which may identify the patient. So only a standard
@@ -37,10 +40,14 @@ internal static partial class DicomSyntax
     private static string DescribeUnsupported(string syntax) => syntax switch
     {
         JpegPrefix + "92" or JpegPrefix + "93" => "JPEG 2000 part 2",
-        JpegPrefix + "94" or JpegPrefix + "95" or JpegPrefix + "204" or JpegPrefix + "205" => "JPIP, pixels on a server",
-        JpegPrefix + "105" or JpegPrefix + "105.1" or JpegPrefix + "106" or JpegPrefix + "106.1" => "stereoscopic video",
-        JpegPrefix + "52" or JpegPrefix + "54" or JpegPrefix + "56" or JpegPrefix + "58" => "JPEG with arithmetic coding",
-        JpegPrefix + "59" or JpegPrefix + "60" or JpegPrefix + "61" or JpegPrefix + "62" or JpegPrefix + "63" or JpegPrefix + "64" or JpegPrefix + "65"
+        JpegPrefix + "94" or JpegPrefix + "95" or JpegPrefix + "204" or JpegPrefix + "205" =>
+            "JPIP, pixels on a server",
+        JpegPrefix + "105" or JpegPrefix + "105.1" or JpegPrefix + "106" or JpegPrefix + "106.1" =>
+            "stereoscopic video",
+        JpegPrefix + "52" or JpegPrefix + "54" or JpegPrefix + "56" or JpegPrefix + "58" =>
+            "JPEG with arithmetic coding",
+        JpegPrefix + "59" or JpegPrefix + "60" or JpegPrefix + "61" or JpegPrefix + "62" or JpegPrefix
+            + "63" or JpegPrefix + "64" or JpegPrefix + "65"
             or JpegPrefix + "66" => "hierarchical JPEG",
         _ => "an unknown transfer syntax",
     };

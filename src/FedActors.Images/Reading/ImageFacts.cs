@@ -27,8 +27,10 @@ internal sealed record ImageFacts(string Size, int Bits, bool HasFrames, bool Ha
         (string Title, Func<ImageFacts, bool> Applies)[] kinds =
         [
             ($"Images of another size than {commonSize}, which are resized too", facts => facts.Size != commonSize),
-            ($"Images of another depth than {commonBits} bits, which may need a window", facts => facts.Bits != commonBits),
-            ("Files with several frames, whose rows are named FILE#1, FILE#2 and need the join in docs/research/images.md",
+            ($"Images of another depth than {commonBits} bits, which may need a window", facts =>
+                facts.Bits != commonBits),
+            ("Files with several frames, whose rows are named FILE#1, FILE#2 and need the join in "
+                + "docs/research/images.md",
                 facts => facts.HasFrames),
             ("Files that say that text is part of their pixels", facts => facts.HasBurntInText),
         ];
@@ -40,7 +42,8 @@ internal sealed record ImageFacts(string Size, int Bits, bool HasFrames, bool Ha
         var seenHashes = new HashSet<string>();
         if (files.Where(file => file.Facts.Sha256.Length > 0 && !seenHashes.Add(file.Facts.Sha256))
             .Select(file => file.Name).ToList() is [_, ..] copies)
-            yield return $"Exact copies of another file: {FormatCountAndNames(copies)}. Remove them, or give them the same "
+            yield return $"Exact copies of another file: {FormatCountAndNames(copies)}. Remove them, or give them the "
+                + "same "
                 + "patient. Otherwise an image can both train and test.";
         yield return "Text that is burnt into an image can identify a patient. FedActors does not remove it.";
     }

@@ -61,7 +61,8 @@ internal static partial class InstalledCodecs
 
     /// <summary>Decodes JPEG 2000 with unsigned samples, including High-Throughput JPEG 2000.</summary>
     public static (StoredFrame Frame, int Bits) DecodeJpeg2000(ReadOnlyMemory<byte> stream) =>
-        RunDecoder("this kind of JPEG 2000", "libopenjp2-tools", stream, "in.j2c", "opj_decompress -i in.j2c -o out.pnm")
+        RunDecoder(
+            "this kind of JPEG 2000", "libopenjp2-tools", stream, "in.j2c", "opj_decompress -i in.j2c -o out.pnm")
             .Single();
 
     /// <summary>JPEG XL. Colours come as RGB.</summary>
@@ -90,7 +91,8 @@ internal static partial class InstalledCodecs
         try
         {
             File.WriteAllBytes(Path.Combine(folder, input), stream.Span);
-            using var program = TryStart(command.Split(' '), folder) ?? throw CreateMissingPackageError(format, package);
+            using var program = TryStart(command.Split(' '), folder)
+                ?? throw CreateMissingPackageError(format, package);
             // Discard the program's messages. They can quote comments in the stream.
             program.BeginOutputReadLine();
             program.BeginErrorReadLine();

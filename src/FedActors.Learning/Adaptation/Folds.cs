@@ -24,7 +24,8 @@ internal static class Folds
     {
         var rows = Enumerable.Range(0, patients.Length).ToArray();
         var rowsOfPatients = rows.GroupBy(row => patients[row]).ToArray();
-        var shuffled = new SplitMix64(Seed).Permutation(rowsOfPatients.Length).Select(position => rowsOfPatients[position]);
+        var shuffled = new SplitMix64(Seed).Permutation(rowsOfPatients.Length)
+            .Select(position => rowsOfPatients[position]);
 
         var foldOfRow = new int[rows.Length];
         foreach (var (index, own) in shuffled.OrderBy(ChooseStratum).Index())

@@ -20,8 +20,8 @@ namespace FedActors.Learning.Adaptation;
 
 /// <summary>A head that was fitted to a hospital's patients.</summary>
 /// <param name="Weights">In the layout of a built-in regression.</param>
-/// <param name="CorrectionWeight">0 to 1: the weight of the candidates that learn from the features themselves. The others
-/// only recalibrate.</param>
+/// <param name="CorrectionWeight">0 to 1: the weight of the candidates that learn from the features themselves. The
+/// others only recalibrate.</param>
 internal sealed record FittedHead(double[] Weights, double CorrectionWeight);
 
 /// <summary>Fits heads to some rows. A point holds the parameters of a fit: block after block, each with its
@@ -97,7 +97,8 @@ internal sealed class HeadFit(ModelPlan head)
         }
 
         // A patient far from all others can make a loss overflow.
-        var nats = Array.ConvertAll(losses, loss => double.MinNumber(ToNegativeLogLikelihood(loss, patients), double.MaxValue));
+        var nats = Array.ConvertAll(
+            losses, loss => double.MinNumber(ToNegativeLogLikelihood(loss, patients), double.MaxValue));
         var candidateWeights = Array.ConvertAll(nats, loss => Math.Exp((nats.Min() - loss) / Temperature));
         var recalibrations = candidateWeights.AsSpan(..^HeadPenalties.Length);
         TensorPrimitives.Multiply(recalibrations, RecalibrationPrior, recalibrations);

@@ -89,7 +89,8 @@ public sealed class ModelAdapter
             Evaluate(federated, _model.Threshold ?? ChooseThreshold()),
             Evaluate(local, ChooseThreshold()),
             Evaluate(adapted, ChooseThreshold()),
-            Recommend(federated.NegativeLogLikelihood, adapted.NegativeLogLikelihood, local.NegativeLogLikelihood), head.CorrectionWeight, [.. ListNotes()]);
+            Recommend(federated.NegativeLogLikelihood, adapted.NegativeLogLikelihood, local.NegativeLogLikelihood),
+            head.CorrectionWeight, [.. ListNotes()]);
         var warning = $"{AdaptationSummary.HoldsPatients} {_model.Warning}".TrimEnd();
         return new AdaptedModel(adaptedModel with { Warning = warning }, localModel, summary);
     }
@@ -177,7 +178,8 @@ public sealed class ModelAdapter
         if (_model.Baseline is not { Times: var times })
             return null;
         var rows = _patients.Tabulate(plan.Design);
-        double[] linearPredictors = [.. Enumerable.Range(0, rows.Rows).Select(row => rows.ComputeLinearPredictor(row, weights))];
+        double[] linearPredictors =
+            [.. Enumerable.Range(0, rows.Rows).Select(row => rows.ComputeLinearPredictor(row, weights))];
         var centre = linearPredictors.Average();
         return BaselineSums.Compute(rows,
             Array.ConvertAll(linearPredictors, linearPredictor => linearPredictor - centre), times, isBreslow: false)

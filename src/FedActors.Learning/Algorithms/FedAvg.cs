@@ -10,7 +10,7 @@ internal enum Optimizer { Adam = 1, Sgd = 2 }
 internal enum RateSchedule { Cosine = 1, Constant = 2 }
 
 /// <summary>Federated averaging: McMahan et al., AISTATS 2017, algorithm 1.</summary>
-[Setting("Local gradient steps, averaged by patients. With noise for patients, each step is one of DP-SGD.")]
+[Setting("Local gradient steps, averaged by patients. With differential privacy, each step is one of DP-SGD.")]
 [Caption("federated averaging")]
 internal record FedAvg : LocalSgd
 {

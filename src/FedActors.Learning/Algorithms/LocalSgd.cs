@@ -17,7 +17,8 @@ public abstract record LocalSgd() : TrainingAlgorithm(Rounds: 60)
 
     [Setting("Length of a gradient step, above 0. auto: 0.5, or less with many inputs, because inputs that repeat "
         + "each other need short steps: 16 divided by the number of inputs. If the target is a number: 2 divided "
-        + "by the number of inputs. For torch, see docs/research/pytorch.md.", Minimum = 1e-12, Maximum = 1e6, Word = "auto")]
+        + "by the number of inputs. For torch, see docs/research/pytorch.md.", Minimum = 1e-12, Maximum = 1e6,
+        Word = "auto")]
     [Caption("Learning rate")]
     public double LearningRate { get; init; }
 

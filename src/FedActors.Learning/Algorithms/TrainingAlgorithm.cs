@@ -8,8 +8,10 @@ namespace FedActors.Learning.Algorithms;
 /// <summary>How a model is trained: <c>job.training</c>. Each algorithm is a record with its own keys and defaults.
 /// </summary>
 /// <param name="Rounds">The most rounds that improve the model.</param>
-[Setting("How the model is trained. Each algorithm has its own keys. Left out: newton for a regression without noise. "
-    + "With noise for patients: dp-auto. Else fedavg. See docs/research/training.md.")]
+[Setting(
+    "How the model is trained. Each algorithm has its own keys. Left out: newton for a regression without differential "
+        + "privacy. "
+    + "With differential privacy: dp-auto. Else fedavg. See docs/research/training.md.")]
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "algorithm")]
 [JsonDerivedType(typeof(Newton), "newton")]
 [JsonDerivedType(typeof(DpAuto), "dp-auto")]
@@ -22,7 +24,8 @@ namespace FedActors.Learning.Algorithms;
 [JsonDerivedType(typeof(FedAdagrad), "fedadagrad")]
 public abstract record TrainingAlgorithm(
     [property: Setting("Rounds of training. auto: 500 for newton, which stops when it has converged; 100 for dp-auto, "
-        + "which takes fewer if the noise is large; 20 for torch without noise. Else 60, and 300 in mode "
+        + "which takes fewer if the noise is large; 20 for torch without differential privacy. Else 60, and 300 in "
+        + "mode "
         + "patient-distributed.", IsAutomatic = true, Minimum = 1, Maximum = 1_000_000)]
     [property: Caption("Most rounds of training")]
     int Rounds)

@@ -107,7 +107,8 @@ internal abstract class GradientDescent(TrainingJob job) : IAnalysis
 
     private IEnumerable<string> ListSums()
     {
-        yield return FormattableString.Invariant($"gradients of the model's {Weights:#,0} weights, with noise");
+        yield return FormattableString.Invariant(
+            $"gradients of the model's {Weights:#,0} weights, with differential privacy");
         if (Job.Model.IsNetwork)
             yield return GradientAndLoss.Sum;
     }

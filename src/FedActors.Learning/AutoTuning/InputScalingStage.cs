@@ -24,7 +24,7 @@ internal sealed class InputScalingStage(TrainingJob job) : IAnalysis
 
     public AnalysisLimits Limits => field ??= new((HasNumericTarget ? 2 : 1) * LocationScale.MaxSums)
     {
-        Sums = ["means and spreads of the columns, with noise"],
+        Sums = ["means and spreads of the columns, with differential privacy"],
         Noise = [job.Budget!.PlanNoise(job.Budget.ToParts(Mean.LargestShare))],
     };
 

@@ -22,20 +22,22 @@ internal sealed class MissingValueCountStage(TrainingJob job) : IAnalysis
 
     public AnalysisLimits Limits => field ??= new(MaxRounds: 1)
     {
-        Sums = ["counts of missing values, with noise"],
+        Sums = ["counts of missing values, with differential privacy"],
         Noise = [job.Budget!.PlanNoise(job.Budget.ToParts(Allocation.LargestShare))],
     };
 
     public MaxVectorLengths MaxVectorLengths => new(Inputs.Length);
 
-    private Variable[] Inputs => field ??= job.Model.Design.Columns.IsEmpty ? [] : [.. job.Model.Design.Matrix.ImputedVariables];
+    private Variable[] Inputs =>
+        field ??= job.Model.Design.Columns.IsEmpty ? [] : [.. job.Model.Design.Matrix.ImputedVariables];
 
     private double Weight => 1 / Math.Sqrt(Inputs.Length);
 
     /// <summary>The share of the patients with a value in this column.</summary>
     public static double ReadKnown(AnalysisState state, Variable input)
     {
-        var column = state.Find<MissingShares>()?.Columns.FirstOrDefault(share => share.Column == input.Value.Column?.Name);
+        var column =
+            state.Find<MissingShares>()?.Columns.FirstOrDefault(share => share.Column == input.Value.Column?.Name);
         return Math.Max(MinKnown, 1 - (column?.Share ?? 0));
     }
 

@@ -29,7 +29,7 @@ internal sealed class RecalibrationStage(TrainingJob job) : IAnalysis
 
     public AnalysisLimits Limits { get; } = new(MaxRounds: 1)
     {
-        Sums = ["counts of training patients by outcome and by range of prediction, with noise"],
+        Sums = ["counts of training patients by outcome and by range of prediction, with differential privacy"],
     };
 
     public MaxVectorLengths MaxVectorLengths => new(Cells);

@@ -18,7 +18,9 @@ internal sealed class FilledValueCounts(ModelPlan model)
 
     // A script prepares its columns itself.
     private readonly List<Variable> _inputs =
-        model is { IsScript: false, Design.FillsMissing: true } ? [.. model.Design.Matrix.RequestedFormula.Variables] : [];
+        model is { IsScript: false, Design.FillsMissing: true }
+            ? [.. model.Design.Matrix.RequestedFormula.Variables]
+            : [];
 
     public int Length => _inputs.Count;
 

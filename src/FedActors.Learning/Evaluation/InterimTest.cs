@@ -70,6 +70,7 @@ internal sealed class InterimTest(TrainingJob job, GlobalModel weights) : ITable
         Metrics? metrics = null;
         if (_evaluator is not null && totals[PatientsAt] >= job.Evaluation.MinimumPatients)
             metrics = _evaluator.ReadInterim(totals[TallyAt..]) with { Hospitals = hospitals };
-        return Metrics.WithCustomMetrics(metrics, MetricSums.Read(job.Evaluation.Metrics, totals[OwnAt..]), job.MinEvaluatedPatients);
+        return Metrics.WithCustomMetrics(
+            metrics, MetricSums.Read(job.Evaluation.Metrics, totals[OwnAt..]), job.MinEvaluatedPatients);
     }
 }

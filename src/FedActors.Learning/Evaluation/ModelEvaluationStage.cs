@@ -25,7 +25,9 @@ internal sealed class ModelEvaluationStage(TrainingJob asSigned, Func<AnalysisSt
         var evaluation = new PredictionEvaluationStage(asSigned.Job, CreateModel, FindObstacleToPredictions)
         {
             MaxVectorLengths =
-                asSigned.Evaluation.ByHospitals ? EvaluationQuestion.GetMaxVectorLengths(asSigned.Goal.Target) : default,
+                asSigned.Evaluation.ByHospitals
+                    ? EvaluationQuestion.GetMaxVectorLengths(asSigned.Goal.Target)
+                    : default,
             Refusal = $"The hospitals did not test the final model{against}.",
             MorePatients = "Hold out more patients, or none.",
             CountPatients = state => jobIn(state).PersonCount,

@@ -15,7 +15,7 @@ namespace FedActors.Learning.Evaluation;
 /// <see cref="HeldOutCountStage"/> must run first.</summary>
 internal sealed class NoisyCountStage(TrainingJob job) : IAnalysis
 {
-    internal const string Sum = "counts of patients, with noise";
+    internal const string Sum = "counts of patients, with differential privacy";
 
     // A count is used only if it exceeds this many standard deviations of its noise.
     private const double MinSignalToNoise = 4;

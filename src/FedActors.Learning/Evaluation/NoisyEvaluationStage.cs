@@ -56,7 +56,8 @@ internal sealed class NoisyEvaluationStage(TrainingJob job)
         Math.Max(test.Needed, job.Evaluation.MinimumPatients);
 
     private AnalysisLimits DescribeLimits() => Budget.Disclose(
-        "counts and errors of the test patients, with noise", Budget.EvaluationSums, Budget.PartsPerEvaluation);
+        "counts and errors of the test patients, with differential privacy", Budget.EvaluationSums,
+        Budget.PartsPerEvaluation);
 
     private SumStep? Ask(AnalysisState state)
     {

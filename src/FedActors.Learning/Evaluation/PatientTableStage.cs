@@ -24,7 +24,8 @@ internal sealed class PatientTableStage(TrainingJob job, Func<AnalysisState, Tra
 
     public MaxVectorLengths MaxVectorLengths => new(PatientTableQuestion.MeasureMaxLengths(job));
 
-    public Step? NextStep(AnalysisState state) => state.Sums > 0 ? null : jobIn(state).CreateSumStep("patients", Ask(state));
+    public Step? NextStep(AnalysisState state) =>
+        state.Sums > 0 ? null : jobIn(state).CreateSumStep("patients", Ask(state));
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {

@@ -61,7 +61,8 @@ internal sealed class OnnxDesign(OnnxGraph graph, ModelDesign design)
     // 1 where the indicator's input is missing or has an unknown level, else 0.
     private string AddMissingIndicator(Variable indicator)
     {
-        var input = _matrix.RequestedFormula.Variables.First(variable => DesignMatrix.GetMissingIndicatorName(variable) == indicator.Name);
+        var input = _matrix.RequestedFormula.Variables.First(
+            variable => DesignMatrix.GetMissingIndicatorName(variable) == indicator.Name);
         var value = input.HasLevels ? AddLevelIndex(input) : AddValue(input);
         return graph.ToDouble(graph.Add("IsNaN", value));
     }

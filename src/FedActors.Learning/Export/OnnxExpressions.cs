@@ -59,7 +59,8 @@ internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableA
     }
 
     /// <summary>Returns the result, or NaN wherever the value is not finite: it adds value - value.</summary>
-    public string PropagateMissing(string result, string value) => graph.Add("Add", result, graph.Add("Sub", value, value));
+    public string PropagateMissing(string result, string value) =>
+        graph.Add("Add", result, graph.Add("Sub", value, value));
 
     /// <summary>One column of a spline: a cubic between two knots, and a straight line beyond the ends.</summary>
     public string AddSpline(string value, NaturalSpline spline, int column)

@@ -234,7 +234,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     /// <param name="network">Computes the predictions of a network for some records; null for any other model.</param>
     public double[] Predict(Table table, Func<PatientRecords, double[]>? network = null)
     {
-        var predictions = PredictCompleteRows(table, network ?? (records => ComputePredictions(ModelCatalog.Create(Model), records)));
+        var predictions =
+            PredictCompleteRows(table, network ?? (records => ComputePredictions(ModelCatalog.Create(Model), records)));
         return Model.Outcome switch
         {
             OutcomeKind.Survival when Baseline is { } baseline => [.. predictions.SelectMany(baseline.PredictRisks)],
@@ -251,7 +252,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     {
         var withoutLink = Model.Outcome == OutcomeKind.Binary ? OutcomeKind.Real : Model.Outcome;
         var linearPredictors =
-            PredictCompleteRows(table, records => ComputePredictions(new LinearModel(withoutLink, Model.Features.Length), records));
+            PredictCompleteRows(
+                table, records => ComputePredictions(new LinearModel(withoutLink, Model.Features.Length), records));
         var centre = Model.Outcome == OutcomeKind.Survival ? Design.PredictAtCentres(Parameters) : 0;
         return Array.ConvertAll(linearPredictors, linearPredictor => centre + linearPredictor);
     }

@@ -183,7 +183,8 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
         (Kind, Outcome, Activation) == (other.Kind, other.Outcome, other.Activation)
         && Features.SequenceEqual(other.Features) && Classes.SequenceEqual(other.Classes)
         && Hidden.SequenceEqual(other.Hidden) && Design.IsSameAs(other.Design)
-        && Tensors.SequenceEqual(other.Tensors) && HasCompatibleEncoders(other) && Network?.Sha256 == other.Network?.Sha256;
+        && Tensors.SequenceEqual(other.Tensors) && HasCompatibleEncoders(other)
+        && Network?.Sha256 == other.Network?.Sha256;
 
     /// <summary>Whether each encoded column of this model has the same encoder in the other, if that reads it.
     /// </summary>

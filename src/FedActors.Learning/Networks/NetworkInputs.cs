@@ -23,7 +23,8 @@ public static class NetworkInputs
     internal static ModelDesign Declare(ModelDesign design, DataDictionary dictionary)
     {
         var listed = new ListedColumns(design.Inputs, design.Target);
-        var files = listed.DeclareNamed(dictionary).Where(declaredColumn => declaredColumn.Type == ColumnType.File).Select(declaredColumn => declaredColumn.Name);
+        var files = listed.DeclareNamed(dictionary).Where(declaredColumn => declaredColumn.Type == ColumnType.File)
+            .Select(declaredColumn => declaredColumn.Name);
         var others = design.Inputs.Except(files, StringComparer.OrdinalIgnoreCase).ToList();
         var inputs = others.Count == 0 ? [] : (listed with { Inputs = [.. others] }).Declare(dictionary);
         design = design with { Inputs = [.. inputs.Select(column => column.Name)], Files = [.. files] };

@@ -14,7 +14,7 @@ namespace FedActors.Learning.Networks;
 internal sealed record GradientAndLoss(double Clip, double Unit, double MaxLoss) : IPatientQuery
 {
     /// <summary>The loss among the sums that the data officer reads of.</summary>
-    public const string Sum = "the model's mean error on the training patients, with noise";
+    public const string Sum = "the model's mean error on the training patients, with differential privacy";
 
     // Their squares add up to less than 1.
     private const double GradientShare = 0.953;

@@ -34,7 +34,7 @@ public sealed record EvaluationPlan
     [Setting("Hospitals also evaluate the model on their own patients, in secure sums. A hospital uses its "
         + "test patients. If it has none, it uses its training patients. They evaluate the models of rounds "
         + "every, 2 every, ... in a step of its own. With keep = best or patience, the validation patients evaluate "
-        + "those. With noise or participation.fraction, they test only the final model. "
+        + "those. With differential privacy or participation.fraction, they test only the final model. "
         + "off: they evaluate no model.")]
     [Caption("The hospitals test the model")]
     public bool ByHospitals { get; init; } = true;
@@ -55,7 +55,7 @@ public sealed record EvaluationPlan
     public int Patience { get; init; }
 
     [Setting("Probability from which a case counts as positive. auto: the share of positive training patients. A "
-        + "simulation uses it for all models that it compares, and model.json contains it. With noise, "
+        + "simulation uses it for all models that it compares, and model.json contains it. With differential privacy, "
         + "model.json has no automatic threshold. "
         + "The evaluation during the training always uses one half.",
         Maximum = 1, Word = "auto")]
@@ -71,7 +71,9 @@ public sealed record EvaluationPlan
     [Caption("Share of the patients who are held out")]
     public double HeldOut { get; init; } = KeyedHoldout.DefaultShare;
 
-    [Setting("With noise: the held-out patients never train. off: they train too, if no test with noise can follow.")]
+    [Setting(
+        "With differential privacy: the held-out patients never train. off: they train too, if no test with "
+            + "differential privacy can follow.")]
     [Caption("Held-out patients never train")]
     public bool AlwaysHoldOut { get; init; }
 

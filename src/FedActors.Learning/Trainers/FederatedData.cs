@@ -43,17 +43,21 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
     public static FederatedData Of(Cohort cohort, ModelDesign design, string where)
     {
         var leftOut = cohort.Hospitals.Where(hospitalRecords => hospitalRecords.Excluded > 0)
-            .Select(hospitalRecords => new PatientsLeftOut($"{hospitalRecords.Hospital}", hospitalRecords.Excluded, "where")).ToList();
+            .Select(hospitalRecords =>
+                new PatientsLeftOut($"{hospitalRecords.Hospital}", hospitalRecords.Excluded, "where")).ToList();
         // Hospitals that train come first, so that their test rows are easy to find.
         var hospitals = cohort.Hospitals.Select(hospitalRecords => new HospitalRecords(
-                hospitalRecords.Hospital, Usable(hospitalRecords.Train, $"{hospitalRecords.Hospital}"), Usable(hospitalRecords.Test, $"{hospitalRecords.Hospital}"))
+                hospitalRecords.Hospital, Usable(hospitalRecords.Train, $"{hospitalRecords.Hospital}"),
+                Usable(hospitalRecords.Test, $"{hospitalRecords.Hospital}"))
         {
             Validation = Usable(hospitalRecords.Validation, $"{hospitalRecords.Hospital}"),
         }).OrderBy(hospitalRecords => hospitalRecords.Train.Rows.Length == 0).ToList();
-        ImmutableArray<PatientRecords> tested = [.. hospitals.Select(hospitalRecords => hospitalRecords.Test), Usable(cohort.OfNoHospital, "")];
+        ImmutableArray<PatientRecords> tested =
+            [.. hospitals.Select(hospitalRecords => hospitalRecords.Test), Usable(cohort.OfNoHospital, "")];
         var trains = design.Tabulate(hospitals.ConvertAll(hospitalRecords => hospitalRecords.Train), where);
         var tests = design.Tabulate(tested, where);
-        var training = hospitals.Select((hospitalRecords, h) => new HospitalData(hospitalRecords.Hospital, trains[h], tests[h])
+        var training =
+            hospitals.Select((hospitalRecords, h) => new HospitalData(hospitalRecords.Hospital, trains[h], tests[h])
         {
             TrainRecords = hospitalRecords.Train,
             TestRecords = hospitalRecords.Test,

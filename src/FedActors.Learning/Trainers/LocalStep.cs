@@ -28,7 +28,8 @@ internal static class LocalStep
     /// <param name="start">The parameters at the start of the round. Only FedProx reads them.</param>
     /// <param name="parameters">Changed in place.</param>
     /// <param name="gradient">As long as the parameters; overwritten.</param>
-    /// <param name="shares">For logistic regression: <see cref="PatientTable.BinaryFeatureProportions"/>. Else empty.</param>
+    /// <param name="shares">For logistic regression: <see cref="PatientTable.BinaryFeatureProportions"/>. Else
+    /// empty.</param>
     /// <param name="speedUp">From <see cref="SpeedUp"/>, or 1.</param>
     public static void Take(
         LocalSgd plan, long totalPatients, ModelLayout layout, ReadOnlySpan<double> start,

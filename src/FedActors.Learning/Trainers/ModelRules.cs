@@ -135,7 +135,8 @@ internal static class ModelRules
                 "Write a name of the hospitals' node.hospital.environments.");
         if (!ScriptSetting.AreValid(model.Settings))
             yield return SettingFault.Describe(InputFaults.WrongType, "model.settings",
-                "The script's settings are not a few numbers, booleans and short names.", "See docs/research/scripts.md.");
+                "The script's settings are not a few numbers, booleans and short names.",
+                "See docs/research/scripts.md.");
 
         // The usual patterns need not match, because many networks have no running statistics.
         foreach (var text in model.Statistics.Except(ModelPlan.DefaultStatistics))

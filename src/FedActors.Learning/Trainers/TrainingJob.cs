@@ -233,16 +233,20 @@ public sealed record TrainingJob(
 
     /// <summary>A copy of the weights of a state. Before the training, these are the job's first weights.</summary>
     public double[] ReadWeights(GlobalModel stored) =>
-        stored.IsEmpty ? [.. Model.Layout.CreateInitialParameters(Job.Terms.Seed)] : [.. stored.As(Model.Layout).Parameters];
+        stored.IsEmpty
+            ? [.. Model.Layout.CreateInitialParameters(Job.Terms.Seed)]
+            : [.. stored.As(Model.Layout).Parameters];
 
     /// <summary>Explains why the final model cannot be evaluated with differential privacy; null if it can.</summary>
     public string? FindObstacleToNoisyEvaluation()
     {
         if (Privacy.Epsilon is null)
-            return "A test with noise needs epsilon instead of noise-multiplier.";
+            return "A test with differential privacy needs epsilon instead of noise-multiplier.";
         if (!Evaluation.ByHospitals || Evaluation.HeldOut == 0)
             return "The job has evaluation.by-hospitals = off, or holds no patient out.";
-        return Model.Outcome == OutcomeKind.Survival ? "A test with noise needs one column as the target." : null;
+        return Model.Outcome == OutcomeKind.Survival
+            ? "A test with differential privacy needs one column as the target."
+            : null;
     }
 
     /// <summary>The declared range of a numeric target, in the units of the model; null if it has none.</summary>
@@ -267,7 +271,8 @@ public sealed record TrainingJob(
     }
 
     /// <summary>A step in which the hospitals answer a question about this model.</summary>
-    public SumStep CreateSumStep(string name, IQuestion question) => new(name, Job, question) { Patients = PersonCount };
+    public SumStep CreateSumStep(string name, IQuestion question) =>
+        new(name, Job, question) { Patients = PersonCount };
 
     /// <summary>What officers must know of the model and its training.</summary>
     public AnalysisLimits Disclose(int maxRounds) => new(maxRounds)
@@ -315,7 +320,8 @@ public sealed record TrainingJob(
             return false;
         if (!IsDecided)
             return earlier.IsCompletionOf(Model.Design);
-        return earlier.IsCompletionOf(Model.Design.WithoutEstimatedValues()) && Model.With(earlier).Features.SequenceEqual(Model.Features);
+        return earlier.IsCompletionOf(Model.Design.WithoutEstimatedValues())
+            && Model.With(earlier).Features.SequenceEqual(Model.Features);
     }
 
     // Does not print all properties, because the layout of an untrusted job can be too large.

@@ -41,6 +41,7 @@ internal sealed record WarmStartMetadata(string Model, SelectedPatients? Patient
         return JsonSerializer.Serialize(new WarmStartMetadata(model, patients));
     }
 
-    internal static FaultException CreateFault(string what) => SettingFault.Refuse(JobFaults.OfferNotSigned, "start-from",
+    internal static FaultException CreateFault(string what) =>
+        SettingFault.Refuse(JobFaults.OfferNotSigned, "start-from",
         what, "Use the same version of FedActors everywhere. If the error stays, tell the federation's office.");
 }

@@ -32,7 +32,9 @@ internal sealed class DpAutoTraining(TrainingJob job, GradientDescent descent) :
 
     public JobResult Finish(AnalysisState state, JobResult result)
     {
-        var preparation = InputScalingStage.AppliesTo(job) ? "Noisy sums found the centres and scales of the inputs. " : "";
+        var preparation = InputScalingStage.AppliesTo(job)
+            ? "Noisy sums found the centres and scales of the inputs. "
+            : "";
         var steps =
             $"{preparation}It took {descent.CountSteps(state)} steps on the noisy mean of all patients' clipped "
             + "gradients. Their number and length follow from the budget. The model is the mean of the last ones.";

@@ -22,7 +22,8 @@ internal sealed class InputPreparationStage(TrainingJob job)
 
     /// <summary>Returns the job with its completed design. The result is cached for each set of prepared
     /// inputs.</summary>
-    public TrainingJob GetCompletedJob(AnalysisState state) => _completed.GetValue(state.Find<PreparedInputs>()!, Complete);
+    public TrainingJob GetCompletedJob(AnalysisState state) =>
+        _completed.GetValue(state.Find<PreparedInputs>()!, Complete);
 
     /// <param name="checksData">Whether the hospitals also compare their data.</param>
     public IAnalysis CreateAnalysis(bool checksData = true) => new SmallGroupReplanning(changes =>
@@ -31,7 +32,9 @@ internal sealed class InputPreparationStage(TrainingJob job)
         var cohort = new CohortCountStage(job.Job, SelectRows(formula), ListCheckedColumns(), job.IsExactFit)
         {
             ImputesValues = RequestedDesign.FillsMissing,
-            AdditionalColumns = job.Model.IsScript ? RequestedDesign.Target.Columns : [.. RequestedDesign.ListColumns()],
+            AdditionalColumns = job.Model.IsScript
+                ? RequestedDesign.Target.Columns
+                : [.. RequestedDesign.ListColumns()],
         };
         var scaling = new FeatureScalingStage(job, cohort, formula);
         return new CountedJob(cohort, checksData ? [new DataCheckStage(job.Job, cohort), scaling] : [scaling]);

@@ -33,7 +33,8 @@ internal sealed class MeanRiskCorrectionStage(TrainingJob job) : IAnalysis
     private const double MaxShift = 0.75;
 
     public AnalysisLimits Limits => field ??= job.Budget!.Disclose(
-        "the differences of observed and predicted risks, with noise", Parts.Length, Parts.DefaultIfEmpty().Max());
+        "the differences of observed and predicted risks, with differential privacy", Parts.Length,
+        Parts.DefaultIfEmpty().Max());
 
     public MaxVectorLengths MaxVectorLengths => new(Parts.Length == 0 ? 0 : Length);
 

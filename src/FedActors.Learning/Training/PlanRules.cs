@@ -47,7 +47,8 @@ internal static class PlanRules
             yield return Conflict(Key, "fedprox changes the steps of the training. A script takes its steps itself.",
                 "Use fedavg, fedavgm, fedadam, fedyogi or fedadagrad. Or pull the weights back in the script.");
         if (job.Training is DpAuto or DpSgd && !job.HasNoise)
-            yield return Conflict(Key, $"{job.Training.Name} adds noise for patients, which this job does not ask for.",
+            yield return Conflict(
+                Key, $"{job.Training.Name} adds differential privacy, which this job does not ask for.",
                 "Set privacy.mode = patient-distributed with an epsilon, or remove training.algorithm.");
     }
 

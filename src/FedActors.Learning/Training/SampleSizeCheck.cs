@@ -1,7 +1,7 @@
 //  Whether the patients suffice for a training with differential privacy
 //      If the whole budget paid for one mean gradient, its noise would have the length sqrt(weights) * noise /
 //      patients. A patient's own gradient has a length of at most 1, and the useful part of the mean is far shorter.
-//  Limits:   from the tables in docs/research/accuracy.md. They are a rule of thumb. A rare outcome needs more patients.
+//  Limits: from the tables in docs/research/accuracy.md. They are a rule of thumb. A rare outcome needs more patients.
 
 using FedActors.Learning.Trainers;
 
@@ -49,7 +49,7 @@ public sealed record SampleSizeCheck(long Patients, int Weights, double NoiseLen
     {
         var model = FormattableString.Invariant($"{Weights:#,0} weights with this noise");
         var need = FormattableString.Invariant(
-            $"As a rule of thumb, a model near one without noise needs about {Enough:#,0} patients.");
+            $"As a rule of thumb, a model near one without differential privacy needs about {Enough:#,0} patients.");
         return Verdict switch
         {
             SampleSizeVerdict.Enough => $"The patients suffice: they can train {model}. A rare outcome needs more.",

@@ -39,7 +39,8 @@ internal static class TrainDefaults
 
     private static IEnumerable<UnusedSetting> ListForPrivacy(JobContext job) => job.HasNoise
         ? []
-        : UnusedSetting.List("without noise, a test always follows", "set privacy.mode", "evaluation.always-hold-out");
+        : UnusedSetting.List(
+            "without differential privacy, a test always follows", "set privacy.mode", "evaluation.always-hold-out");
 
     private static IEnumerable<UnusedSetting> ListForAlgorithm(TrainingAlgorithm algorithm)
     {
@@ -88,7 +89,8 @@ internal static class TrainDefaults
     {
         const string Key = "evaluation.validation";
         if (privacy.HasNoise)
-            yield return new(Key, "a job with noise for patients has no validation patients", "set privacy.mode = off");
+            yield return new(
+                Key, "a job with differential privacy has no validation patients", "set privacy.mode = off");
         else if (settings.Model.Kind != ModelKind.Script && !settings.Evaluation.Selects)
             yield return new(Key, "nothing in this job uses validation patients", "set evaluation.keep = best");
     }

@@ -92,7 +92,8 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
         var tests = ListExactEvaluations(job, inputs.GetCompletedJob);
         if (ModelTraits.Of(job.Model.Kind).HasHessian)
         {
-            var regression = new TrainedRegression(job, inputs.GetCompletedJob, job.IsExactFit ? patientsPerCoefficient : null);
+            var regression =
+                new TrainedRegression(job, inputs.GetCompletedJob, job.IsExactFit ? patientsPerCoefficient : null);
             yield return regression;
             if (job.IsExactFit)
                 tests = new AnalysisSequence(regression.ListChecks().Concat(tests)).Parts

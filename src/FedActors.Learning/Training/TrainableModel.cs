@@ -101,7 +101,8 @@ public sealed class TrainableModel(TrainingJob plan)
             return network.Terms.IsEmpty ? null : new TrainableModel(plan.With(estimatedDesign));
         var rows = Enumerable.Range(0, table.Rows);
         var imputesAny =
-            estimatedDesign.Matrix.ImputedVariables.Any(input => rows.Select(input.Value.Bind(table)).Any(double.IsNaN));
+            estimatedDesign.Matrix.ImputedVariables.Any(
+                input => rows.Select(input.Value.Bind(table)).Any(double.IsNaN));
         return imputesAny ? new TrainableModel(plan.With(estimatedDesign)) : null;
     }
 
@@ -114,7 +115,9 @@ public sealed class TrainableModel(TrainingJob plan)
             return DefaultThreshold;
 
         // A job with differential privacy may not reveal the prevalence among its training patients.
-        List<PatientTable> tables = plan.HasNoise ? [data.Test] : [.. data.Hospitals.Select(hospital => hospital.Train)];
+        List<PatientTable> tables = plan.HasNoise
+            ? [data.Test]
+            : [.. data.Hospitals.Select(hospital => hospital.Train)];
         var prevalence = tables.Sum(table => (double)table.Positives) / tables.Sum(table => (double)table.Rows);
         return Metric.ChooseThreshold(prevalence);
     }

@@ -30,7 +30,8 @@ internal static class TrainingBinder
             NetworkInputs.RequireFit(job.Model, dictionary);
         SettingFault.ThrowIfAny(ModelRules.FindFaults(job.WithWidestDesign()));
         if (!job.Times.IsEmpty)
-            BaselineHazard.CheckTimes(job.Times, Expression.FromColumn(dictionary.Find(declared.Target.Time)!), dictionary);
+            BaselineHazard.CheckTimes(
+                job.Times, Expression.FromColumn(dictionary.Find(declared.Target.Time)!), dictionary);
         job = job with { Model = job.Model with { Encoders = ListEncoders(job) } };
 
         if (job.HasNoise && !job.Model.IsScript)
@@ -156,7 +157,8 @@ internal static class TrainingBinder
         // dp-auto estimates the imputation values again, starting from the centres. Only a network keeps the earlier
         // ones.
         if (job.IsDpAuto && !job.Model.IsNetwork)
-            earlier = earlier with { Features = [.. earlier.Features.Select(feature => feature with { Fill = feature.Centre })] };
+            earlier = earlier
+                with { Features = [.. earlier.Features.Select(feature => feature with { Fill = feature.Centre })] };
         return job with { Model = job.Model.With(earlier) };
     }
 

@@ -51,7 +51,8 @@ internal static class TrainingDiagnostics
         if (counted.Iteration > 0 || names.SetEquals(trainers))
             return result;
         var sentence = "The numbers of patients are not those of the training. They were counted at "
-            + $"{TruncatedList.Of(names.Order(StringComparer.Ordinal))}, but {TruncatedList.Of(trainers)} trained the model.";
+            + $"{TruncatedList.Of(names.Order(StringComparer.Ordinal))}, but {TruncatedList.Of(trainers)} trained the "
+            + "model.";
         return result.Explain(sentence).Warn(JobFaults.HospitalsAbsent, sentence);
     }
 

@@ -7,7 +7,7 @@ public static class TrainingFaults
 {
     /// <summary>The job finished, but its training loss rose or training diverged at a hospital. The model is probably
     /// not useful. The console, the report, <c>job show</c> and <c>rounds explain</c> show this warning. In jobs with
-    /// noise, hospitals do not report their loss, so this warning does not appear. For a script, the
+    /// differential privacy, hospitals do not report their loss, so this warning does not appear. For a script, the
     /// warning only says that the script's own loss rose. Then check the script.</summary>
     /// <remedy>Check that all inputs are scaled. In a federation, ask each hospital to look for "should check its data"
     /// in its log: a unit may differ. Then look for placeholder values such as 999999. Lower the learning rate only if
@@ -17,7 +17,7 @@ public static class TrainingFaults
 
     /// <summary>In more than half of the rounds, a hospital's update was longer than
     /// <c>job.secure-aggregation.range</c>, and the hospital shortened it. The training loss did not rise. For a
-    /// script, one such round is enough. The warning names the tensors. In a job with noise, only the
+    /// script, one such round is enough. The warning names the tensors. In a job with differential privacy, only the
     /// hospital's own log has it.</summary>
     /// <remedy>First check the inputs, placeholder values and learning rate as for FA-4030. Raise
     /// <c>job.secure-aggregation.range</c> only if all three are correct. If a script measures the tensor instead of

@@ -103,7 +103,7 @@ public sealed record TrainingLimits(
     {
         var cap = job.SecureAggregation.WeightCap;
         return Judge("minimum-weight-cap", job.HasNoise || cap >= MinimumWeightCap,
-            $"weight-cap {cap}", $"at least {MinimumWeightCap} in secure sums without noise");
+            $"weight-cap {cap}", $"at least {MinimumWeightCap} in secure sums without differential privacy");
     }
 
     private IEnumerable<RuleVerdict> CheckSteps(TrainingJob job)

@@ -47,7 +47,8 @@ public sealed class TrainingRequest(JobContext job)
                 "Encode the images as its model.json says under encoders, and declare that encoder.");
         if (!model.IsScript && !bound.CanAdopt(earlier.Design))
             throw Refuse("The model to start from has other inputs, or other levels of them.",
-                "Give both jobs the same inputs or formula, and the same dictionary. With noise, the model needs all "
+                "Give both jobs the same inputs or formula, and the same dictionary. With differential privacy, the "
+                    + "model needs all "
                     + "declared levels, and marks the missing values of the columns that declare a code for them.");
         var inherited = model.IsScript ? "" : ModelJson.Describe(earlier.Model).ToJsonString();
         return new JobStart(weights.Hash, WarmStartMetadata.Serialize(inherited, result)!, NominalPatients: 0);

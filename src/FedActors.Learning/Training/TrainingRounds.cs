@@ -91,7 +91,8 @@ internal sealed class TrainingRounds(TrainingJob job, Func<AnalysisState, Traini
     {
         if (state.Find<TestsSoFar>() is { Failed: > 0 } tests)
             result = result.Warn(AnalysisFaults.MetricIncomplete, $"{tests.Failed} of {tests.Count} tests during the "
-                + $"training have no metrics: a hospital could not apply the model. {ModelEvaluationStage.FailureCause}");
+                + "training have no metrics: a hospital could not apply the model. "
+                + $"{ModelEvaluationStage.FailureCause}");
         result = state.Find<ScriptRounds>()?.AddWarnings(result) ?? result;
         result = ReportModelSelection(state, result);
         result = result.WithWeights(resolveJob(state), state.Weights);
@@ -185,7 +186,7 @@ internal sealed class TrainingRounds(TrainingJob job, Func<AnalysisState, Traini
         var weights = DescribeWeights();
         if (job.HasNoise)
         {
-            yield return $"changes of {weights}, with noise";
+            yield return $"changes of {weights}, with differential privacy";
             if (job.Model.IsNetwork)
                 yield return GradientAndLoss.Sum;
             yield break;

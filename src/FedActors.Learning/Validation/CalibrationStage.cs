@@ -102,7 +102,8 @@ internal sealed class CalibrationStage
         if (result.Metrics is not { } metrics)
             return result;
         if (CreateInput(state, hasSlope: false) is { Method: var method })
-            result = result.AddTerm(new Estimates(method, _intercept.Read(state)).ToResultTerm(0, "calibrationIntercept"))
+            result =
+                result.AddTerm(new Estimates(method, _intercept.Read(state)).ToResultTerm(0, "calibrationIntercept"))
                 .AddLabel("calibrationIntercept", "Calibration intercept");
         var slope = new Estimates(CreateInput(state, hasSlope: true)!.Method, _slope.Read(state));
         // A test of "slope = 0" would mislead: the ideal is 1.

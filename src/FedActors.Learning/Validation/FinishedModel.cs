@@ -17,7 +17,8 @@ namespace FedActors.Learning.Validation;
 public sealed class FinishedModel
 {
     private const string WhatPredicts = "Name a training, or a gaussian, binomial, multinomial, count or Cox "
-        + "regression that shows all its coefficients. Strata, a random intercept and the effects of a job with noise "
+        + "regression that shows all its coefficients. Strata, a random intercept and the effects of a job with "
+        + "differential privacy "
         + "give no prediction.";
 
     private readonly Score? _score;
@@ -103,7 +104,8 @@ public sealed class FinishedModel
         var own = new ValidateKind().ReadSettings(job) with { Prediction = null, Baseline = null };
         if (_model is not null)
         {
-            var outline = ModelJson.Describe(_model.With(_model.Design.WithoutEstimatedValues()) with { Baseline = null });
+            var outline =
+                ModelJson.Describe(_model.With(_model.Design.WithoutEstimatedValues()) with { Baseline = null });
             own = own with { Model = own.Model with { Description = outline.ToJsonString() } };
         }
         var terms = job.Terms.WithoutStart() with { StartFrom = origin };

@@ -46,7 +46,7 @@ internal sealed class NoisyValidation : IAnalysis
 
     public AnalysisLimits Limits => field ??= new(MaxRounds: 1)
     {
-        Sums = ["counts of patients by outcome, with noise"],
+        Sums = ["counts of patients by outcome, with differential privacy"],
         Noise = [_cohort.PlanNoise(CountParts, rounds: 1)],
     };
 

@@ -79,7 +79,8 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
             return null;
         var trained = ModelJson.Read(description);
         var design = trained.Design;
-        var isSame = design.IsCompletionOf(_describedModel.Design) && trained.HasCompatibleWeights(_describedModel.With(design));
+        var isSame = design.IsCompletionOf(_describedModel.Design)
+            && trained.HasCompatibleWeights(_describedModel.With(design));
         return isSame ? WarmStartMetadata.Serialize(description.ToJsonString(), earlier) : null;
     }
 
@@ -88,7 +89,9 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
     {
         if (Outcome == OutcomeKind.Survival)
             selection.Need(Key, new SurvivalOutcome(
-                Target.Start is { } start ? ReadColumn(start) : null, ReadColumn(Target.Time), ReadColumn(Target.Event)));
+                Target.Start is { } start
+                    ? ReadColumn(start)
+                    : null, ReadColumn(Target.Time), ReadColumn(Target.Event)));
         else
             AddTarget(selection);
         _design.Matrix.SelectRows(selection);

@@ -183,7 +183,8 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
         return settings with { Prediction = placeholder };
     }
 
-    private static FaultException CreateDamagedModelFault() => SettingFault.Refuse(JobFaults.NoModelToStartFrom, "model.from",
+    private static FaultException CreateDamagedModelFault() =>
+        SettingFault.Refuse(JobFaults.NoModelToStartFrom, "model.from",
         "The description of the model is damaged.", "Name the folder of a result.");
 
     private double FindClass(double level) => level < 0 ? -1 : _classes.IndexOf(_target.Levels[(int)level]);

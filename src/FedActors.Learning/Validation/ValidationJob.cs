@@ -70,7 +70,8 @@ internal sealed class ValidationJob
             yield return new OutcomeRangeStage(_job, state => _subject.CreatePredictor(state, _selection));
             yield return new PredictionEvaluationStage(_job, CreateModel, FindObstacle)
             {
-                MaxVectorLengths = EvaluationQuestion.GetMaxVectorLengths(_subject.Goal.Target, [.. _decisionThresholds]),
+                MaxVectorLengths =
+                    EvaluationQuestion.GetMaxVectorLengths(_subject.Goal.Target, [.. _decisionThresholds]),
             };
         }
 

@@ -105,10 +105,12 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         var node = NodeFile.ReadPaths(nodeFile);
         RequireSameMember(manifest);
         if (node.Storage.Provider != manifest.Storage)
-            throw CreateRefusal($"The backup has a database of {EnumNames.Of(manifest.Storage)}.", $"{nodeFile}: node.storage",
+            throw CreateRefusal(
+                $"The backup has a database of {EnumNames.Of(manifest.Storage)}.", $"{nodeFile}: node.storage",
                 "Use the same provider. A restore does not convert a database.");
         if (File.Exists(backup.Ledger) != (node.Hospital?.Privacy is not null))
-            throw CreateRefusal("Only one of backup and node file has a privacy ledger.", $"{nodeFile}: node.hospital.privacy",
+            throw CreateRefusal(
+                "Only one of backup and node file has a privacy ledger.", $"{nodeFile}: node.hospital.privacy",
                 "Move the node file away. The restore then writes the backup's own.");
         if (KeepsDatabase && node.Storage.Postgresql is null)
             throw CreateRefusal("The node has no database on a server.", "--keep-database", "Leave the option out.");
@@ -123,7 +125,8 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         var identity = new IdentityFolder(NodeBackup.Locate(nodeFile, folder));
         var hasOtherOwner = File.Exists(identity.KeyFile) && identity.ReadOwner() != manifest.Owner;
         if (hasOtherOwner || settings.GetValueOrDefault("node.role") != EnumNames.Of(manifest.Owner.Role))
-            throw CreateRefusal($"The backup belongs to '{manifest.Owner.Name}', and this node is another member.", nodeFile,
+            throw CreateRefusal(
+                $"The backup belongs to '{manifest.Owner.Name}', and this node is another member.", nodeFile,
                 "Give the right backup. Or give --config a path in an empty folder.");
     }
 

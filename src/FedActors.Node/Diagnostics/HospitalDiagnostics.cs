@@ -36,7 +36,8 @@ internal sealed class HospitalDiagnostics(DoctorReport report, NodeOptions optio
         if (hospital.Privacy is { } privacy)
             CheckPrivacy(privacy, patients, studyLog, isRunning);
         else
-            report.Add("privacy", "no policy and no ledger, so the hospital declines every job with noise");
+            report.Add(
+                "privacy", "no policy and no ledger, so the hospital declines every job with differential privacy");
         report.Check(
             "release record", () => $"intact, {new ReleaseFile(options.Data, clock).Verify(_ => { }).Entries} entries");
     }

@@ -126,13 +126,15 @@ internal sealed class StudyLogWatcher(HospitalRole hospital, TimeProvider clock,
     private void LogDecisions()
     {
         var decisions = hospital.StudyLog.ListDecisions().ToList();
-        if (_lastLoggedEntry != 0 && decisions.Count > 0 && !decisions.Exists(notedDecision => notedDecision.Entry == _lastLoggedEntry))
+        if (_lastLoggedEntry != 0 && decisions.Count > 0
+            && !decisions.Exists(notedDecision => notedDecision.Entry == _lastLoggedEntry))
         {
             log.LogWarning("The book has no decision in entry {Entry}, which was logged last. So all decisions are "
                 + "logged again", _lastLoggedEntry);
             _lastLoggedEntry = 0;
         }
-        foreach (var (entry, at, account, note) in decisions.Where(notedDecision => notedDecision.Entry > _lastLoggedEntry))
+        foreach (var (entry, at, account, note) in decisions.Where(
+            notedDecision => notedDecision.Entry > _lastLoggedEntry))
         {
             log.LogInformation(
                 "Decision {Decision}: {Subject}. Officer: {Officer}. Account: {Account}. Decided at {DecidedAt}, in "

@@ -93,7 +93,8 @@ internal sealed class RequestGuard(RequestDelegate next, NodeOptions options, IL
     {
         if (command.Arguments.IsEmpty)
             return "The command has no arguments.";
-        var names = command.Arguments.Select(argument => argument.IsRequired ? $"{argument.Name} (required)" : argument.Name);
+        var names =
+            command.Arguments.Select(argument => argument.IsRequired ? $"{argument.Name} (required)" : argument.Name);
         var place = command.IsChange ? "a JSON object" : "the query";
         return $"Send these arguments in {place}: {string.Join(", ", names)}.";
     }

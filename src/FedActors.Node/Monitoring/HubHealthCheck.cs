@@ -33,7 +33,8 @@ internal sealed class HubHealthCheck(HubRole hub, ActorSystem system, TimeProvid
             var view = await hub.Operators.AskAsync<SchedulerProtocol.View>(
                 new SchedulerProtocol.ViewRequested(), cancellationToken);
             Connections =
-                view.Hospitals.ToImmutableDictionary(hospital => hospital.Hospital, hospitalView => IsConnected(hospitalView, view.Timeout));
+                view.Hospitals.ToImmutableDictionary(
+                    hospital => hospital.Hospital, hospitalView => IsConnected(hospitalView, view.Timeout));
         }
         catch (FaultException e)
         {

@@ -76,7 +76,8 @@ internal sealed class NodeGauges(
         : [];
 
     private void MeasureHub(HubHealthCheck check) => _meter.CreateObservableGauge("fedactors.hospital.connected",
-        () => check.Connections.Select(connection => new Measurement<int>(connection.Value ? 1 : 0, Label("hospital", $"{connection.Key}"))),
+        () => check.Connections.Select(
+            connection => new Measurement<int>(connection.Value ? 1 : 0, Label("hospital", $"{connection.Key}"))),
         null, "1 if the hospital is connected to this hub. Only the node that leads the hub knows.");
 
     private void MeasureHospital(HospitalRole role)

@@ -288,7 +288,7 @@ internal sealed class HospitalRole : INodeRole
     {
         var ledger = PrivacyLedgerFile.Open(path, policy.Scope, isFlushed: true, out var refusal);
         if (refusal is not null)
-            _log.Error("Every job with noise is declined: {Refusal} {Fix} The ledger is {Ledger}",
+            _log.Error("Every job with differential privacy is declined: {Refusal} {Fix} The ledger is {Ledger}",
                 refusal, refusal.Fix, path);
         if (ledger is not null)
             RecordLedgerInStudyLog(ledger.Ledger, path);

@@ -122,7 +122,8 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
     }
 
     // A job that was aborted can still release its newest model, and replays its sums for that.
-    private bool IsUnfinished(JobEntry job) => _requestedJobs.Contains(job.Hash) || _requestedJobs.Contains(job.Signed.Job.Hash)
+    private bool IsUnfinished(JobEntry job) =>
+        _requestedJobs.Contains(job.Hash) || _requestedJobs.Contains(job.Signed.Job.Hash)
         || (job.Begun is not null && !File.Exists(_jobs.NameFile(job.Name, JobFileKind.Result)));
 
     // A job that has begun has passed these checks. A busy machine must not make it fail now.
@@ -130,14 +131,16 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
     {
         if (demand.IsAboveLimit)
             return AboveLimitFault;
-        if (!demand.HasBegun && Networks.CheckEnvironment(demand.Job, undecided: InTransitFault) is { } environmentFault)
+        if (!demand.HasBegun
+            && Networks.CheckEnvironment(demand.Job, undecided: InTransitFault) is { } environmentFault)
             return environmentFault;
         if (FindMissingFile(demand.Job.Terms) is not null)
             return InTransitFault;
         return demand.HasBegun ? null : Networks.CheckDescription(demand.Job);
     }
 
-    private AttachedFile? FindMissingFile(JobTerms job) => job.Files.FirstOrDefault(file => !_store.Has(job.Study, file));
+    private AttachedFile? FindMissingFile(JobTerms job) =>
+        job.Files.FirstOrDefault(file => !_store.Has(job.Study, file));
 
     // Each job fetches one file at a time.
     private void StartDownloads(List<JobTerms> jobs)
@@ -155,7 +158,8 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
     private async Task DownloadAsync(JobTerms job, AttachedFile file)
     {
         string? problem = null;
-        for (var delay = InitialRetryDelay; IsWanted(job, file); delay = delay < MaxRetryDelay ? delay * 1.2 : MaxRetryDelay)
+        for (var delay = InitialRetryDelay; IsWanted(job, file); delay = delay < MaxRetryDelay
+            ? delay * 1.2 : MaxRetryDelay)
         {
             try
             {

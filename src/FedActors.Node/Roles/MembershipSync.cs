@@ -44,7 +44,8 @@ internal sealed class MembershipSync(
         {
             var state = cluster.State;
             var others = state.Members.Except(state.Unreachable).Where(node => node.Address != cluster.SelfAddress);
-            var ports = others.Select(node => HostPort.TryParse(HubCluster.GetHospitalEndpoint(node))).OfType<HostPort>();
+            var ports = others.Select(node => HostPort.TryParse(HubCluster.GetHospitalEndpoint(node)))
+                .OfType<HostPort>();
             await Task.WhenAll(ports.Select(port => FetchAsync(client, [port], cancellationToken)));
         }
     }

@@ -42,7 +42,8 @@ internal sealed class NetworkReadiness(HospitalNode node, CancellationToken canc
     {
         if (FindModel(job) is not { Environment: var name } model)
             return null;
-        if (node.Settings.Environments.FirstOrDefault(pythonEnvironment => pythonEnvironment.Name == name) is not { } environment)
+        if (node.Settings.Environments.FirstOrDefault(
+            pythonEnvironment => pythonEnvironment.Name == name) is not { } environment)
             return Refuse(EnvironmentCheck.DescribeMissing(name));
         // A script need not use PyTorch.
         if (model.Script is not null)

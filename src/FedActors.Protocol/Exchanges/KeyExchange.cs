@@ -61,7 +61,8 @@ public sealed class KeyExchange : IDisposable
             _newKey = SecretKey.Draw(self.Random);
         var keyId = _newKey?.Identify() ?? default;
         using var keys = jobKeys.Export(_newKey);
-        ImmutableArray<KeyEnvelope> envelopes = [.. Others.Select(other => CreateEnvelope(other, generation, keyId, keys, self))];
+        ImmutableArray<KeyEnvelope> envelopes =
+            [.. Others.Select(other => CreateEnvelope(other, generation, keyId, keys, self))];
         return Sent = new KeyProtocol.Keys(members.Id, self.Hospital, generation, keyId, envelopes);
     }
 
@@ -115,7 +116,8 @@ public sealed class KeyExchange : IDisposable
                 SumFaults.SecaggBadSignature, $"{forged.Hospital} has not signed its key for this job.");
     }
 
-    private KeyEnvelope CreateEnvelope(KeyAnnouncement other, Digest generation, Digest keyId, SecretBuffer keys, Signer self)
+    private KeyEnvelope CreateEnvelope(
+        KeyAnnouncement other, Digest generation, Digest keyId, SecretBuffer keys, Signer self)
     {
         try
         {

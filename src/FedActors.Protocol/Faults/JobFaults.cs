@@ -157,8 +157,8 @@ public static class JobFaults
     /// <c>fedactors study show NAME --config NODE.conf</c>.</remedy>
     public static readonly FaultNumber ApprovalPending = new(8106, ExitCode.Refused);
 
-    /// <summary>The study's jobs with noise would together cost more than its <c>privacy</c> section allows. Planned
-    /// jobs keep their share, even before they run.</summary>
+    /// <summary>The study's jobs with differential privacy would together cost more than its <c>privacy</c> section
+    /// allows. Planned jobs keep their share, even before they run.</summary>
     /// <remedy>Lower the job's epsilon or delta, or amend the study.</remedy>
     public static readonly FaultNumber StudyBudgetSpent = new(8109, ExitCode.Refused);
 
@@ -183,8 +183,8 @@ public static class JobFaults
     /// metrics.</remedy>
     public static readonly FaultNumber JobNotDone = new(4085, ExitCode.NotReady);
 
-    /// <summary>A warning in a result. The model was trained by gradient steps, or by a program, without noise. A few
-    /// such steps can carry every row of the patients.</summary>
+    /// <summary>A warning in a result. The model was trained by gradient steps, or by a program, without differential
+    /// privacy. A few such steps can carry every row of the patients.</summary>
     /// <remedy>Protect the model like the patients' records. To publish a model, train it with noise.</remedy>
     public static readonly FaultNumber ModelHoldsRows = new(4104, ExitCode.Done);
 

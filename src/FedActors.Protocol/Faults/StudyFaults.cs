@@ -34,7 +34,7 @@ public static class StudyFaults
     /// <summary>A warning. A hospital has replaced its data since this result, or a hospital that is away may have.
     /// </summary>
     /// <remedy>Do not mix this result with newer ones. <c>job run</c> and <c>study run</c> repeat a planned job without
-    /// noise by themselves. Give any other job a new name.</remedy>
+    /// differential privacy by themselves. Give any other job a new name.</remedy>
     public static readonly FaultNumber ResultOutdated = new(8131, ExitCode.Done);
 
     /// <summary>A hospital computed another result from the job's sums than the hub did, and has signed that.</summary>
@@ -49,9 +49,10 @@ public static class StudyFaults
     public static readonly FaultNumber ResultNotSigned = new(8211, ExitCode.VerificationFailed);
 
     /// <summary>The study, its amendment or a job needs a higher access level than a hospital's policy allows. Jobs
-    /// with differential privacy need <c>private</c>. A job without noise needs <c>planned</c>. Four features need
-    /// <c>trusted</c>: <c>explore</c>, training by gradient steps without noise, a sum without noise that may lack a
-    /// hospital, and a <c>minimum-count</c> below the policy's. No officer can approve above the policy's level.
+    /// with differential privacy need <c>private</c>. A job without differential privacy needs <c>planned</c>. Four
+    /// features need <c>trusted</c>: <c>explore</c>, training by gradient steps without differential privacy, a sum
+    /// without differential privacy that may lack a hospital, and a <c>minimum-count</c> below the policy's. No officer
+    /// can approve above the policy's level.
     /// </summary>
     /// <remedy>Remove what the message names, and run <c>fedactors study amend</c>. Or ask the data officer to raise
     /// <c>maximum-access</c> in the policy. A hospital without a policy file has <c>node.hospital.maximum-access</c>.
@@ -66,9 +67,9 @@ public static class StudyFaults
     /// Any other job needs a new name then, and so does a job that has begun.</remedy>
     public static readonly FaultNumber OtherRevision = new(8133, ExitCode.Refused);
 
-    /// <summary>A study or a job exceeds the [limit on reading](../research/studies.md#the-limit-on-reading): it needs too much
-    /// time or memory, or an expression is nested too deeply. All planned jobs of a study share one limit. A hospital
-    /// records this refusal, and never reads the same request again. Its other studies go on.</summary>
+    /// <summary>A study or a job exceeds the [limit on reading](../research/studies.md#the-limit-on-reading): it needs
+    /// too much time or memory, or an expression is nested too deeply. All planned jobs of a study share one limit. A
+    /// hospital records this refusal, and never reads the same request again. Its other studies go on.</summary>
     /// <remedy>Use fewer interactions, levels or nested variables, or divide the jobs among several studies. Then run
     /// <c>fedactors study amend</c>, or submit the job under a new name. If one person keeps sending such requests,
     /// tell the federation's office.</remedy>

@@ -101,13 +101,14 @@ public static class SumFaults
     /// dishonest.</remedy>
     public static readonly FaultNumber SecaggPlanMismatch = new(5027, ExitCode.Failed);
 
-    /// <summary>In a job with noise, a hospital's privacy ledger is missing or is older than a state that the hospital
-    /// has already signed. The ledger was restored from a backup, replaced or lost. The other hospitals agree on no
-    /// keys with this hospital, and tell the hub which state they saw. In the next attempt the hub sends that state to
-    /// the hospital. The hospital's ledger then refuses ([FA-6025](#fa-6025-ledgerrollback)), and the job continues
-    /// without this hospital.</summary>
+    /// <summary>In a job with differential privacy, a hospital's privacy ledger is missing or is older than a state
+    /// that the hospital has already signed. The ledger was restored from a backup, replaced or lost. The other
+    /// hospitals agree on no keys with this hospital, and tell the hub which state they saw. In the next attempt the
+    /// hub sends that state to the hospital. The hospital's ledger then refuses ([FA-6025](#fa-6025-ledgerrollback)),
+    /// and the job continues without this hospital.</summary>
     /// <remedy>At that hospital, find the cause and run <c>fedactors privacy reconcile</c>
-    /// ([backup.md](../deploy/backup.md#reconcile-the-ledger)). The other hospitals do not need to do anything.</remedy>
+    /// ([backup.md](../deploy/backup.md#reconcile-the-ledger)). The other hospitals do not need to do
+    /// anything.</remedy>
     public static readonly FaultNumber SecaggLedgerBehind = new(5028, ExitCode.Failed);
 
     /// <summary>A hospital cannot catch up with a job, and is out of it. A hospital computes the job's state from all
@@ -123,9 +124,9 @@ public static class SumFaults
     /// <remedy>A researcher of the study sees the reason and its remedy with <c>fedactors job show</c>.</remedy>
     public static readonly FaultNumber EndedBySum = new(5030, ExitCode.Failed);
 
-    /// <summary>The hospitals do not release a result yet. Without noise, most hospitals of the first sum must have
-    /// signed it, because two models of one job would reveal a sum. Each hospital whose officer reviews results must
-    /// have signed it too.</summary>
+    /// <summary>The hospitals do not release a result yet. Without differential privacy, most hospitals of the first
+    /// sum must have signed it, because two models of one job would reveal a sum. Each hospital whose officer reviews
+    /// results must have signed it too.</summary>
     /// <remedy>Start the nodes of the hospitals that the message names, or ask their data officers. If the job has
     /// failed meanwhile, submit it again.</remedy>
     public static readonly FaultNumber ResultHeld = new(5031, ExitCode.NotReady);

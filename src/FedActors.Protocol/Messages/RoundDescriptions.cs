@@ -34,7 +34,8 @@ public static class RoundDescriptions
                 + "job.participation.deadline, "
                 + "or it makes no progress for longer than job.secure-aggregation.phase-deadline."),
         DropReason.Refused => ("Its own rules or its data do not fit this job.",
-            "The detail begins with an error number. Look it up in docs/reference/errors.md to see what to change. " + RetryAdvice),
+            "The detail begins with an error number. Look it up in docs/reference/errors.md to see what to change. "
+                + RetryAdvice),
         DropReason.CannotCatchUp => ("It lacks an earlier sum or its key, so it is out of this job.",
             "See FA-5029 in docs/reference/errors.md."),
         DropReason.Malformed => ("It sent a message that the protocol does not allow.",

@@ -48,7 +48,8 @@ public static class ChunkChecksums
         using var gmac = new AesGcm(checksums.Span[..KeyBytes], ChecksumBytes);
         Span<byte> checksum = stackalloc byte[ChecksumBytes];
         ComputeChecksum(gmac, offset, chunk, checksum);
-        return CryptographicOperations.FixedTimeEquals(checksum, checksums.Span.Slice(GetChecksumOffset(offset), ChecksumBytes));
+        return CryptographicOperations.FixedTimeEquals(
+            checksum, checksums.Span.Slice(GetChecksumOffset(offset), ChecksumBytes));
     }
 
     // GMAC is GCM that encrypts nothing.

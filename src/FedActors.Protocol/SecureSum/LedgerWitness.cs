@@ -10,7 +10,8 @@ namespace FedActors.Protocol.SecureSum;
 /// </summary>
 public sealed class LedgerWitness
 {
-    /// <summary>Largest number of hospitals that one hospital watches. See <see cref="ListWatchedHospitals"/>.</summary>
+    /// <summary>Largest number of hospitals that one hospital watches. See
+    /// <see cref="ListWatchedHospitals"/>.</summary>
     public const int MaxWatched = 32;
 
     /// <summary>A witness remembers this many ledgers of one hospital, and ignores further ones. Otherwise a hospital
@@ -53,7 +54,8 @@ public sealed class LedgerWitness
     /// Selects the new heads: later than the known ones and signed by their hospitals. Two different heads at the same
     /// record mean that a ledger was forked. The first one is kept, so that the hospital can see it.
     /// </summary>
-    public ImmutableArray<SignedLedgerHead> SelectNewVerifiedHeads(ImmutableArray<SignedLedgerHead> heads, Roster roster) =>
+    public ImmutableArray<SignedLedgerHead> SelectNewVerifiedHeads(
+        ImmutableArray<SignedLedgerHead> heads, Roster roster) =>
         [.. heads.Where(head => IsNewer(head) && roster.KeyOf(head.Hospital) is { } key && head.IsSignedBy(key))];
 
     /// <summary>Adds heads whose signatures were already checked. Ignores heads that are not later than the known ones.
@@ -78,7 +80,8 @@ public sealed class LedgerWitness
         return isRolledBack || isForked ? knownHead : null;
     }
 
-    private SignedLedgerHead? Find(HospitalId hospital, string scope) => GetHeads(hospital).Find(head => head.Scope == scope);
+    private SignedLedgerHead? Find(HospitalId hospital, string scope) =>
+        GetHeads(hospital).Find(head => head.Scope == scope);
 
     /// <summary>Whether <see cref="Remember"/> would keep this head.</summary>
     public bool IsNewer(SignedLedgerHead head) => Find(head.Hospital, head.Scope) is { } knownHead
@@ -86,5 +89,6 @@ public sealed class LedgerWitness
         : GetHeads(head.Hospital).Count < MaxScopes;
 
     private LedgerWitness With(SignedLedgerHead head) =>
-        new(_newest.SetItem(head.Hospital, GetHeads(head.Hospital).RemoveAll(old => old.Scope == head.Scope).Add(head)));
+        new(_newest.SetItem(
+            head.Hospital, GetHeads(head.Hospital).RemoveAll(old => old.Scope == head.Scope).Add(head)));
 }

@@ -21,5 +21,6 @@ public sealed record JobAuthorization(SignedStudy Study, SignedJob Job, Digest S
     /// Whether both authorizations of a job cover the same data and the same readers. If not, a session that began
     /// under one of them must not continue under the other.
     /// </summary>
-    public bool HasSameSnapshotAndReaders(JobAuthorization other) => Snapshot == other.Snapshot && Readers.SequenceEqual(other.Readers);
+    public bool HasSameSnapshotAndReaders(JobAuthorization other) =>
+        Snapshot == other.Snapshot && Readers.SequenceEqual(other.Readers);
 }

@@ -18,7 +18,8 @@ public sealed record JobHeader(
     }
 
     /// <summary>Whether both are the same job, even if two people of the study have signed them.</summary>
-    public bool IsSameIgnoringAuthor(JobHeader other) => ComputeHash() == (other with { Author = Author }).ComputeHash();
+    public bool IsSameIgnoringAuthor(JobHeader other) =>
+        ComputeHash() == (other with { Author = Author }).ComputeHash();
 
     /// <summary>Whether a researcher of this roster has signed exactly this job.</summary>
     public bool HasValidSignature(Roster roster) =>

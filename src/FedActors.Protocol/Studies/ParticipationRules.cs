@@ -10,8 +10,9 @@ namespace FedActors.Protocol.Studies;
 public sealed record ParticipationRules
 {
     [Setting("Minimum number of hospitals in a round's sum, at least 3. With fewer, the round is repeated. auto: 3 for "
-        + "a job with noise, and for training by gradient steps. Any other job needs all hospitals of its study. "
-        + "Without noise, a sum that may lack a hospital needs the access level trusted.",
+        + "a job with differential privacy, and for training by gradient steps. Any other job needs all hospitals of "
+        + "its study. "
+        + "Without differential privacy, a sum that may lack a hospital needs the access level trusted.",
         Default = "auto", Minimum = 1, Maximum = 100_000, Word = "auto")]
     [Caption("Fewest hospitals in a sum")]
     public int? Minimum { get; init; }

@@ -95,7 +95,8 @@ public sealed record StudyPlan(
     }
 
     /// <summary>The characters in all texts that have no limit of their own.</summary>
-    public int Length => Jobs.Sum(job => job.Length) + Variables.Concat(Populations).Sum(expression => expression.Length)
+    public int Length =>
+        Jobs.Sum(job => job.Length) + Variables.Concat(Populations).Sum(expression => expression.Length)
         + Columns.Concat(People).Concat(Explore.Analyses).Append(Ethics).Sum(text => text.Length);
 
     public bool HasEnded(DateTimeOffset now) => IsRetracted || IsPastLastDay(now);

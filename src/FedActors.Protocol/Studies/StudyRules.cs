@@ -115,7 +115,8 @@ public static class StudyRules
         foreach (var (key, list) in new[] { ("variables", plan.Variables), ("populations", plan.Populations) })
         {
             var isTooLong =
-                list.Any(expression => Math.Max(expression.Name.Length, expression.Label.Length + expression.Unit.Length) > MaxColumnLength);
+                list.Any(expression => Math.Max(
+                    expression.Name.Length, expression.Label.Length + expression.Unit.Length) > MaxColumnLength);
             var names = list.Select(expression => expression.Name).Distinct(StringComparer.OrdinalIgnoreCase).Count();
             if (list.Length > MaxDefinitions || names < list.Length || isTooLong)
                 yield return OutOfRange(key, $"Define up to {MaxDefinitions}, each with its own name. A name or a "

@@ -63,7 +63,8 @@ public static class StudyVersions
     // Else a definition that reads this name would change its meaning.
     private static string? FindDoubleName(StudyPlan[] versions) => versions.SelectMany(plan => plan.Columns)
         .Intersect(
-            versions.SelectMany(plan => plan.Variables).Select(expression => expression.Name), StringComparer.OrdinalIgnoreCase)
+            versions.SelectMany(plan => plan.Variables).Select(expression => expression.Name),
+            StringComparer.OrdinalIgnoreCase)
         .FirstOrDefault();
 
     // A name that was removed keeps its meaning too, because earlier results use it.

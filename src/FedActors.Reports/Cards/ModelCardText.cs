@@ -40,7 +40,8 @@ internal sealed class ModelCardText(ModelCardView card)
     };
 
     public string DescribePrivacy() => Result.Privacy is { Epsilon: { } epsilon } privacy
-        ? $"Differential privacy with ε ≤ {ResultText.PrivacyBound(epsilon)} and δ ≤ {ResultText.PrivacyBound(privacy.Delta ?? 0)}, "
+        ? $"Differential privacy with ε ≤ {ResultText.PrivacyBound(epsilon)} and δ ≤ "
+            + $"{ResultText.PrivacyBound(privacy.Delta ?? 0)}, "
             + $"for one patient. {privacy.Caveat}"
         : "No differential privacy, and so no ε. The model may reveal information about a training patient.";
 
@@ -64,8 +65,10 @@ internal sealed class ModelCardText(ModelCardView card)
             .Where(input => !encoded.Contains(input.Name))
             .Select(string[] (input) => [FormatInput(input.Name), DescribeValues(input)]);
         var images = Model.Encoders.Select(string[] (columns) =>
-            [columns.FormatColumns(), $"{ResultText.Plural(columns.Columns.Length, "number")} of an image, from the encoder"]);
-        var files = Model.Network?.Images.Select(string[] (column) => [FormatInput(column.Column), DescribeImage(column)]) ?? [];
+            [columns.FormatColumns(),
+                $"{ResultText.Plural(columns.Columns.Length, "number")} of an image, from the encoder"]);
+        var files = Model.Network?.Images.Select(
+            string[] (column) => [FormatInput(column.Column), DescribeImage(column)]) ?? [];
         return new TextTable("predictors", "Predictors", ["Input", "Unit or values"], [.. files, .. inputs, .. images]);
     }
 
@@ -77,7 +80,8 @@ internal sealed class ModelCardText(ModelCardView card)
         foreach (var limitation in ListValidationLimitations())
             yield return limitation;
         if (Model.Outcome == OutcomeKind.Class)
-            yield return $"The model knows only {FormatClasses()}. It names one of them for every patient, also for one "
+            yield return $"The model knows only {FormatClasses()}. It names one of them for every patient, also for "
+                + "one "
                 + "who belongs to none.";
         if (Model.Outcome is not (OutcomeKind.Real or OutcomeKind.Nothing))
             yield return "The predictions reflect how frequent the outcome was in the training. Check their "

@@ -31,8 +31,10 @@ public static class AdaptationText
         string[] WriteRow(string name, EvaluatedMetrics figures)
         {
             var main = ResultText.WithInterval(
-                figures.GetValue(metrics[0]), figures.MainInterval, value => ResultText.FormatMetricBriefly(metrics[0], value));
-            var others = metrics.Skip(1).Select(metric => ResultText.FormatMetricBriefly(metric, figures.GetValue(metric)));
+                figures.GetValue(metrics[0]), figures.MainInterval, value =>
+                    ResultText.FormatMetricBriefly(metrics[0], value));
+            var others = metrics.Skip(1)
+                .Select(metric => ResultText.FormatMetricBriefly(metric, figures.GetValue(metric)));
             return [name, main, .. others, .. risk.Select(_ => ResultText.Percent(figures.PredictedRisk))];
         }
     }

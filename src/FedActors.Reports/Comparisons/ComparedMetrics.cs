@@ -92,13 +92,15 @@ public sealed record AloneSummary(ComparedMetrics Mean, ImmutableArray<ComparedM
         var mean = new AloneRow(GetMeanLabel(defaultMeanLabel), Mean);
         if (!HasMany)
             return [.. ByHospital.Select(metrics => new AloneRow($"{metrics.Hospital} alone", metrics)), mean];
-        var ranked = ByHospital.Where(metrics => metrics.Main is not (null or double.NaN)).OrderBy(GetRankingScore).ToList();
+        var ranked = ByHospital.Where(metrics => metrics.Main is not (null or double.NaN)).OrderBy(GetRankingScore)
+            .ToList();
         if (ranked is not [var worst, .., var best])
             return [mean];
         return [new($"Worst: {worst.Hospital} alone", worst), mean, new($"Best: {best.Hospital} alone", best)];
     }
 
-    private static double? GetRankingScore(ComparedMetrics model) => model.List()[0].IsHigherBetter ? model.Main : -model.Main;
+    private static double? GetRankingScore(ComparedMetrics model) =>
+        model.List()[0].IsHigherBetter ? model.Main : -model.Main;
 
     private string GetMeanLabel(string defaultMeanLabel)
     {

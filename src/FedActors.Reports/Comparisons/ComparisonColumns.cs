@@ -20,7 +20,7 @@ public static class ComparisonColumns
         [
             .. federated.List().Take(federated.Own.Length + 2).Select(ColumnOf),
             ($"{words.Plural} missed", test.Positives, metrics => ResultText.Count(metrics.Missed)),
-            ("False alarms", test.N - test.Positives, metrics => ResultText.Count(metrics.FalseAlarms)),
+            ("False positives", test.N - test.Positives, metrics => ResultText.Count(metrics.FalseAlarms)),
         ];
     }
 

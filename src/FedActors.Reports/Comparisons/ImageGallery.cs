@@ -41,7 +41,8 @@ public sealed class ImageGallery
         // Takes rows from each predicted class in turn.
         int[] PickMostConfident(IEnumerable<int> rows) =>
         [
-            .. rows.GroupBy(row => GetPrediction(row).Class).SelectMany(sameClass => sameClass.Take(MaxImagesPerGroup).Index())
+            .. rows.GroupBy(row => GetPrediction(row).Class)
+            .SelectMany(sameClass => sameClass.Take(MaxImagesPerGroup).Index())
                 .OrderBy(item => item.Index).Select(item => item.Item).Take(MaxImagesPerGroup)
                 .OrderByDescending(row => GetPrediction(row).Class),
         ];

@@ -22,7 +22,7 @@ public static class PrivacyCostVerdict
         var better = ranked.FindAll(metrics => Rate(metrics) > Rate(run.Federated));
         var best = ranked[0];
         var together = withoutNoise.Failed is null
-            ? $", and {Write(withoutNoise)} for the federation without noise"
+            ? $", and {Write(withoutNoise)} for the federation without differential privacy"
             : "";
         List<string> sentences =
         [
@@ -32,7 +32,8 @@ public static class PrivacyCostVerdict
         ];
         if (run.Patients.HeldOut == 0)
             sentences.Add("The private model has trained on the patients of this test, so its figure looks too good.");
-        if (run.Federated.FindInterval(metric) is var (low, high) && best.GetValue(metric) >= low && best.GetValue(metric) <= high)
+        if (run.Federated.FindInterval(metric) is var (low, high) && best.GetValue(metric) >= low
+            && best.GetValue(metric) <= high)
             sentences.Add("The best hospital lies within the private model's 95 % interval, so chance may decide.");
         if (better.Count > 0 && Rate(withoutNoise) > Rate(best))
             sentences.Add("More patients, fewer weights or a larger epsilon would help the private model.");

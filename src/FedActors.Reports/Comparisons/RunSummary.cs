@@ -107,7 +107,7 @@ public sealed record RunSummary(
 
     /// <summary>The name of <see cref="Federated"/> in a table.</summary>
     [JsonIgnore]
-    public string FederatedName => WithoutNoise is null ? "Federated model" : "Federated model with noise";
+    public string FederatedName => WithoutNoise is null ? "Federated model" : "Federated model with DP";
 
     /// <summary>One sentence for each reason why models for the comparison are missing.</summary>
     public IEnumerable<string> ExplainMissingComparisons()
@@ -121,7 +121,7 @@ public sealed record RunSummary(
         [
             .. Alone.ByHospital.Select(metrics => ($"{metrics.Hospital} alone", metrics.Failed)),
             ("the mean of the hospitals' predictions", HasEnsemble ? Ensemble.Failed : null),
-            ("the federated model without noise", WithoutNoise?.Failed),
+            ("the federated model without differential privacy", WithoutNoise?.Failed),
             ("all data pooled", Pooled.Failed),
         ];
         foreach (var reason in models.Where(item => item.Failed is not null).GroupBy(item => item.Failed))
@@ -200,7 +200,8 @@ public sealed record PrivacySummary(
         yield return "The fact that a hospital took part, and its public, rounded number of patients.";
         yield return "Insiders at a hospital, faulty or malicious training, and the duration of a step.";
         if (shares > 1)
-            yield return "Too many hospitals that help the hub: the hospitals share the noise, and the bound holds "
+            yield return "Too many hospitals that collude with the hub: the hospitals share the noise, and the bound "
+                + "holds "
                 + $"only if each sum includes {shares} honest hospitals.";
         yield return "The choice of settings: epsilon does not include a search for settings on patient data.";
     }
@@ -232,7 +233,8 @@ public sealed record HeldOutSummary(int N, int Positives)
 {
     /// <summary>The numbers of positive and other cases, in brackets; empty unless cases are positive or
     /// negative.</summary>
-    public string FormatClassCounts(OutcomeKind outcome, CaseNouns nouns) => outcome is OutcomeKind.Binary or OutcomeKind.Survival
+    public string FormatClassCounts(OutcomeKind outcome, CaseNouns nouns) =>
+        outcome is OutcomeKind.Binary or OutcomeKind.Survival
         ? $" ({Positives:#,0} {nouns.Plural}, {N - Positives:#,0} others)"
         : "";
 }

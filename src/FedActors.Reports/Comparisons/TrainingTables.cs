@@ -37,7 +37,7 @@ public static class TrainingTables
         }
         yield return new ComparedModel("federated", summary.Federated);
         if (summary.WithoutNoise is { } withoutNoise)
-            yield return new ComparedModel("federated without noise", withoutNoise);
+            yield return new ComparedModel("federated without differential privacy", withoutNoise);
         if (summary.IsCompared)
             yield return new ComparedModel("pooled", summary.Pooled);
     }

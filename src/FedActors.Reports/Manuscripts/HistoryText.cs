@@ -19,11 +19,13 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<ReportedJo
         + "A job that takes its model from another job is marked no better than that one. A run "
         + "on corrected data keeps its mark. The date of a result is the day on which its job began to read patients.";
 
-    private List<BegunJob> UnreportedJobs => [.. history.StartedJobs.ExceptBy(reportedJobs.Select(chapter => chapter.Run), job => job.Name)];
+    private List<BegunJob> UnreportedJobs =>
+        [.. history.StartedJobs.ExceptBy(reportedJobs.Select(chapter => chapter.Run), job => job.Name)];
 
     public PageSection CreateHistorySection() => new(Heading,
     [
-        .. ListGaps(), $"{DescribeResultCounts()} {DescribeOtherJobs()}", .. history.Versions.Select(DescribeVersion), DescribeData(),
+        .. ListGaps(), $"{DescribeResultCounts()} {DescribeOtherJobs()}", .. history.Versions.Select(DescribeVersion),
+        DescribeData(),
         "The researchers or the hospitals have signed these facts. The supplement says which, and defines the marks.",
     ]);
 

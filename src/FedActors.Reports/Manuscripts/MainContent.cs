@@ -59,7 +59,9 @@ internal sealed class MainContent
 
     // Names the population, so that a subset's estimate is not mistaken for that of all patients.
     private string WithPopulation(string text) =>
-        Headline.DescribePopulation(_result) is { Length: > 0 } population ? $"{text}. {population.TrimEnd('.')}" : text;
+        Headline.DescribePopulation(_result) is { Length: > 0 } population
+            ? $"{text}. {population.TrimEnd('.')}"
+            : text;
 
     private TextTable ChooseMainTable()
     {

@@ -43,7 +43,7 @@ internal static class PatientFlowTable
         yield return Count("Analysed", result.FormatCount(counts.Used));
 
         string[] Count(string step, string patients) =>
-            [$"  {step}{(counts.Noise is null ? "" : " (with noise)")}", patients];
+            [$"  {step}{(counts.Noise is null ? "" : " (with differential privacy)")}", patients];
     }
 
     private static string NameReason(JobResult result, LeftOutPatients loss)

@@ -74,7 +74,9 @@ public sealed class StudyHistory(
             return Prespecification.Unconfirmed;
         if (FindUnplannedSource(job) is not null)
             return Prespecification.Exploring;
-        return ListWarmStartChain(job).Max(GetLastChangedVersion) == 1 ? Prespecification.Prespecified : Prespecification.Amended;
+        return ListWarmStartChain(job).Max(GetLastChangedVersion) == 1
+            ? Prespecification.Prespecified
+            : Prespecification.Amended;
     }
 
     /// <summary>Like <see cref="GetPrespecification(string)"/>, but a run that started before it was planned counts as
@@ -83,7 +85,8 @@ public sealed class StudyHistory(
         HasAllVersions && RanUnplanned(reportedJob) ? Prespecification.Exploring : GetPrespecification(reportedJob.Job);
 
     /// <summary>Whether the reported run began before the study planned it.</summary>
-    public bool RanUnplanned(ReportedJob reportedJob) => StartedJobs.Any(job => job.Name == reportedJob.Run && !job.IsPlanned);
+    public bool RanUnplanned(ReportedJob reportedJob) =>
+        StartedJobs.Any(job => job.Name == reportedJob.Run && !job.IsPlanned);
 
     /// <summary>Returns the first job in the warm-start chain that the study has not planned, or null.</summary>
     public string? FindUnplannedSource(string job) =>
@@ -123,7 +126,8 @@ public sealed class StudyHistory(
     public DateOnly? FindReceiptDate(SignedStudy version)
     {
         var days =
-            timelines.Values.SelectMany(timeline => timeline.Versions.Where(receivedVersion => receivedVersion.Hash == version.Hash).Take(1))
+            timelines.Values.SelectMany(
+                timeline => timeline.Versions.Where(receivedVersion => receivedVersion.Hash == version.Hash).Take(1))
             .Select(receipt => receipt.Day).ToList();
         return days.Count == 0 ? null : FindMedian(days);
     }

@@ -65,7 +65,8 @@ public sealed class StudyPaper
                 AddFailure(reportedJob, statusText);
                 continue;
             }
-            AddResult(reportedJob, reportedJob.Result, statusText, DescribeEvaluatedModel(completedJobs, reportedJob.Result));
+            AddResult(
+                reportedJob, reportedJob.Result, statusText, DescribeEvaluatedModel(completedJobs, reportedJob.Result));
             completedJobs.Add(new NumberedJob(_main.Tables, reportedJob));
         }
         Flow = PatientFlowTable.Write(completedJobs);
@@ -98,7 +99,8 @@ public sealed class StudyPaper
         yield return $"This is a statistical report. Each table has its own methods. {MethodsText.NameSoftware()}";
         if (plan.Explore.Jobs > 0)
             yield return $"The study allows up to {ResultText.Plural(plan.Explore.Jobs, "exploring job")} without "
-                + "noise, which no data officer sees first. Such jobs can reveal single patients to the researchers.";
+                + "differential privacy, which no data officer sees first. Such jobs can reveal single patients to the "
+                + "researchers.";
     }
 
     private static string DescribeMethods(JobResult result, bool showsHospitals)

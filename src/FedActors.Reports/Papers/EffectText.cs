@@ -8,7 +8,8 @@ namespace FedActors.Reports.Papers;
 internal static class EffectText
 {
     /// <summary>The head of a column of <see cref="Write(JobResult, JobResult.Term, string)"/>.</summary>
-    public static string GetColumnHeader(JobResult result) => $"{ResultText.Capitalize(result.Ratio ?? "estimate")} (95 % CI)";
+    public static string GetColumnHeader(JobResult result) =>
+        $"{ResultText.Capitalize(result.Ratio ?? "estimate")} (95 % CI)";
 
     /// <summary>On the scale of the terms, or as a ratio if the result has ratios.</summary>
     public static string Write(JobResult result, JobResult.Term term, string opening = ResultText.PlainInterval) =>

@@ -32,9 +32,10 @@ internal static class EvaluationFigures
         var chosen = ThresholdRow.Table.Read(result).Take(1)
             .Where(row => row is { Sensitivity: >= 0, Specificity: >= 0 })
             .Select(row =>
-                new Dot(1 - row.Specificity, row.Sensitivity, Note: $"from {ResultText.ExactPercent(row.Threshold)} on"));
-        const string Caption = "The ROC curve. Each point of the line is a choice: more cases found, or fewer false "
-            + "alarms. A coin toss follows the dashed line.";
+                new Dot(
+                    1 - row.Specificity, row.Sensitivity, Note: $"from {ResultText.ExactPercent(row.Threshold)} on"));
+        const string Caption = "The ROC curve. Each point is a decision threshold, which trades sensitivity for "
+            + "specificity. A coin toss follows the dashed line.";
         return new Chart("roc", Caption, x, x with { Name = "Sensitivity" }, [DrawDiagonal(x), line])
         {
             Dots = [.. chosen],

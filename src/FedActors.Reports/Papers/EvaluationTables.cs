@@ -44,12 +44,8 @@ internal static class EvaluationTables
             $"{ResultText.ExactPercent(row.Threshold)} ({row.Choice})", ResultText.Percent(row.Sensitivity),
             ResultText.Percent(row.Specificity), ResultText.Percent(row.PositivePredictiveValue),
         ]);
-        string[] head =
-        [
-            "Probability", $"{ResultText.Capitalize(words.Plural)} found (sensitivity)", "Others cleared (specificity)",
-            "Right alarms (positive predictive value)",
-        ];
-        return new TextTable("thresholds", "From which probability on is there an alarm?", [.. head], [.. rows])
+        string[] head = ["Threshold", "Sensitivity", "Specificity", "Positive predictive value"];
+        return new TextTable("thresholds", "Decision thresholds", [.. head], [.. rows])
         {
             Note = result.Formula is null ? "Choose another number with evaluation.threshold." : "",
         };
@@ -59,7 +55,8 @@ internal static class EvaluationTables
     {
         var rows = LabelRow.Table.Read(result).Select(string[] (row) =>
         [
-            row.Label, ResultText.WithInterval(row.Auroc, new(row.Low, row.High), value => ResultText.ThreeDecimals(value)),
+            row.Label,
+            ResultText.WithInterval(row.Auroc, new(row.Low, row.High), value => ResultText.ThreeDecimals(value)),
             ResultText.Percent(row.Sensitivity), ResultText.Percent(row.Specificity),
         ]);
         return new TextTable(

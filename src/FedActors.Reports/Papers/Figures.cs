@@ -129,7 +129,8 @@ public static class Figures
         var evenTicks = FindEvenlySpacedTicks(grid, end);
         var x = evenTicks is null
             ? Axis.Between(GetTimeLabel(result), 0, end)
-            : new Axis(GetTimeLabel(result), 0, end, [.. evenTicks.Select(tick => (tick, ResultText.Significant(tick, 6)))]);
+            : new Axis(
+                GetTimeLabel(result), 0, end, [.. evenTicks.Select(tick => (tick, ResultText.Significant(tick, 6)))]);
         var atRisk = curves.DistinctBy(curve => curve.Group).Select(curve => new RiskLine(
             GetCssClass(result, curves, curve), time => curve.WriteRemaining(result, time), result.Label(curve.Group)));
         // Many bands would hide the lines.

@@ -39,8 +39,8 @@ internal static class Headline
         return $"{ResultText.Capitalize(ResultText.DescribePatients(result))} of {hospitals}{events}.";
     }
 
-    /// <summary>As <see cref="DescribePatientCount"/>. If the result describes its patients, the sentence also has their
-    /// records and groups, in the job's own words.</summary>
+    /// <summary>As <see cref="DescribePatientCount"/>. If the result describes its patients, the sentence also has
+    /// their records and groups, in the job's own words.</summary>
     public static string DescribePatients(JobResult result, DataDescription description)
     {
         if (result.Description is null)
@@ -99,7 +99,9 @@ internal static class Headline
         var curves = allCurves.FindAll(curve => curve.Cause == allCurves[0].Cause);
         string? test = null;
         if (result.Tests?.FirstOrDefault() is { P: >= 0 and var p } && allCurves.Count == curves.Count)
-            test = p < 0.001 ? $"Log-rank p {ResultText.FormatPValue(p)}" : $"Log-rank p = {ResultText.FormatPValue(p)}";
+            test = p < 0.001
+                ? $"Log-rank p {ResultText.FormatPValue(p)}"
+                : $"Log-rank p = {ResultText.FormatPValue(p)}";
         if (curves.Count is 0 or > MaxGroups)
             return test;
         var last = curves.Min(curve => curve.Points.Length) - 1;

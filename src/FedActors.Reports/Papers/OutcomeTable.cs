@@ -55,7 +55,8 @@ internal sealed class OutcomeTable(JobResult result, ImmutableArray<ArmRow> arms
         ImmutableArray<string> head =
         [
             HasTwoArms ? "Outcome" : "Arm", $"{(HasTwoArms ? _effects.GetArmLabel(arms[1].Arm) : "This arm")}, n/N (%)",
-            $"{_effects.GetArmLabel(Reference.Arm)}, n/N (%)", "Risk difference, points (95 % CI)", "Risk ratio (95 % CI)",
+            $"{_effects.GetArmLabel(Reference.Arm)}, n/N (%)", "Risk difference, points (95 % CI)",
+            "Risk ratio (95 % CI)",
             "p",
         ];
         var title = $"{ResultText.Capitalize(outcome)} by “{_effects.Treatment}”";

@@ -68,7 +68,8 @@ public static class PaperTables
             isValidation ? metrics : null, EvaluationTables.WriteRisks(result),
             OutcomeTable.Write(result),
             effects.TabulateArms(), effects.TabulateSubgroups(), CreateTermsTable(result), effects.TabulateContrasts(),
-            CreateImputationTable(result), CreateCurvesTable(result), CreateMediansTable(result), CreateBaselineTable(result),
+            CreateImputationTable(result), CreateCurvesTable(result), CreateMediansTable(result),
+            CreateBaselineTable(result),
             .. result.Tables.Where(table => !TablesWithCustomLayout.Contains(table.Name)).Select(FormatGeneric),
             CreateTestsTable(result), CreateLogRankTable(result), isValidation ? null : metrics,
             CreateBalanceTable(result), CreateHeterogeneityTable(result), CreateFitTable(result),
@@ -96,7 +97,8 @@ public static class PaperTables
         if (result.Formula is not null || result.Metrics is null)
             return table;
         return new TextTable(
-            "calibration-table", "Calibration", ["", EffectText.GetColumnHeader(result)], [.. table.Rows.Select(row => row[..2])])
+            "calibration-table", "Calibration", ["", EffectText.GetColumnHeader(result)],
+            [.. table.Rows.Select(row => row[..2])])
         {
             Note = result.Metrics?.CIndex is null
                 ? "A prediction is well calibrated if its intercept is near 0 and its slope is near 1."
@@ -181,7 +183,8 @@ public static class PaperTables
     /// <summary>A metric with its interval.</summary>
     internal static string FormatMetric(Metrics metrics, Metric metric, string opening = ResultText.PlainInterval) =>
         ResultText.WithInterval(
-            metrics.GetValue(metric), metrics.FindInterval(metric), value => ResultText.FormatMetricBriefly(metric, value), opening);
+            metrics.GetValue(metric), metrics.FindInterval(metric), value =>
+                ResultText.FormatMetricBriefly(metric, value), opening);
 
     internal static TextTable? CreateMetricsTable(JobResult result)
     {
@@ -260,7 +263,8 @@ public static class PaperTables
 
     private static TextTable? CreateBaselineTable(JobResult result) => CreateTable(
         result, BaselineRow.Table, "Baseline survival", ["Time", "Baseline survival", "Centre"],
-        row => [ResultText.Significant(row.Time, 6), ResultText.Significant(row.Survival, 4), ResultText.Significant(row.Centre, 6)],
+        row => [ResultText.Significant(row.Time, 6), ResultText.Significant(row.Survival, 4),
+            ResultText.Significant(row.Centre, 6)],
         "A patient’s risk is 1 − baseline survival ^ exp(linear predictor − centre).");
 
     private static TextTable? CreateLogRankTable(JobResult result) => CreateTable(
@@ -281,7 +285,8 @@ public static class PaperTables
             row =>
             [
                 result.NameParts(row.Term),
-                ResultText.Significant(row.Untreated), ResultText.Significant(row.Treated), ResultText.ThreeDecimals(row.SmdBefore),
+                ResultText.Significant(row.Untreated), ResultText.Significant(row.Treated),
+                ResultText.ThreeDecimals(row.SmdBefore),
                 ResultText.Significant(row.UntreatedWeighted), ResultText.Significant(row.TreatedWeighted),
                 ResultText.ThreeDecimals(row.SmdAfter),
             ]);

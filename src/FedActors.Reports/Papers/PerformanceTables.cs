@@ -105,7 +105,8 @@ internal static class PerformanceTables
             new("Specificity", row => row.Specificity, ResultText.Percent,
                 row => new(row.SpecificityLow, row.SpecificityHigh)),
             // Where a sensitivity exists, the accuracy adds nothing.
-            new("Accuracy", row => rows.Exists(performanceRow => performanceRow.Sensitivity >= 0) ? double.NaN : row.Accuracy,
+            new("Accuracy", row =>
+                rows.Exists(performanceRow => performanceRow.Sensitivity >= 0) ? double.NaN : row.Accuracy,
                 ResultText.Percent, row => new(row.AccuracyLow, row.AccuracyHigh)),
             new("Mean predicted risk", row => row.PredictedRisk, ResultText.Percent),
             new("Observed risk", row => row.ObservedRisk, ResultText.Percent),

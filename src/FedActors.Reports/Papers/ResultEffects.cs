@@ -107,7 +107,8 @@ internal sealed class ResultEffects
             string[] (effect) => [GetLabel(effect.Name), FormatEstimate(WithExactInterval(effect)), WriteP(effect)]);
         if (IsRisk)
             rows.AddRange(ListDifferences().Select(string[] (item) =>
-                [$"Number needed to treat ({GetArmLabel(item.Level)})", EffectText.FormatNumberNeededToTreat(item.Effect), ""]));
+                [$"Number needed to treat ({GetArmLabel(item.Level)})",
+                    EffectText.FormatNumberNeededToTreat(item.Effect), ""]));
         var outcome = _result.FindRole(ResultRoles.Outcome);
         var title = Horizon.Length > 0
             ? $"Restricted mean time without “{outcome}”, up to {_result.NameTime(Horizon)}"
@@ -139,7 +140,8 @@ internal sealed class ResultEffects
         var rows = ListSubgroups().Select(string[] (row) =>
             [row.Label, .. row.Arms, row.Effect is null ? "" : EffectText.Write(_result, row.Effect), row.Interaction])
             .ToList();
-        ImmutableArray<string> headers = ["Subgroup", .. SubgroupArmHeaders, EffectText.GetColumnHeader(_result), "p for interaction"];
+        ImmutableArray<string> headers =
+            ["Subgroup", .. SubgroupArmHeaders, EffectText.GetColumnHeader(_result), "p for interaction"];
         return new TextTable("subgroups-table", $"“{_result.FindRole(ResultRoles.Outcome)}” in subgroups", headers,
             [.. rows])
         {
@@ -190,7 +192,8 @@ internal sealed class ResultEffects
         if (_subgroups.IsEmpty || _effectsByName[SubgroupRow.All].Low is null)
             return null;
         var effect = EffectText.Write(_result, _effectsByName[SubgroupRow.All], ResultText.NamedInterval);
-        return $"{ResultText.Capitalize(_result.Ratio ?? "difference")} {effect}, {string.Join(" vs ", SubgroupArmHeaders)}";
+        return $"{ResultText.Capitalize(_result.Ratio ?? "difference")} {effect}, "
+            + $"{string.Join(" vs ", SubgroupArmHeaders)}";
     }
 
     /// <summary>Returns an arm's label. An ambiguous label, such as "yes" or "B", is prefixed with the treatment.

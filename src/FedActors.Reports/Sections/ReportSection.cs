@@ -61,7 +61,9 @@ public abstract class ReportSection : ComponentBase
     protected Axis ChooseAxis(IEnumerable<EvaluatedMetrics> models)
     {
         var values = models.SelectMany(IEnumerable<double> (metrics) =>
-            metrics.FindInterval(MainMetric) is var (low, high) ? [metrics.GetValue(MainMetric), low, high] : [metrics.GetValue(MainMetric)]);
+            metrics.FindInterval(MainMetric) is var (low, high)
+                ? [metrics.GetValue(MainMetric), low, high]
+                : [metrics.GetValue(MainMetric)]);
         return Axis.Around("", values, MainMetric.Minimum, MainMetric.Maximum, ticks: 2);
     }
 }

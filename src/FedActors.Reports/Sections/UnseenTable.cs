@@ -9,7 +9,8 @@ namespace FedActors.Reports.Sections;
 public sealed class UnseenTable(RunSummary run, IReadOnlyList<UnseenHospital> hospitals)
 {
     // All means are over the same hospitals, so that a reader can compare them.
-    private readonly List<UnseenHospital> _measured = [.. hospitals.Where(unseenHospital => HasMain(unseenHospital.Federated))];
+    private readonly List<UnseenHospital> _measured =
+        [.. hospitals.Where(unseenHospital => HasMain(unseenHospital.Federated))];
 
     public Metric Metric { get; } = hospitals.First(hospital => hospital.Federated.Failed is null).Federated.List()[0];
 
@@ -21,7 +22,8 @@ public sealed class UnseenTable(RunSummary run, IReadOnlyList<UnseenHospital> ho
     /// <summary>The mean of the federated models' metric; NaN if no hospital has it.</summary>
     public double Mean => Average(hospital => hospital.Federated);
 
-    private bool IsCompared => hospitals.Any(hospital => hospital.Alone.Failed is null || hospital.Pooled.Failed is null);
+    private bool IsCompared =>
+        hospitals.Any(hospital => hospital.Alone.Failed is null || hospital.Pooled.Failed is null);
 
     /// <summary>One row for each hospital, and then their mean.</summary>
     public IEnumerable<UnseenRow> ListRows()
@@ -31,7 +33,8 @@ public sealed class UnseenTable(RunSummary run, IReadOnlyList<UnseenHospital> ho
             var value = hospital.Federated.GetValue(Metric);
             var federated = ResultText.WithInterval(value, hospital.Federated.FindInterval(Metric), Write);
             var alone = hospital.Alone.GetValue(Metric);
-            string[] cells = [$"{hospital.Federated.N:#,0}", federated, Write(alone), Write(hospital.Pooled.GetValue(Metric))];
+            string[] cells =
+                [$"{hospital.Federated.N:#,0}", federated, Write(alone), Write(hospital.Pooled.GetValue(Metric))];
             yield return new UnseenRow(hospital.Hospital, cells[..Heads.Length], hospital.Federated, alone);
         }
         if (_measured.Average(hospital => hospital.Federated) is not { } mean)
@@ -54,7 +57,8 @@ public sealed class UnseenTable(RunSummary run, IReadOnlyList<UnseenHospital> ho
     {
         if (double.IsFinite(Mean + run.Federated.GetValue(Metric)) && run.Patients.HeldOut > 0)
             yield return $"The {MetricName} is {Write(Mean)} at an unseen hospital, on average. It is "
-                + $"{Write(run.Federated.GetValue(Metric))} on the mixed held-out patients of hospitals that took part.";
+                + $"{Write(run.Federated.GetValue(Metric))} on the mixed held-out patients of hospitals that took "
+                + "part.";
         if (IsCompared)
             yield return "Alone: the mean of the models that the other hospitals train alone. Pooled: one model of "
                 + "their data in one place.";

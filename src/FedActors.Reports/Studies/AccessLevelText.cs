@@ -41,7 +41,8 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
 
     private bool MayShowHospitals => ExploresHospitals || jobs.Any(job => job.Limits.ShowsHospitals);
 
-    private string CollusionClause => colluders == 1 ? "at most 1 hospital helps" : $"at most {colluders} hospitals help";
+    private string CollusionClause =>
+        colluders == 1 ? "at most 1 hospital helps" : $"at most {colluders} hospitals help";
 
     /// <summary>The level, what it means, and each special risk.</summary>
     /// <param name="before">What the officer has approved so far; null if there is nothing to compare.</param>
@@ -51,7 +52,8 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
         var risks = ListRisks().Select(risk => previousRisks?.Contains(risk) == false ? MarkAsNew(risk) : risk);
         if (before is not null && HasExactSums && !before.Hospitals.SequenceEqual(Hospitals))
             risks = risks.Append(MarkAsNew(new Fact("OTHER HOSPITALS",
-                "Two results without noise, over other hospitals, reveal the totals of those by which they differ.")));
+                "Two results without differential privacy, over other hospitals, reveal the totals of those by which "
+                    + "they differ.")));
         List<string> paragraphs = [DescribeLevel()];
         if (before is not null && before.Access.Level != Access.Level)
             paragraphs.Add($"So far, the level was {EnumText.Of(before.Access.Level)}.");
@@ -63,13 +65,15 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     }
 
     /// <summary>What an officer must not miss about the study.</summary>
-    public IEnumerable<Fact> ListRisks() => [.. Access.Needs.Select(DescribeRequirement).OfType<Fact>(), .. ListRisksOfJobs()];
+    public IEnumerable<Fact> ListRisks() =>
+        [.. Access.Needs.Select(DescribeRequirement).OfType<Fact>(), .. ListRisksOfJobs()];
 
     public PageSection DescribeReaders() => new("Who can read what", [],
     [
         new("Results", "The study's people and hospitals. They may publish them."),
         new("Totals", HasExactSums
-            ? "The nodes of the study's hospitals. Totals without noise include exact counts, also small ones."
+            ? "The nodes of the study's hospitals. Totals without differential privacy include exact counts, also "
+                + "small ones."
             : "The nodes of the study's hospitals. Each total has noise."),
         new("The hub", "It reads the jobs, with any files or score that they bring. Totals and results are encrypted "
             + $"against it, unless one of the {plan.Hospitals.Length} hospitals runs it or helps it."),
@@ -79,14 +83,16 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     public IEnumerable<string> ListRemainingRisks()
     {
         if (HasExactSums)
-            yield return "Without noise, a crafted job or a hospital that steers a sum can reveal a patient. So can "
+            yield return "Without differential privacy, a crafted job or a hospital that manipulates a sum can reveal "
+                + "a patient. So can "
                 + "the difference between two results: between two populations, or through missing values. A reader "
                 + "can derive a small count from an exact estimate, and partner hospitals see event times. No minimum "
                 + "count prevents this.";
         if (plan.Budget is null)
             yield break;
         yield return "An epsilon up to 1 is strong protection, up to 4 moderate, up to 8 weak, and above 8 hardly "
-            + "any. Spent budget never comes back. Epsilon does not cover jobs without noise, in any study.";
+            + "any. Spent budget never comes back. Epsilon does not cover jobs without differential privacy, in any "
+            + "study.";
         yield return SideChannels;
     }
 
@@ -95,11 +101,11 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     {
         if (plan.Budget is { } budget)
             yield return new("Differential privacy",
-                $"All jobs with noise together stay within {budget}, if {CollusionClause} the hub.");
+                $"All jobs with differential privacy together stay within {budget}, if {CollusionClause} the hub.");
         if (HasExactSums)
             yield return new("Small counts", plan.MinimumCount > 1
                 ? $"{new SmallCounts(plan.MinimumCount).Explanation} Estimates are exact, so that is no guarantee."
-                : "Results without noise have exact counts, because minimum-count is 1.");
+                : "Results without differential privacy have exact counts, because minimum-count is 1.");
     }
 
     private static Fact MarkAsNew(Fact risk) => risk with { Text = $"NEW. {risk.Text}" };
@@ -120,21 +126,24 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     {
         AccessFeature.Exploring => CreateRisk("EXPLORING", requirement.Jobs, DescribeExploring()),
         AccessFeature.TrainingWithoutNoise => CreateRisk("TRAINING WITHOUT NOISE", requirement.Jobs,
-            $"{AnalysisLimits.RowsWarning} It is trained by gradient steps without noise, so its readers may "
+            $"{AnalysisLimits.RowsWarning} It is trained by gradient steps without differential privacy, so its "
+                + "readers may "
                 + "recover every row."),
         AccessFeature.Script => CreateRisk("SCRIPT", requirement.Jobs,
             "The researchers' own code reads the patients, and decides what goes into the sums. It can put whole rows "
                 + "or images there. Let somebody who knows Python read its source, which the hospital's page shows."),
         AccessFeature.MissingHospitals => CreateRisk("MISSING HOSPITALS", requirement.Jobs,
-            "A sum without noise may lack a hospital, also from the start. The hub and one hospital can then subtract "
+            "A sum without differential privacy may lack a hospital, also from the start. The hub and one hospital can "
+                + "then subtract "
                 + "two sums, and so read each hospital's own."),
         _ => null,
     };
 
     private string DescribeExploring() => plan.Explore.Jobs > 0
-        ? $"Up to {ResultText.Plural(plan.Explore.Jobs, "job")} without noise may run, and no officer sees them first. "
+        ? $"Up to {ResultText.Plural(plan.Explore.Jobs, "job")} without differential privacy may run, and no officer "
+            + "sees them first. "
             + "A few crafted ones can read whole rows."
-        : "Jobs without noise have run that no officer has seen first. They may have read whole rows.";
+        : "Jobs without differential privacy have run that no officer has seen first. They may have read whole rows.";
 
     private IEnumerable<Fact> ListRisksOfJobs()
     {
@@ -149,10 +158,12 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
                     + "officer sees first. The duration or the failure of a crafted job can reveal a patient's value. "
                     + "Epsilon does not cover that. Such a job may bring its own network and start weights.");
         if (MayShowHospitals)
-            yield return CreateRisk("BY HOSPITAL", ListJobNames(job => job.Limits.ShowsHospitals), DescribePerHospitalResults());
+            yield return CreateRisk(
+                "BY HOSPITAL", ListJobNames(job => job.Limits.ShowsHospitals), DescribePerHospitalResults());
         if (ListJobNames(job => !job.HasNoise && job.Limits.MaxCells > RiskyResultSize) is [_, ..] largeJobs)
             yield return CreateRisk("MANY FIGURES", largeJobs,
-                $"A result can have more than {RiskyResultSize:#,0} exact figures. Hundreds of coefficients, or a curve "
+                $"A result can have more than {RiskyResultSize:#,0} exact figures. Hundreds of coefficients, or a "
+                    + "curve "
                     + "with hundreds of times, can reveal whole rows. Check that the study's purpose needs them.");
         if (ListJobNames(job => job.HasNoise && job.Limits.RunsNetwork) is [_, ..] networks)
             yield return CreateRisk("NETWORK", networks,
@@ -169,7 +180,8 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
         if (ListJobNames(job =>
             !job.HasNoise && job.Job.Terms is not { StartFrom: null, Weights: null }) is [_, ..] jobsWithGivenModel)
             yield return CreateRisk("GIVEN MODEL", jobsWithGivenModel,
-                "A job without noise uses a model that this page cannot show. A crafted one can single out patients. "
+                "A job without differential privacy uses a model that this page cannot show. A crafted one can single "
+                    + "out patients. "
                     + "The node cannot check where weights come from that a job brings as a file.");
     }
 
@@ -197,7 +209,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
         if (MayShowHospitals)
             return "The readers of each result by hospital.";
         if (!HasExactSums)
-            return "Masks hide them. Hospitals that help the hub can uncover them only with their noise.";
+            return "Masks hide them. Hospitals that collude with the hub can uncover them only with their noise.";
         var others = plan.Hospitals.Length - 1;
         return $"Masks hide them. But the totals reveal them to the other {others} hospitals together, or if only this "
             + "hospital has a value. So does another study with the same job and one hospital fewer.";

@@ -26,7 +26,8 @@ internal sealed class ChangedSettings(ExpressionDescriber describer)
 
     private static string KeyToWords(string key) => key.Replace('-', ' ');
 
-    private static string GetCaption(SettingField field) => field.Caption?.Words ?? ResultText.Capitalize(KeyToWords(field.Key));
+    private static string GetCaption(SettingField field) =>
+        field.Caption?.Words ?? ResultText.Capitalize(KeyToWords(field.Key));
 
     private static string GetChoiceCaption(MemberInfo? choice, string key) =>
         choice?.GetCustomAttribute<CaptionAttribute>()?.Words ?? KeyToWords(key);

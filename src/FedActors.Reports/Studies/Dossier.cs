@@ -7,7 +7,8 @@ public static class Dossier
     private const string Blank = "[to be completed]";
 
     public static string Name(StudyDescription words) =>
-        $"Data protection dossier: {PageSection.Clean(words.Plan.Title.Length > 0 ? words.Plan.Title : words.Plan.Name)}";
+        $"Data protection dossier: "
+            + $"{PageSection.Clean(words.Plan.Title.Length > 0 ? words.Plan.Title : words.Plan.Name)}";
 
     public static IEnumerable<PageSection> Write(StudyDescription words) =>
     [

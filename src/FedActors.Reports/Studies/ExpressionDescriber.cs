@@ -158,7 +158,8 @@ internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary D
         ("|", _) => DescribeLogicalOperator(call, " or "),
         ("%in%", [var column, var list]) =>
             $"{DescribeColumn(column)} is one of {DescribeList(list, value => DescribeValue(column, value))}",
-        ("==" or "!=" or "<" or "<=" or ">" or ">=", [var left, var right]) => DescribeComparison(left, call.Token.Text, right),
+        ("==" or "!=" or "<" or "<=" or ">" or ">=", [var left, var right]) =>
+            DescribeComparison(left, call.Token.Text, right),
         var (symbol, operands) => string.Join($" {symbol} ", operands.Select(Write)),
     };
 

@@ -15,7 +15,8 @@ public sealed class StudyChanges(StudyDescription before, StudyDescription after
 
     private static string Join<T>(IEnumerable<T> items) => string.Join("; ", items);
 
-    private static IEnumerable<Fact> FactUnlessEmpty(string name, string text) => text is "" or "." ? [] : [new Fact(name, text)];
+    private static IEnumerable<Fact> FactUnlessEmpty(string name, string text) =>
+        text is "" or "." ? [] : [new Fact(name, text)];
 
     private static IEnumerable<Fact> FactIfChanged(string name, string previous, string current) => previous == current
         ? []
@@ -44,7 +45,8 @@ public sealed class StudyChanges(StudyDescription before, StudyDescription after
             .. FactUnlessEmpty("New people", Join(New.People.Except(Old.People).Select(after.GetDisplayName))),
             .. FactUnlessEmpty("New hospitals", Join(New.Hospitals.Except(Old.Hospitals))),
             .. FactUnlessEmpty("New columns", after.DescribeColumns(ListColumnsNotIn(New, Old))),
-            .. New.Variables.Except(Old.Variables).Select(expression => WithKind("New variable", after.DescribeVariable(expression))),
+            .. New.Variables.Except(Old.Variables)
+            .Select(expression => WithKind("New variable", after.DescribeVariable(expression))),
             .. New.Populations.Except(Old.Populations)
                 .Select(expression => after.DescribePopulation(expression) with { Name = "New population" }),
             .. jobs.SelectMany(DescribeJob),
@@ -83,7 +85,7 @@ public sealed class StudyChanges(StudyDescription before, StudyDescription after
         .. FactIfChanged("Contact", Old.Legal.Contact, New.Legal.Contact),
         .. FactIfChanged("Last day", $"{Old.Ends:yyyy-MM-dd}", $"{New.Ends:yyyy-MM-dd}"),
         .. FactIfChanged("Minimum count", $"{Old.MinimumCount}", $"{New.MinimumCount}"),
-        .. FactIfChanged("Exploring without noise", Describe(Old.Explore), Describe(New.Explore)),
+        .. FactIfChanged("Exploring without differential privacy", Describe(Old.Explore), Describe(New.Explore)),
         .. FactIfChanged("Privacy budget", $"{Old.Budget}", $"{New.Budget}"),
         .. FactIfChanged("Unplanned jobs", $"{Old.UnplannedJobs}", $"{New.UnplannedJobs}"),
     ];

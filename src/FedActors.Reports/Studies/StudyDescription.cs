@@ -31,7 +31,8 @@ public sealed class StudyDescription(
 
     private ColumnLabels Labels => field ??= new(dictionary);
 
-    private ExpressionDescriber Describer => field ??= new ExpressionDescriber(Labels, dictionary).WithVariables(plan.Variables);
+    private ExpressionDescriber Describer =>
+        field ??= new ExpressionDescriber(Labels, dictionary).WithVariables(plan.Variables);
 
     /// <summary>Summarises the facts that the data officer's decision depends on, short enough for one
     /// screen.</summary>
@@ -41,7 +42,8 @@ public sealed class StudyDescription(
         var legal = plan.Legal;
         yield return new("Who asks", $"{string.Join("; ", plan.People.Select(GetDisplayName))}. "
             + $"Responsible: {QuoteOrNotStated(legal.Controller)}. Contact: {QuoteOrNotStated(legal.Contact)}.");
-        yield return new("Why", plan.Title.Length > 0 ? $"{QuoteOrNotStated(plan.Title)}: {QuoteOrNotStated(plan.Purpose)}" : QuoteOrNotStated(plan.Purpose));
+        yield return new("Why", plan.Title.Length > 0
+            ? $"{QuoteOrNotStated(plan.Title)}: {QuoteOrNotStated(plan.Purpose)}" : QuoteOrNotStated(plan.Purpose));
         yield return new("Legal basis", $"{QuoteOrNotStated(legal.Basis)}. Permit: {QuoteOrNotStated(legal.Permit)}. "
             + $"Ethics vote: {QuoteOrNotStated(plan.Ethics)}. FedActors cannot check these.");
         yield return new("Which data", $"{patients} Jobs read only the columns that are listed below.");
@@ -168,8 +170,8 @@ public sealed class StudyDescription(
     private static string QuoteOrNotStated(string text) => text.Length == 0 ? NotStated : Quotation.QuoteProse(text);
 
     private string DescribeExploring() => plan.Explore.Jobs == 0
-        ? "Any other job without noise waits for a decision, and counts towards the access level."
-        : $"Up to {plan.Explore.Jobs} further jobs may explore without noise: "
+        ? "Any other job without differential privacy waits for a decision, and counts towards the access level."
+        : $"Up to {plan.Explore.Jobs} further jobs may explore without differential privacy: "
             + $"{string.Join(", ", plan.Explore.Analyses)}. "
             + "Such a job may ask anything about the columns above. Training by gradient steps still waits for a "
             + "decision. So does a job whose sums may lack a hospital.";

@@ -43,7 +43,8 @@ public sealed class HospitalsTable
     {
         var hospitals = cohort.Hospitals
             .Select(hospital => new Group(
-                $"{hospital.Hospital}", [hospital.Train.KeepUsable(design), hospital.Validation.KeepUsable(design), hospital.Test.KeepUsable(design)]))
+                $"{hospital.Hospital}", [hospital.Train.KeepUsable(design), hospital.Validation.KeepUsable(design),
+                    hospital.Test.KeepUsable(design)]))
             .Append(new Group("test only", [cohort.OfNoHospital.KeepUsable(design)]))
             .Where(group => group.Parts.Any(records => records.Rows.Length > 0)).ToList();
         var allPatients = new Group("all", [.. hospitals.SelectMany(group => group.Parts)]);
@@ -81,7 +82,8 @@ public sealed class HospitalsTable
         if (values.Count == 2)
         {
             var rarer = values.Last();
-            _rows.AddShares($"{name}: {Name(rarer)}", CountProportions(row => ReadValue(row) == rarer, nonMissingCounts));
+            _rows.AddShares(
+                $"{name}: {Name(rarer)}", CountProportions(row => ReadValue(row) == rarer, nonMissingCounts));
             return;
         }
         _rows.AddCategory(name);

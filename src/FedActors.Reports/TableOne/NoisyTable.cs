@@ -17,7 +17,8 @@ internal static class NoisyTable
             .SelectMany(column => WriteColumn(result, column.Key, [.. column]));
         var groups = TableOneRows.NameGroups(result, patients)
             .Zip(patients.Figures, (group, count) => $"{group} (n ≈ {ResultText.Count(count)})");
-        return new TextTable("table-1", $"{TableOneRows.NameTable(result)}, with noise", ["Characteristic", .. groups],
+        return new TextTable(
+            "table-1", $"{TableOneRows.NameTable(result)}, with differential privacy", ["Characteristic", .. groups],
             [.. rows])
         {
             Note = $"{TableOneRows.Legend} All figures contain noise, and the 95 % intervals (CI) include it. A dash "

@@ -162,7 +162,8 @@ internal sealed partial class EmfImage
         _records.Add([(int)record, sizeof(int) * (2 + words.Length), .. words]);
 
     private void AddPoints(Record record, List<PlotPoint> points) => AddRecord(
-        record, [.. Bounds, points.Count, .. points.SelectMany(point => new[] { ToCoordinate(point.X), ToCoordinate(point.Y) })]);
+        record, [.. Bounds, points.Count,
+            .. points.SelectMany(point => new[] { ToCoordinate(point.X), ToCoordinate(point.Y) })]);
 
     // EMF has no transparency, so a colour is mixed with the white paper. Red is its lowest byte.
     private int ReadColour(XElement element, string property, double opacity = 1)
@@ -198,7 +199,8 @@ internal sealed partial class EmfImage
         };
         // EMR_EXTCREATEPEN: handle, four fields of an absent bitmap, style, width, solid brush, colour, hatch, and no
         // custom dashes.
-        AddRecord(Record.CreatePen, PenHandle, 0, 0, 0, 0, WithWidthAndFlatEnds + pattern, ToLogicalUnits(width), 0, colour, 0, 0, 0);
+        AddRecord(Record.CreatePen, PenHandle, 0, 0, 0, 0, WithWidthAndFlatEnds + pattern, ToLogicalUnits(width), 0,
+            colour, 0, 0, 0);
         DrawWithObject(PenHandle, NoPen, () =>
         {
             foreach (var line in lines.Where(line => line.Count > 1))
@@ -231,7 +233,8 @@ internal sealed partial class EmfImage
         var y = Read(circle, "cy");
         var radius = Read(circle, "r");
         Fill(ReadColour(circle, "fill"),
-            () => AddRecord(Record.Ellipse, ToCoordinate(x - radius), ToCoordinate(y - radius), ToCoordinate(x + radius), ToCoordinate(y + radius)));
+            () => AddRecord(Record.Ellipse, ToCoordinate(x - radius), ToCoordinate(y - radius),
+                ToCoordinate(x + radius), ToCoordinate(y + radius)));
     }
 
     private void DrawText(XElement element)
@@ -257,7 +260,8 @@ internal sealed partial class EmfImage
         AddRecord(Record.CreateFont,
         // EMR_EXTTEXTOUTW: bounds, graphics mode, two scales, position, length and offset of the text, options, an
         // empty clipping rectangle, and the offset of the advances.
-            [FontHandle, -ToLogicalUnits(FontSize), 0, 0, 0, isBold ? 700 : 400, AnyCharacters, 0, .. PackUtf16("Arial", words: 73)]);
+            [FontHandle, -ToLogicalUnits(FontSize), 0, 0, 0, isBold
+                ? 700 : 400, AnyCharacters, 0, .. PackUtf16("Arial", words: 73)]);
         DrawWithObject(FontHandle, SystemFont, () => AddRecord(Record.Text,
         [
             .. Bounds, 1, 0, 0, x, y, text.Length, TextOffset, 0, 0, 0, -1, -1,

@@ -132,7 +132,8 @@ public sealed class WordFile
     private static string GetPictureId(int number) => $"picture{number}";
 
     // As XML, because the SDK's classes for pictures have the same names in four namespaces.
-    private static DocumentFormat.OpenXml.Wordprocessing.Drawing CreateDrawing(int number, string name, long width, long height)
+    private static DocumentFormat.OpenXml.Wordprocessing.Drawing CreateDrawing(
+        int number, string name, long width, long height)
     {
         const string Schemas = "http://schemas.openxmlformats.org";
         return new($"""
@@ -195,7 +196,8 @@ public sealed class WordFile
     }
 
     // Letters are wider than digits.
-    private static int GetLongestWordLength(string cell) => WithNonBreakingSpaces(cell).Split(' ', '-').Max(word => word.Length) * 9 / 8;
+    private static int GetLongestWordLength(string cell) =>
+        WithNonBreakingSpaces(cell).Split(' ', '-').Max(word => word.Length) * 9 / 8;
 
     // Uses non-breaking spaces to keep signs such as % and < on the same line as their number.
     private static string WithNonBreakingSpaces(string text) => PageSection.Clean(text)

@@ -41,7 +41,8 @@ public sealed class HospitalTrainers : IAsyncDisposable
         var trainers = new HospitalTrainers(runnerOptions, TimeProvider.System);
         var data = new HospitalDatasets(trainers, new SnapshotStore(snapshots), runnerOptions.Log);
         var notes = new List<string>();
-        var findings = datasets.Select(options => HospitalDatasets.Check(options, holdoutKey, notes)).ToImmutableArray();
+        var findings = datasets.Select(options => HospitalDatasets.Check(options, holdoutKey, notes))
+            .ToImmutableArray();
         return new LoadedTrainer(
             data, findings) { Notes = [.. notes, .. runnerOptions.Environments.SelectMany(Describe)] };
     }

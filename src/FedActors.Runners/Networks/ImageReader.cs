@@ -49,7 +49,8 @@ internal sealed class ImageReader(PythonEnvironment environment, ImmutableArray<
             error = await DecodeAsync(request, [.. contents], pixels, cancellationToken);
         }
         if (error is not null && _logged.Add($"{image.Column} {error}"))
-            log($"Some rows are left out, because their file in '{image.Column}' is unreadable: {UntrustedText.Safe(error)}");
+            log($"Some rows are left out, because their file in '{image.Column}' is unreadable: "
+                + $"{UntrustedText.Safe(error)}");
         return error is null ? pixels : null;
     }
 

@@ -38,7 +38,8 @@ internal static class Sandbox
     private static readonly string[] NoNamespaceOptions = ["--unshare-user", "--disable-userns"];
     private static readonly Lazy<bool> CanRunBubblewrap = new(() => OperatingSystem.IsLinux() && SupportsOptions([]));
     private static readonly Lazy<bool> CanDisableNamespaces = new(() => SupportsOptions(NoNamespaceOptions));
-    private static readonly Lazy<bool> CanLimitTmpfs = new(() => SupportsOptions(["--size", "4096", "--tmpfs", SharedMemory]));
+    private static readonly Lazy<bool> CanLimitTmpfs =
+        new(() => SupportsOptions(["--size", "4096", "--tmpfs", SharedMemory]));
     private static readonly Lazy<bool> CanFilterSystemCalls = new(TryFilter);
 
     /// <summary>Whether this machine can run a program in a sandbox.</summary>
@@ -61,7 +62,8 @@ internal static class Sandbox
     /// <summary>The command line that runs a script in a sandbox.</summary>
     /// <param name="folder">The trainer's folder.</param>
     public static string[] WrapCommand(PythonEnvironment environment, ScriptJob job, string folder) => Around(
-        environment, [environment.Python, job.Script.Run], ListMountArguments(folder, job), Path.Combine(folder, FilterFile));
+        environment, [environment.Python, job.Script.Run], ListMountArguments(folder, job),
+        Path.Combine(folder, FilterFile));
 
     /// <summary>The command line that runs a command in a sandbox.</summary>
     /// <param name="folders">Options of bubblewrap that add what the command sees beside its environment.</param>
@@ -78,7 +80,8 @@ internal static class Sandbox
         if (CanLimitTmpfs.Value)
             commandLine.AddRange(["--size", $"{ProcessLimits.ChooseMemory(environment)}"]);
         commandLine.AddRange(["--tmpfs", SharedMemory, "--remount-ro", "/dev", .. folders]);
-        foreach (var path in ListEnvironmentPaths(environment.Python).Append(PythonEnvironment.Modules).Concat(environment.Reads))
+        foreach (var path in ListEnvironmentPaths(environment.Python).Append(PythonEnvironment.Modules)
+            .Concat(environment.Reads))
             commandLine.AddRange(["--ro-bind", path, path]);
         commandLine.AddRange(["--remount-ro", "/"]);
         string[] limitedCommand = [.. ProcessLimits.LimitProcesses(environment), .. command];
@@ -110,7 +113,8 @@ internal static class Sandbox
     private static IEnumerable<string> ListBaseArguments() =>
     [
         "bwrap", "--unshare-all", "--cap-drop", "ALL", "--ro-bind", "/usr", "/usr",
-        .. RootSymlinks.Select(name => new DirectoryInfo($"/{name}")).Where(folder => folder.Exists).SelectMany(folder =>
+        .. RootSymlinks.Select(name => new DirectoryInfo($"/{name}")).Where(folder => folder.Exists)
+        .SelectMany(folder =>
             folder.LinkTarget is { } target
                 ? new[] { "--symlink", target, folder.FullName }
                 : ["--ro-bind", folder.FullName, folder.FullName]),
@@ -140,7 +144,8 @@ internal static class Sandbox
         || Directory.Exists(Path.Combine(prefix, "lib"))
             && Directory.EnumerateDirectories(Path.Combine(prefix, "lib"), "python3*").Any();
 
-    private static bool SupportsOptions(string[] options) => Succeeds([.. ListBaseArguments(), .. options, "--", "true"]);
+    private static bool SupportsOptions(string[] options) =>
+        Succeeds([.. ListBaseArguments(), .. options, "--", "true"]);
 
     private static bool TryFilter()
     {

@@ -16,7 +16,8 @@ namespace FedActors.Runners.Scripts;
 internal sealed class ScriptProcess
 {
     /// <summary>Folders in the trainer's folder.</summary>
-    public const string ScriptFolder = "script", TasksFolder = "tasks", ResultsFolder = "results", DataFolder = "data", ScratchFolder = "scratch";
+    public const string ScriptFolder = "script", TasksFolder = "tasks", ResultsFolder = "results", DataFolder = "data",
+    ScratchFolder = "scratch";
     public const string TestDataFolder = "test-data";
 
     /// <summary>The folder for messages as files.</summary>
@@ -231,7 +232,9 @@ internal sealed class ScriptProcess
 
     private static void SetFolders(IDictionary<string, string?> variables, string folder)
     {
-        variables["HOME"] = variables["TMPDIR"] = Sandbox.IsAvailable ? Sandbox.Scratch : Path.Combine(folder, ScratchFolder);
+        variables["HOME"] = variables["TMPDIR"] = Sandbox.IsAvailable
+            ? Sandbox.Scratch
+            : Path.Combine(folder, ScratchFolder);
         variables[FolderVariable] = Sandbox.IsAvailable ? Sandbox.Folder : folder;
     }
 }

@@ -77,7 +77,8 @@ public record StudyStatus : HubReply
     /// <inheritdoc cref="ListRenewals" path="/param"/>
     public ResultState FindResultState(string job)
     {
-        var reviewers = Hospitals.Where(approval => approval.Use?.Held.Contains(job) == true).Select(approval => approval.Hospital);
+        var reviewers = Hospitals.Where(approval => approval.Use?.Held.Contains(job) == true)
+            .Select(approval => approval.Hospital);
         return new ResultState([.. ListRenewals(job)], [.. reviewers]);
     }
 

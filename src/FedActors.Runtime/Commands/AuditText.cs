@@ -20,7 +20,8 @@ internal static class AuditText
     {
         if (listing.Ledgers.IsEmpty)
             return "The hub knows no head of a hospital's ledger.";
-        var rows = listing.Ledgers.Select(string[] (item) => [item.Hospital, UntrustedText.Safe(item.Scope), item.Head]);
+        var rows =
+            listing.Ledgers.Select(string[] (item) => [item.Hospital, UntrustedText.Safe(item.Scope), item.Head]);
         return $"\n{TerminalTable.Of(["HOSPITAL", "SCOPE", "NEWEST HEAD OF ITS LEDGER"], rows)}";
     }
 

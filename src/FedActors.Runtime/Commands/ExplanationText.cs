@@ -117,5 +117,6 @@ internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffs
         return $"away, {heard}. The other hospitals are too few, so the round waits until its deadline.";
     }
 
-    private HospitalStatus? FindHospital(string name) => explanation.Hospitals.FirstOrDefault(status => status.Name == name);
+    private HospitalStatus? FindHospital(string name) =>
+        explanation.Hospitals.FirstOrDefault(status => status.Name == name);
 }

@@ -25,7 +25,8 @@ public static class MembersText
     [
         $"{list.Federation}: members file of version {list.Version}, valid until {Day(list.Expires)}",
         $"Fingerprint: {list.Fingerprint}",
-        TerminalTable.Of(["MEMBER", "ROLE", "KEY"], list.Members.Select(member => new[] { member.Name, member.Role, member.Key })),
+        TerminalTable.Of(
+            ["MEMBER", "ROLE", "KEY"], list.Members.Select(member => new[] { member.Name, member.Role, member.Key })),
         .. list.Revoked.Select(revocation => $"A key of {revocation.Name} was revoked on {Day(revocation.At)}."),
     ];
 

@@ -60,14 +60,15 @@ public static class OperatorPalette
             "job resume breast-tumour", [NameOfJob]),
         Query<ExportJob>("job", "export",
             "Prints a job's result as JSON, without the model's weights. A training that has failed or was aborted "
-                + "gives its newest model. Without noise, that job cannot be submitted again afterwards.",
+                + "gives its newest model. Without differential privacy, that job cannot be submitted again "
+                + "afterwards.",
             "job export breast-tumour",
             [NameOfJob, new("signatures", "", "Print the hospitals' signatures instead.", ArgumentKind.Switch)])
                 .AsExport().For(Role.Researcher),
         // The commands of a researcher use this one by themselves.
-        Query<ListLetters>("letters", "list", "Gets the hospitals' encrypted letters about a job.",
+        Query<ListLetters>("letters", "list", "Gets the hospitals' encrypted progress reports about a job.",
             "letters list breast-tumour",
-            [NameOfJob, new("after", "N", "Only the letters about later rounds.", ArgumentKind.Number)])
+            [NameOfJob, new("after", "N", "Only the reports about later rounds.", ArgumentKind.Number)])
             .For(Role.Researcher),
 
         Query<ListRounds>("rounds", "list", "Lists a job's committed rounds and its failed attempts.",

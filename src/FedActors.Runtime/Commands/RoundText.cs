@@ -37,7 +37,9 @@ public static class RoundText
     public static string FormatPage(CommittedRound round)
     {
         var dropped = string.Join(", ", round.Dropped.Select(drop => $"{drop.Hospital} ({drop.Reason})"));
-        var loss = round.Loss is null ? "unknown" + PrefixIfNotEmpty(", because ", DescribeFailures(round)) : FormatLoss(round);
+        var loss = round.Loss is null
+            ? "unknown" + PrefixIfNotEmpty(", because ", DescribeFailures(round))
+            : FormatLoss(round);
         string[] lines =
         [
             $"Round {round.Round} of {round.Job}, attempt {round.Attempt}, {(round.Guarded ? "guarded" : "direct")}",
@@ -99,7 +101,8 @@ public static class RoundText
         $"{round.Included.Length}",
         $"{round.Dropped.Length}",
         FormatLoss(round),
-        JoinNonEmpty(["committed", PrefixIfNotEmpty("model ", round.WeightsSha256?[..12] ?? ""), DescribeFailures(round)]),
+        JoinNonEmpty(
+            ["committed", PrefixIfNotEmpty("model ", round.WeightsSha256?[..12] ?? ""), DescribeFailures(round)]),
     ];
 
     private static string FormatStep(CommittedRound round) =>

@@ -45,8 +45,8 @@ public static class RuntimeFaults
     /// simulation needs another <c>--out</c>. <c>--fresh</c> deletes the earlier run instead. - A hub needs an empty
     /// data folder, and on PostgreSQL an empty database. Export its models first, and keep the old journal for audits.
     /// - A hospital needs the consent of its data officer. With an empty journal, it forgets which hospitals were in
-    /// its last sum without noise, and the ledger heads of other hospitals. Move all files <c>state.db*</c> into an
-    /// archive. Keep the ledger and the holdout key.</remedy>
+    /// its last sum without differential privacy, and the ledger heads of other hospitals. Move all files
+    /// <c>state.db*</c> into an archive. Keep the ledger and the holdout key.</remedy>
     public static readonly FaultNumber JournalOfAnotherVersion = new(3009, ExitCode.BadInput);
 
     /// <summary>An identity folder, the office's folder or a members file is missing, or this user may not read

@@ -322,9 +322,12 @@ public sealed class HoconReader : ISectionReader
                 Report(InputFaults.UnknownKey, $"'{key}' was removed from FedActors.", key, successor);
                 continue;
             }
-            var nearest = SpellingSuggestion.FindClosest(key, _requestedKeys) ?? ReferenceConfig.PathTo(key, _path.Split('.')[0]);
+            var nearest = SpellingSuggestion.FindClosest(key, _requestedKeys)
+                ?? ReferenceConfig.PathTo(key, _path.Split('.')[0]);
             Report(InputFaults.UnknownKey, $"'{key}' is not a known key.",
-                key, nearest is null ? $"Known keys: {string.Join(", ", _requestedKeys)}." : $"Did you mean '{nearest}'?");
+                key, nearest is null
+                    ? $"Known keys: {string.Join(", ", _requestedKeys)}."
+                    : $"Did you mean '{nearest}'?");
         }
     }
 

@@ -48,8 +48,8 @@ public static partial class HoconStructure
         return new Scanner(text, maxLevels).FindFault();
     }
 
-    /// <summary>Reads a configuration file, but never more than <see cref="FindFirstFault(string)"/> needs to refuse it.
-    /// </summary>
+    /// <summary>Reads a configuration file, but never more than <see cref="FindFirstFault(string)"/> needs to refuse
+    /// it.</summary>
     /// <param name="number">The fault's number if the file cannot be read.</param>
     /// <param name="fix">The fault's advice.</param>
     /// <exception cref="FaultException">The file cannot be read.</exception>
@@ -202,7 +202,8 @@ public static partial class HoconStructure
             if (!_openBrackets.TryPop(out var opened))
                 return CreateUnclosedFault(_line, $"A '{mark}' closes nothing.");
             if ((opened.Mark == '{') != (mark == '}'))
-                return CreateUnclosedFault(_line, $"A '{mark}' cannot close the '{opened.Mark}' of line {opened.Line}.");
+                return CreateUnclosedFault(
+                    _line, $"A '{mark}' cannot close the '{opened.Mark}' of line {opened.Line}.");
             if (mark == '}' && _state == ParseState.Key)
                 return CreateMissingValueFault(_line);
             _levels -= 1 + opened.Dots;
@@ -237,7 +238,8 @@ public static partial class HoconStructure
             if (IsInList)
                 return null;
             if (letter == '.' && !IsInValue && IsDotWithoutName(text, _index))
-                return CreateSyntaxFault(_line, "a dot in a key has no name before or after it", "Write 'section.key'.");
+                return CreateSyntaxFault(
+                    _line, "a dot in a key has no name before or after it", "Write 'section.key'.");
             if (_state is ParseState.Start or ParseState.Closed)
                 _dots = 0;
             _state = IsInValue ? ParseState.Value : ParseState.Key;

@@ -22,7 +22,8 @@ public sealed record HostPort(string Host, int Port)
     public static HostPort? TryParse(string text)
     {
         var index = text.LastIndexOf(':');
-        if (index > 0 && int.TryParse(text.AsSpan(index + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
+        if (index > 0
+            && int.TryParse(text.AsSpan(index + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
             && port is > 0 and <= 65535 && text[..index].All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-'))
             return new HostPort(text[..index], port);
         return null;

@@ -144,7 +144,8 @@ public sealed class CertificateAuthority
         {
             if (state.HasGranted(request))
                 continue;
-            var refusal = state.CheckRequest(request, fingerprint, now) ?? FindDuplicateUseFault(request, validRequests);
+            var refusal = state.CheckRequest(request, fingerprint, now)
+                ?? FindDuplicateUseFault(request, validRequests);
             if (refusal is null)
                 state = state.Admit(request, now);
             var member = refusal is null ? state.List.Find(request.Name) : null;

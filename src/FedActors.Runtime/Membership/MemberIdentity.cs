@@ -121,10 +121,12 @@ public sealed class MemberIdentity : IDisposable
     {
         if (Members.Find(Name, SiteKey.Public) is null)
             return CreateRevokedFault(Name, Folder.Location);
-        return Certificates.ValidateIgnoringExpiry(Certificate, Members.Root, Certificates.ClientUsage, now, Folder.Location);
+        return Certificates.ValidateIgnoringExpiry(
+            Certificate, Members.Root, Certificates.ClientUsage, now, Folder.Location);
     }
 
-    /// <summary>Warns if the members file has expired, or does so within <see cref="Certificates.ExpiryWarningPeriod"/>.</summary>
+    /// <summary>Warns if the members file has expired, or does so within
+    /// <see cref="Certificates.ExpiryWarningPeriod"/>.</summary>
     public IEnumerable<Fault> ListNotices(DateTimeOffset now)
     {
         var members = Members;
@@ -205,7 +207,8 @@ public sealed class MemberIdentity : IDisposable
         try
         {
             if (_dataFolder is not null)
-                PrivateFile.WriteAllBytes(Path.Combine(_dataFolder, NewestMembersFileName), Members.Bytes, isFlushed: true);
+                PrivateFile.WriteAllBytes(
+                    Path.Combine(_dataFolder, NewestMembersFileName), Members.Bytes, isFlushed: true);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -68,7 +68,8 @@ public sealed class MembersFile
             var signed = MembershipJson.Parse<SignedList>(bytes);
             var root = Certificates.Parse(signed.Root);
             if (Certificates.ComputeFingerprint(root) != fingerprint)
-                throw CreateForgeryException("The members file belongs to another federation: the fingerprint differs.", where);
+                throw CreateForgeryException(
+                    "The members file belongs to another federation: the fingerprint differs.", where);
             var signature = new Signature(Convert.FromHexString(signed.Signature));
             if (!Certificates.GetPublicKey(root).Verifies(ComputeSignedDigest(signed.List, root), signature))
                 throw CreateForgeryException("The office's signature does not match the members file.", where);

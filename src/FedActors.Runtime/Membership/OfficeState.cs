@@ -154,7 +154,8 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
     }
 
     private OpenInvitation? FindInvitation(JoinRequest request) =>
-        Invitations.FirstOrDefault(invitation => invitation.Serial == request.Serial && invitation.Name == request.Name);
+        Invitations.FirstOrDefault(
+            invitation => invitation.Serial == request.Serial && invitation.Name == request.Name);
 
     private static Fault CreateForgeryFault(string name) => new(RuntimeFaults.RequestMalformed,
         $"The request of '{name}' lacks the signature of its key or of its invitation.", name,

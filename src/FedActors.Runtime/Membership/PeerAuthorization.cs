@@ -18,7 +18,8 @@ public sealed record PeerAuthorization(MemberIdentity Identity, Func<Member, boo
             return "it shows no certificate";
         var members = Identity.Members;
         var now = Clock.GetUtcNow();
-        if (Certificates.ValidateIgnoringExpiry(certificate, members.Root, Certificates.ClientUsage, now, "") is { } fault)
+        if (Certificates.ValidateIgnoringExpiry(
+            certificate, members.Root, Certificates.ClientUsage, now, "") is { } fault)
             return fault.ToString();
         var name = Certificates.GetName(certificate);
         var key = Certificates.GetPublicKey(certificate);

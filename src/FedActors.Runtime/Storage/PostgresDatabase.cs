@@ -61,7 +61,8 @@ public sealed class PostgresDatabase : StateDatabase
         }
     }
 
-    private static FaultException TranslateServerError(PostgresOptions options, PostgresException e) => e.SqlState switch
+    private static FaultException TranslateServerError(PostgresOptions options, PostgresException e) =>
+        e.SqlState switch
     {
         PostgresErrorCodes.InvalidPassword or PostgresErrorCodes.InvalidAuthorizationSpecification =>
             CreateLoginException(options, e.MessageText),

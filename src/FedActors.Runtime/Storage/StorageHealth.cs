@@ -71,7 +71,8 @@ public sealed class StorageHealth : IExtension
         _ => CreateJournalFault(cause.Message),
     };
 
-    private static Fault DiskFullFault => new(RuntimeFaults.DiskLow, "The disk of the hub's database is full.", "node.data",
+    private static Fault DiskFullFault =>
+        new(RuntimeFaults.DiskLow, "The disk of the hub's database is full.", "node.data",
         "Free some space on it. The jobs then continue by themselves.");
 
     private static Fault CreateJournalFault(string message) => new(FileFaults.JournalFailed,

@@ -28,7 +28,8 @@ public static class StudyJson
         {
             new JsonText<Digest>(digest => $"{digest}", text => new Digest(Convert.FromHexString(text))),
             new JsonText<Signature>(
-                signature => Convert.ToHexStringLower(signature.Span), text => new Signature(Convert.FromHexString(text))),
+                signature => Convert.ToHexStringLower(signature.Span), text =>
+                    new Signature(Convert.FromHexString(text))),
             new JsonText<ByteString>(
                 bytes => Convert.ToBase64String(bytes.Span), text => ByteString.Own(Convert.FromBase64String(text))),
             new JsonText<ImmutableArray<byte>>(
@@ -42,7 +43,8 @@ public static class StudyJson
     // The converter of texts refuses null, because a list must hold none. The serializer checks no list by itself.
     private static void HandleNulls(JsonTypeInfo type)
     {
-        foreach (var property in type.Properties.Where(info => info.PropertyType == typeof(string) && info.IsGetNullable))
+        foreach (var property in type.Properties.Where(
+            info => info.PropertyType == typeof(string) && info.IsGetNullable))
             property.CustomConverter = JsonMetadataServices.StringConverter;
         if (type.Type == typeof(StudyPlan))
             type.OnDeserialized = plan => RefuseNull(ListItems((StudyPlan)plan));

@@ -20,12 +20,14 @@ public sealed record ValueCodec(
         [typeof(int)] = CreateVarint("int32", value => (int)value, value => checked((int)value)),
         [typeof(long)] = CreateVarint("int64", value => (long)value, value => value),
         [typeof(bool)] = CreateVarint("bool", value => (bool)value ? 1 : 0, value => value != 0),
-        [typeof(TimeSpan)] = CreateVarint("ticks", value => ((TimeSpan)value).Ticks, value => TimeSpan.FromTicks(value)),
+        [typeof(TimeSpan)] =
+            CreateVarint("ticks", value => ((TimeSpan)value).Ticks, value => TimeSpan.FromTicks(value)),
         [typeof(DateTimeOffset)] = CreateVarint("utc-ticks",
             value => ((DateTimeOffset)value).UtcTicks, value => new DateTimeOffset(value, TimeSpan.Zero)),
         [typeof(DateOnly)] = CreateVarint("day",
             value => ((DateOnly)value).DayNumber, value => DateOnly.FromDayNumber(checked((int)value))),
-        [typeof(FaultNumber)] = CreateVarint("fault", value => PackFault((FaultNumber)value), value => UnpackFault(value)),
+        [typeof(FaultNumber)] =
+            CreateVarint("fault", value => PackFault((FaultNumber)value), value => UnpackFault(value)),
         [typeof(double)] = new("double", WireFormat.WireType.Fixed64,
             (output, value) => output.WriteDouble((double)value), input => input.ReadDouble()),
         [typeof(string)] = new("string", WireFormat.WireType.LengthDelimited,

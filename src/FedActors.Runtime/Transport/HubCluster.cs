@@ -94,7 +94,8 @@ public static class HubCluster
         var seedNodes = identity.Role == Role.Hub ? options.Nodes : [];
         var seeds = string.Join(", ", seedNodes.Select(node => $"\"{GetAddress(node)}\""));
         var roles = string.Join(", ", options.Roles
-            .Concat(hospitalsAt is null ? [] : [$"{HospitalsAtRolePrefix}{hospitalsAt}"]).Select(role => $"\"{role}\""));
+            .Concat(hospitalsAt is null ? [] : [$"{HospitalsAtRolePrefix}{hospitalsAt}"])
+            .Select(role => $"\"{role}\""));
         var config = ConfigurationFactory.ParseString($$"""
             akka {
               actor.provider = cluster

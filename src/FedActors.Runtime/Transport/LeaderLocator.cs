@@ -69,7 +69,8 @@ public sealed class LeaderLocator(
         }
     }
 
-    private static TaskCompletionSource<Target> CreateSearch() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private static TaskCompletionSource<Target> CreateSearch() =>
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private async Task<Target> SearchAsync()
     {

@@ -74,7 +74,8 @@ public sealed class MembershipClient : IDisposable
         MemberIdentity identity, IReadOnlyList<HostPort> hubs, CancellationToken cancellationToken)
     {
         // The hub sends its file whenever the id differs. So a fork is detected even if its version is not higher.
-        if (await RequestMembersFileAsync(hubs, $"members?known={identity.Members.Id}", body: null, cancellationToken) is not { } file)
+        if (await RequestMembersFileAsync(
+            hubs, $"members?known={identity.Members.Id}", body: null, cancellationToken) is not { } file)
             return;
         try
         {

@@ -53,7 +53,8 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
     public async Task<Baselines> RunAsync(CancellationToken cancellationToken)
     {
         // The runs with all patients take the longest, so they start first. An exact fit is the same in both.
-        List<HospitalData[]> runs = [[PoolHospitals()], .. data.Hospitals.Select(hospitalData => new[] { hospitalData })];
+        List<HospitalData[]> runs =
+            [[PoolHospitals()], .. data.Hospitals.Select(hospitalData => new[] { hospitalData })];
         if (HasNoise && !_job.IsExactFit)
             runs.Insert(0, [.. data.Hospitals]);
         var models = new EvaluatedModel[runs.Count];
@@ -83,7 +84,8 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
     }
 
     internal HospitalData PoolHospitals() =>
-        new(new HospitalId("all"), PatientTable.Concat([.. data.Hospitals.Select(hospital => hospital.Train)]), data.Test)
+        new(new HospitalId("all"), PatientTable.Concat([.. data.Hospitals.Select(hospital => hospital.Train)]),
+            data.Test)
         {
             TrainRecords = PatientRecords.All(data.Hospitals.Select(hospital => hospital.TrainRecords!)),
             ValidationRecords = PatientRecords.All(data.Hospitals.Select(hospital => hospital.ValidationRecords!)),
@@ -104,7 +106,8 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
             }
             var run = _job.Open(sample.Rows);
             // The job's initial weights are valid only with the job's input scaling.
-            var state = InMemoryRun.Run(run, _job.StandardizesInputs ? GlobalModel.None : InitialModel, patients, cancellationToken);
+            var state = InMemoryRun.Run(
+                run, _job.StandardizesInputs ? GlobalModel.None : InitialModel, patients, cancellationToken);
             if (run.Finish(state, rounds: [], members: []).Warnings.FirstOrDefault(IndicatesFailedFit) is { } warning)
                 return new EvaluatedModel(CreateFailedMetrics($"{warning}"));
 
@@ -144,7 +147,8 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
             return CreateFailedMetrics("The masks of several models are not averaged.");
         if (localPredictions.Exists(
             predictions => predictions.Truth.Rows != data.Test.Rows || predictions.Match != OutcomeMatch.SameRows))
-            return CreateFailedMetrics("The script did not send a prediction and the outcome of patients.csv, row by row.");
+            return CreateFailedMetrics(
+                "The script did not send a prediction and the outcome of patients.csv, row by row.");
         var mean = new double[localPredictions[0].Values.Length];
         foreach (var predictions in localPredictions)
             TensorPrimitives.Add(mean, predictions.Values.Span, mean);

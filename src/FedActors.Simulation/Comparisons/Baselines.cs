@@ -19,7 +19,8 @@ internal sealed record Baselines(ComparedMetrics Pooled, AloneSummary Alone, Com
     public static Baselines LeftOut(FederatedData data)
     {
         var none = ComparedMetrics.CreateFailed(data.Test.Rows, RunSummary.NoComparisonReason);
-        return new Baselines(none, AloneSummary.Of([.. data.Hospitals.Select(hospital => Label(hospital, none))]), none);
+        return new Baselines(
+            none, AloneSummary.Of([.. data.Hospitals.Select(hospital => Label(hospital, none))]), none);
     }
 
     internal static ComparedMetrics Label(HospitalData own, ComparedMetrics metrics) =>

@@ -62,7 +62,8 @@ internal sealed class InProcessFederation : IAsyncDisposable
         _study = new SimulatedStudy(WithLongDeadlines(context), roster, _reader);
         _keys = EphemeralKeys.Of(roster, _study.Researcher);
         _usesMasks = setup.Masks ?? FederationSetup.UsesMasks(roster.Length);
-        _sharedHistory = new SharedJobHistory(_study.JobName, setup.Storage.Hospitals, history => _jobFollower.Tell(history));
+        _sharedHistory =
+            new SharedJobHistory(_study.JobName, setup.Storage.Hospitals, history => _jobFollower.Tell(history));
         _hospitals = new SimulatedHospitals(_agents, _study, haveStudyLogs: _usesMasks, setup.Outages, Restart);
         _system = SimulationSystem.Create(setup.Storage.Hub);
         foreach (var hospital in roster)
@@ -156,7 +157,8 @@ internal sealed class InProcessFederation : IAsyncDisposable
         };
         if (_usesMasks)
         {
-            var studyLog = _study.CreateApprovedStudyLog(hospital, security.Roster, site.Privacy, TimeProvider.System.GetUtcNow());
+            var studyLog =
+                _study.CreateApprovedStudyLog(hospital, security.Roster, site.Privacy, TimeProvider.System.GetUtcNow());
             site = site
                 with { Studies = new HospitalStudies(studyLog, _reader, TimeProvider.System), Releases = _hospitals };
         }

@@ -35,7 +35,8 @@ internal sealed class FindingNotes
     private static string Write(IEnumerable<Finding> same)
     {
         var sorted = same.OrderBy(finding => finding.Hospital, StringComparer.Ordinal)
-            .ThenBy(finding => finding.Details, StringComparer.Ordinal).DistinctBy(finding => finding.Hospital).ToList();
+            .ThenBy(finding => finding.Details, StringComparer.Ordinal).DistinctBy(finding => finding.Hospital)
+            .ToList();
         var hospitals = TruncatedList.Of(sorted.ConvertAll(finding => finding.Hospital));
         var first = sorted[0];
         var place = sorted.Exists(finding => finding.Details != first.Details) ? $"At {first.Hospital}: " : "";

@@ -30,7 +30,8 @@ internal static class InputPreparationPreview
         var patients = job.Cohort.Hospitals.ToDictionary(records => records.Hospital, Open);
         var state = InMemoryRun.Run(run, GlobalModel.None, patients, CancellationToken.None);
         var warnings = run.Finish(state, rounds: [], members: []).Warnings;
-        notes.AddRange(warnings.Where(warning => warning.Code == AnalysisFaults.InputsChanged.Code()).Select(warning => warning.Text));
+        notes.AddRange(warnings.Where(warning => warning.Code == AnalysisFaults.InputsChanged.Code())
+            .Select(warning => warning.Text));
         return state;
     }
 

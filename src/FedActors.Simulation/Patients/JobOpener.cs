@@ -160,7 +160,8 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         var folder = OutputFolder.Beside(options.FolderOf(job.ShortName), name);
         var sourceModel = TrainedModel.Read(folder);
         if (isHoldoutRandom && new ResultFolder(folder).Read()?.Summary.Seed is { } seed && seed != job.Terms.Seed)
-            throw CreateWarmStartFault($"The seed decides who is held out, and the earlier job had another one. {LeakageMessage}",
+            throw CreateWarmStartFault(
+                $"The seed decides who is held out, and the earlier job had another one. {LeakageMessage}",
                 $"Set job.seed to {seed}.");
         return sourceModel;
     }

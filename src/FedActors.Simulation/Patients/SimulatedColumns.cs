@@ -64,7 +64,8 @@ internal sealed class SimulatedColumns
         if (IsDrafted)
         {
             var keptEntries =
-                dictionary.Entries.Where(entry => IsRequested(entry.Name) || !IsInferred(entry.Name) || check.Passes(entry));
+                dictionary.Entries.Where(
+                    entry => IsRequested(entry.Name) || !IsInferred(entry.Name) || check.Passes(entry));
             dictionary = new DataDictionary(keptEntries);
         }
         table = check.Apply(dictionary);
@@ -87,8 +88,10 @@ internal sealed class SimulatedColumns
     /// <param name="notes">Receives what the user should know.</param>
     public DataDictionary ChooseDictionary(Cohort cohort, bool trains, List<string> notes)
     {
-        var selectedColumns = cohort.Table.Columns.Where(column => IsRequested(column.Name) || column.HoldsPaths).ToList();
-        var implicitInputs = selectedColumns.FindAll(column => !_referencedColumns.Contains(column.Name) && !column.HoldsPaths);
+        var selectedColumns = cohort.Table.Columns.Where(column => IsRequested(column.Name) || column.HoldsPaths)
+            .ToList();
+        var implicitInputs =
+            selectedColumns.FindAll(column => !_referencedColumns.Contains(column.Name) && !column.HoldsPaths);
         var firstNewNote = notes.Count;
         foreach (var column in implicitInputs.Where(column => _dictionary.Find(column.Name) is null))
         {
@@ -97,7 +100,8 @@ internal sealed class SimulatedColumns
             notes.Add($"{reason} It is not an input.");
             selectedColumns.Remove(column);
         }
-        foreach (var (column, reason) in trains ? FindSuspiciousInputs(cohort, [.. implicitInputs.Intersect(selectedColumns)]) : [])
+        foreach (var (column, reason) in trains
+            ? FindSuspiciousInputs(cohort, [.. implicitInputs.Intersect(selectedColumns)]) : [])
         {
             var remedy = IsInferred(column.Name)
                 ? $"It is not an input. To use it all the same, add it: inputs = [\"*\", \"{column.Name}\"]"
@@ -156,7 +160,8 @@ internal sealed class SimulatedColumns
         return min < -Cohort.MaxValue || max > Cohort.MaxValue;
     }
 
-    private bool IsRequested(string column) => _referencedColumns.Contains(column) || RequestedColumns.TakesAllColumns && _listsInputs;
+    private bool IsRequested(string column) =>
+        _referencedColumns.Contains(column) || RequestedColumns.TakesAllColumns && _listsInputs;
 
     private ImmutableArray<string> ListAccessedColumns(JobFile file) => file.Check(WithDictionary()).Limits.Columns;
 
@@ -166,7 +171,8 @@ internal sealed class SimulatedColumns
     // A script gets the files of each such column, for example images and their masks.
     private Table DeclareFiles(Table table, PatientSource source)
     {
-        var entries = FileColumns.Propose(table, source).Where(entry => !RequestedColumns.Target.Columns.Contains(entry.Name));
+        var entries = FileColumns.Propose(table, source)
+            .Where(entry => !RequestedColumns.Target.Columns.Contains(entry.Name));
         return new DictionaryCheck(table, source).Apply(new DataDictionary(entries));
     }
 
@@ -186,8 +192,11 @@ internal sealed class SimulatedColumns
                 $"Let the query return it under another name too: {name} AS {name}_code."));
         if (table.Find(name) is not { } column)
         {
-            var columnNames = table.Columns.Select(item => item.Name).Where(text => !PatientRoles.IsRole(text)).ToList();
-            var hint = SpellingSuggestion.FindClosest(name, columnNames) is { } nearest ? $"Did you mean '{nearest}'? " : "";
+            var columnNames = table.Columns.Select(item => item.Name).Where(text => !PatientRoles.IsRole(text))
+                .ToList();
+            var hint = SpellingSuggestion.FindClosest(name, columnNames) is { } nearest
+                ? $"Did you mean '{nearest}'? "
+                : "";
             throw new FaultException(new Fault(DataFaults.UnknownColumn, $"The query returns no column '{name}'.",
                 _where, $"{hint}Correct {key}. The columns are: {string.Join(", ", columnNames)}."));
         }
@@ -236,7 +245,8 @@ internal sealed class SimulatedColumns
 
         string? Explain(Column column)
         {
-            if (ColumnChecks.FindSuspicion(column, RequestedColumns.Target, cohort.Table, rows, rowsByHospital) is { } suspicion)
+            if (ColumnChecks.FindSuspicion(
+                column, RequestedColumns.Target, cohort.Table, rows, rowsByHospital) is { } suspicion)
                 return suspicion;
             if (!cohort.HasPatientIds
                 && HospitalChecks.FindHiddenPatientId(column, cohort.Table, rows) is { } identifiesPatients)

@@ -59,9 +59,11 @@ internal sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Not
     public Dictionary<HospitalId, ITrainer> CreateTrainers()
     {
         if (Run.Job.HasNoise || Run.Limits.Validation > 0 || Training?.Data.Hospitals.Length != Cohort.Hospitals.Length)
-            return Cohort.Hospitals.ToDictionary(records => records.Hospital, ITrainer (records) => new TabularTrainer(records));
+            return Cohort.Hospitals.ToDictionary(
+                records => records.Hospital, ITrainer (records) => new TabularTrainer(records));
         return Training.Data.Hospitals.ToDictionary(
-            data => data.Hospital, ITrainer (data) => new TabularTrainer(data.Train, data.Test.Rows > 0 ? data.Test : null));
+            data => data.Hospital, ITrainer (data) =>
+                new TabularTrainer(data.Train, data.Test.Rows > 0 ? data.Test : null));
     }
 
     /// <summary>The job's script or network for each hospital. If the job has none, FedActors' own trainers.</summary>
@@ -82,7 +84,8 @@ internal sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Not
                 return new NetworkTrainer(runner, model.Facts, own);
             var patients =
                 Opened.CreateFolder(
-                    model, own.Train.KeepUsable(design), own.Test.KeepUsable(design), own.Validation.KeepUsable(design));
+                    model, own.Train.KeepUsable(design), own.Test.KeepUsable(design),
+                    own.Validation.KeepUsable(design));
             var workspace = Opened.File.CreateScriptWorkspace(Path.Combine(folder, own.Hospital.FileName), log);
             // All hospitals have the same Python here, so one of them checks the script.
             var isChecked = own.Hospital == largest;

@@ -83,7 +83,8 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
 
     // Without differential privacy, a hospital is weighted by its rows. With it, the privacy unit is the patient, so
     // patients are counted.
-    private int GetHospitalWeight(HospitalData hospital) => opened.Job.HasNoise ? hospital.Train.Units : hospital.Train.Rows;
+    private int GetHospitalWeight(HospitalData hospital) =>
+        opened.Job.HasNoise ? hospital.Train.Units : hospital.Train.Rows;
 
     private long CountPatients(FederatedData data)
     {
@@ -176,7 +177,8 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         var leftOut = Cohort.Patients - Cohort.PatientsOf(usable);
         if (leftOut == 0)
             return "";
-        var reasons = string.Join("; ", data.LeftOut.GroupBy(patientsLeftOut => patientsLeftOut.Reason).Select(FormatByHospital));
+        var reasons =
+            string.Join("; ", data.LeftOut.GroupBy(patientsLeftOut => patientsLeftOut.Reason).Select(FormatByHospital));
         var sentence = $"{leftOut:#,0} {(leftOut == 1 ? "patient is" : "patients are")} left out: {reasons}.";
         var countsShared = data.LeftOut.Sum(patientsLeftOut => patientsLeftOut.Patients) > leftOut;
         return countsShared ? $"{sentence} {SharedPatientsNote}" : sentence;

@@ -48,7 +48,8 @@ internal sealed class LocalPostgres : IAsyncDisposable
     /// <exception cref="FaultException">FA-8004: PostgreSQL is not installed.</exception>
     public LocalPostgres(int port, string password)
     {
-        var programs = FindBinFolder() ?? throw CreateUnavailableFault("A cluster needs a PostgreSQL server, and none is installed.");
+        var programs = FindBinFolder()
+            ?? throw CreateUnavailableFault("A cluster needs a PostgreSQL server, and none is installed.");
         var start = new ProcessStartInfo("/bin/sh", ["-c", Script, "sh", programs, $"{port}"])
         {
             RedirectStandardInput = true,

@@ -92,7 +92,8 @@ public sealed class RehearsedJob
     {
         var cohort = Opened.Dataset;
         var patients = training?.Data.Hospitals.ToDictionary(data => data.Hospital, data => data.Train.Units)
-            ?? cohort.Hospitals.ToDictionary(hospitalRecords => hospitalRecords.Hospital, hospitalRecords => hospitalRecords.Train.Count);
+            ?? cohort.Hospitals.ToDictionary(
+                hospitalRecords => hospitalRecords.Hospital, hospitalRecords => hospitalRecords.Train.Count);
         var sites = SiteNames.Choose(training?.Opened.Roster ?? [.. patients.Keys]);
         var renamed = sites.Where(site => $"{site.Key}" != site.Value)
             .Select(site => $"'{site.Key}' is {site.Value}").ToList();
@@ -101,7 +102,8 @@ public sealed class RehearsedJob
                 + "from its name, so the model can differ from the simulation's.");
         if (cohort.OfNoHospital.Count > 0)
             _notes.Add($"Patients of no hospital that trains: {cohort.OfNoHospital.Count:#,0}. No node gets them.");
-        return [.. cohort.Hospitals.Where(hospitalRecords => sites.ContainsKey(hospitalRecords.Hospital)).Select(CreateHospital)];
+        return [.. cohort.Hospitals.Where(hospitalRecords => sites.ContainsKey(hospitalRecords.Hospital))
+            .Select(CreateHospital)];
 
         RehearsedHospital CreateHospital(HospitalRecords records)
         {
@@ -125,7 +127,8 @@ public sealed class RehearsedJob
         var sites = Hospitals.ToDictionary(hospital => hospital.Records.Hospital, hospital => hospital.Site);
         if (!Job.Participation.Require.IsEmpty)
             job["participation"]!["require"] =
-                HoconWriter.CreateList(Job.Participation.Require.Select(hospital => sites.GetValueOrDefault(hospital, $"{hospital}")));
+                HoconWriter.CreateList(
+                    Job.Participation.Require.Select(hospital => sites.GetValueOrDefault(hospital, $"{hospital}")));
         if (job["model"] is JsonObject model)
             MakeFilePathsAbsolute(model);
         if (Model is not null)

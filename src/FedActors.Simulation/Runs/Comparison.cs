@@ -131,7 +131,8 @@ internal sealed class Comparison : IDisposable
         var testPredictions = await TestPredictions.RunAsync(_job, model.Weights, Folder.Trainers, cancellationToken);
 
         // A script may send neither predictions nor metrics. Then there is nothing to compare.
-        var isMeasured = testPredictions.All.Truth.Rows > 0 || testPredictions.All.CustomMetricSums.Any(sums => sums.Patients > 0);
+        var isMeasured = testPredictions.All.Truth.Rows > 0
+            || testPredictions.All.CustomMetricSums.Any(sums => sums.Patients > 0);
         var compares = IsComparisonRequested && isMeasured;
         var baselines = compares
             ? await TrainBaselinesAsync(cancellationToken).WaitAsync(cancellationToken)
@@ -146,7 +147,8 @@ internal sealed class Comparison : IDisposable
             SetupSha256 = _identity.Setup,
             PlanSha256 = $"{_identity.Job.Hash}",
         };
-        var unreportedWarnings = result.Warnings.Where(item => !_roundLog.Told.Contains(item.Text)).Select(item => $"{item}");
+        var unreportedWarnings = result.Warnings.Where(item => !_roundLog.Told.Contains(item.Text))
+            .Select(item => $"{item}");
         foreach (var note in unreportedWarnings.Concat(findings).Concat(remarks))
             _observer.Note(note);
         return report with

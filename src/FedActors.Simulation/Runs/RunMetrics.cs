@@ -53,7 +53,8 @@ internal static class RunMetrics
             baselines.Alone,
             baselines.Ensemble,
             model.Result.SecureAggregation!,
-            SummarisePrivacy(job, model.Result, hospitals, privacy) with { Caveat = string.Join(' ', ListCaveats(job)) },
+            SummarisePrivacy(
+                job, model.Result, hospitals, privacy) with { Caveat = string.Join(' ', ListCaveats(job)) },
             new TrafficSummary(records.Sum(record => record.BytesUp), records.Sum(record => record.BytesDown)),
             SummariseParticipation(hospitals, records),
             $"{model.Weights.Hash}",
@@ -95,7 +96,8 @@ internal static class RunMetrics
         };
     }
 
-    public static string GetPrimaryMetricName(TrainableModel model) => MetricInfo.Of(model.Weights.ListMetrics()[0]).Name;
+    public static string GetPrimaryMetricName(TrainableModel model) =>
+        MetricInfo.Of(model.Weights.ListMetrics()[0]).Name;
 
     private static ImmutableArray<string> ListCaveats(SimulatedTraining job)
     {
@@ -119,7 +121,8 @@ internal static class RunMetrics
     }
 
     // If the final model was trained on all patients, count the test patients as trained, not as held out.
-    private static PatientsSummary WithTestPatientsAsTrained(PatientsSummary patients, SimulatedTraining job, JobResult result)
+    private static PatientsSummary WithTestPatientsAsTrained(
+        PatientsSummary patients, SimulatedTraining job, JobResult result)
     {
         var cohort = job.Cohort;
         var design = result.ModelFacts!.Design;
@@ -137,10 +140,13 @@ internal static class RunMetrics
             cohort.PatientsOf([.. cohort.Hospitals.Select(records => records.Train.KeepUsable(design))]),
             cohort.PatientsOf([cohort.OfNoHospital.KeepUsable(design),
                 .. cohort.Hospitals.Select(records => records.Test.KeepUsable(design))]),
-            [.. job.Data.LeftOut.GroupBy(patientsLeftOut => (patientsLeftOut.Hospital, patientsLeftOut.Reason)).Select(group =>
-                new PatientsLeftOut(group.Key.Hospital, group.Sum(patientsLeftOut => patientsLeftOut.Patients), group.Key.Reason))])
+            [.. job.Data.LeftOut.GroupBy(patientsLeftOut => (patientsLeftOut.Hospital, patientsLeftOut.Reason))
+                .Select(group =>
+                new PatientsLeftOut(
+                    group.Key.Hospital, group.Sum(patientsLeftOut => patientsLeftOut.Patients), group.Key.Reason))])
         {
-            Validation = cohort.PatientsOf([.. cohort.Hospitals.Select(records => records.Validation.KeepUsable(design))]),
+            Validation =
+                cohort.PatientsOf([.. cohort.Hospitals.Select(records => records.Validation.KeepUsable(design))]),
         };
     }
 
@@ -156,7 +162,8 @@ internal static class RunMetrics
         return Math.Round(process.PeakWorkingSet64 / 1e6, 1);
     }
 
-    private static ParticipationSummary SummariseParticipation(HospitalId[] hospitals, ImmutableArray<RoundRecord> records) =>
+    private static ParticipationSummary SummariseParticipation(
+        HospitalId[] hospitals, ImmutableArray<RoundRecord> records) =>
         new(hospitals.Count(hospital => records.Any(record =>
                 record.Included.Contains(hospital) || record.Dropped.Any(drop => drop.Hospital == hospital))),
             hospitals.Count(hospital => records.All(record => record.Included.Contains(hospital))),

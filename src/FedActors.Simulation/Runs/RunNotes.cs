@@ -40,7 +40,8 @@ public static class RunNotes
         var federated = summary.Federated;
         foreach (var metric in federated.ListLeading())
         {
-            var interval = ResultText.FormatInterval(federated.FindInterval(metric), value => ResultText.FormatMetric(metric, value));
+            var interval = ResultText.FormatInterval(
+                federated.FindInterval(metric), value => ResultText.FormatMetric(metric, value));
             if (interval.Length > 0)
                 yield return $"95 % interval of the federated model's {MetricInfo.Of(metric).Name}: {interval}.";
         }
@@ -70,13 +71,16 @@ public static class RunNotes
         if (privacy.Caveat.Length > 0)
             yield return privacy.Caveat;
         // Hospitals with the same policy and the same jobs have spent the same budget. They share one line.
-        foreach (var group in privacy.ByHospital.GroupBy(hospitalPrivacy => (hospitalPrivacy.Epsilon, hospitalPrivacy.Delta, hospitalPrivacy.Budget))
+        foreach (var group in privacy.ByHospital.GroupBy(
+            hospitalPrivacy => (hospitalPrivacy.Epsilon, hospitalPrivacy.Delta, hospitalPrivacy.Budget))
             .OrderByDescending(group => group.Key.Epsilon))
         {
-            var hospitalList = FormatHospitals([.. group.Select(hospitalPrivacy => hospitalPrivacy.Hospital)], privacy.ByHospital.Length);
+            var hospitalList = FormatHospitals(
+                [.. group.Select(hospitalPrivacy => hospitalPrivacy.Hospital)], privacy.ByHospital.Length);
             yield return $"Spent in the ledgers of this run by {hospitalList}: "
                 + $"epsilon {ResultText.PrivacyBound(group.Key.Epsilon)} "
-                + $"of {ResultText.PrivacyBound(group.Key.Budget)} at delta {ResultText.PrivacyBound(group.Key.Delta)}; "
+                + $"of {ResultText.PrivacyBound(group.Key.Budget)} at delta "
+                + $"{ResultText.PrivacyBound(group.Key.Delta)}; "
                 + $"{NumberText.Of(group.First().Left, 4)} left.";
         }
     }

@@ -131,7 +131,8 @@ public sealed class SimulationRun
                 ? _job.CreateTrainers(scratch.FullName, Log, warn: null)
                 : _job.CreateTrainers(_comparison.Folder.Trainers, Log, _scriptWarnings.Enqueue);
             var hospitals = _job.Cohort.Hospitals.ToDictionary(
-                records => records.Hospital, IHospitalData (records) => _findings.Watch(records, trainers[records.Hospital]));
+                records => records.Hospital, IHospitalData (records) =>
+                    _findings.Watch(records, trainers[records.Hospital]));
             await using var federation = InProcessFederation.Start(
                 _comparison?.Job ?? _job.Opened.Run.Compiled, hospitals, _comparison?.Configure(setup) ?? setup);
             var finished = await federation.RunAsync(Follow, cancellationToken);

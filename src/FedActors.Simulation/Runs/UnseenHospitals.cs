@@ -101,7 +101,8 @@ public sealed class UnseenHospitals
     private static FaultException CreateFault(string what, string fix) =>
         new(new Fault(InputFaults.NotAllowedTogether, what, Option, fix));
 
-    private bool ReadsHospital(string column) => _fullTraining.Run.Job.Columns.WithSourceColumns([column]).Any(StudyPlan.IsHospital);
+    private bool ReadsHospital(string column) =>
+        _fullTraining.Run.Job.Columns.WithSourceColumns([column]).Any(StudyPlan.IsHospital);
 
     private async Task<UnseenHospital> EvaluateFoldAsync(
         HospitalId hospital, string folder, CancellationToken cancellationToken)
@@ -115,19 +116,23 @@ public sealed class UnseenHospitals
             Overrides = [.. _options.Overrides, .. ListFoldOverrides(hospital)],
         };
         var opened = OpenedJob.Open(options.OpenFile(), options, cancellationToken).FitMasks();
-        var fold = SimulatedJob.Prepare(await opened.ReadFilesAsync(_fullTraining.Opened.Runner, cancellationToken), options);
+        var fold =
+            SimulatedJob.Prepare(await opened.ReadFilesAsync(_fullTraining.Opened.Runner, cancellationToken), options);
         var finished = await _train(fold, options, cancellationToken);
 
         var training = fold.Training!.Refill(finished.Result.ModelFacts!.Design);
         var threshold = training.Model.ChooseThreshold(training.Data);
         var model = TrainedModel.Read(finished.Result, finished.Weights.As(training.Model.Facts.Layout));
-        var test = opened.IsBuiltIn ? WithTestPatients(training, model, patients) : WithTestPatientsForScript(patients, rows);
+        var test = opened.IsBuiltIn
+            ? WithTestPatients(training, model, patients)
+            : WithTestPatientsForScript(patients, rows);
         // A network's terms have the scales of its fold.
         if (model.Facts.Network is not null)
             test = test with { Model = training.Model };
         var testPredictions = await TestPredictions.RunAsync(test, model.Weights, folder, cancellationToken);
         var federated = ComparedMetrics.Evaluate(testPredictions.All, threshold) ?? throw CreateFault(
-            "The script sent no predictions and no declared metric.", "docs/research/scripts.md shows how to send them.");
+            "The script sent no predictions and no declared metric.",
+            "docs/research/scripts.md shows how to send them.");
 
         var baselines = _options.Compares
             ? await BaselineRuns.StartAsync(test, threshold, folder, cancellationToken)

@@ -50,7 +50,8 @@ public sealed record SweepResult(Sweep Sweep, ImmutableArray<SweepRow> Rows)
             yield return "The settings are tested on different patients. If the queries return the same patients, "
                 + "add a column named patient to each query.";
         var metrics = ListMetrics();
-        if (Rows.SelectMany(row => row.ListModels()).Any(model => metrics.Exists(item => Average(item, model).IsPartial)))
+        if (Rows.SelectMany(row => row.ListModels())
+            .Any(model => metrics.Exists(item => Average(item, model).IsPartial)))
             yield return "'from N': only N runs have this metric. In the others, all test patients may have the "
                 + "same outcome. Use fewer folds.";
     }

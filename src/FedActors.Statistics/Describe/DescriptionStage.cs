@@ -89,7 +89,8 @@ internal sealed class DescriptionStage(DescribedColumns inputs) : IAnalysis
     {
         var by = inputs.Target.AsInput();
         var selection = inputs.SelectRows();
-        selection.AdditionalCounts = new ExtraCounts(1, used => [ColumnSizes.Read(by, ColumnSizes.Count(by, used)).Others]);
+        selection.AdditionalCounts =
+            new ExtraCounts(1, used => [ColumnSizes.Read(by, ColumnSizes.Count(by, used)).Others]);
         return selection;
     }
 

@@ -110,8 +110,9 @@ internal sealed class NoisyDescription
             .Add(PatientsRow.Table.Write(table.Rows))
             .Explain("Means, standard deviations and shares come from noisy sums, without rounding any value. Shares "
                 + "are of the patients with a value. Their 95 % intervals (delta method) include the noise. With "
-                + "noise, there are no quartiles, and the groups were not tested.")
-            .WithUnits(_columns.Select(noisyColumn => KeyValuePair.Create(noisyColumn.Value.Column!.Name, noisyColumn.Value.Column.Unit)));
+                + "differential privacy, there are no quartiles, and the groups were not tested.")
+            .WithUnits(_columns.Select(
+                noisyColumn => KeyValuePair.Create(noisyColumn.Value.Column!.Name, noisyColumn.Value.Column.Unit)));
         if (table.Hidden.Count > 0)
             result = result.Warn(NoiseFaults.HiddenByNoise,
                 $"The noise hides figures of {TruncatedList.Quote(table.Hidden)}. "

@@ -90,7 +90,8 @@ public sealed class TableOne(
 
     private JobResult WarnOfSparseTables(JobResult result)
     {
-        var sparse = _comparisons.Where(comparison => comparison.IsSparse).Select(comparison => comparison.Difference.Column).ToList();
+        var sparse = _comparisons.Where(comparison => comparison.IsSparse)
+            .Select(comparison => comparison.Difference.Column).ToList();
         if (sparse.Count == 0)
             return result;
         return result.Warn(AnalysisFaults.AssumptionDoubtful, "The chi-square test is only approximate for "

@@ -47,7 +47,8 @@ internal sealed class TableQuantiles(TableCounts table, PatientStatistics first)
         Columns =
         [
             .. first.Columns.Select(
-                column => refined.Find(refinedColumn => refinedColumn.Histogram.Column == column)?.Describe() ?? column),
+                column =>
+                    refined.Find(refinedColumn => refinedColumn.Histogram.Column == column)?.Describe() ?? column),
         ],
     };
 

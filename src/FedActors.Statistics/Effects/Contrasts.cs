@@ -43,7 +43,8 @@ internal sealed class Contrasts
                 $"Give up to {MaxContrasts} of them a name of letters, digits, '-' and '_'. The name all is taken.");
         _contrasts = [.. contrasts.Select(
             contrast => (contrast.Name,
-                ParseLinearCombination(new ExpressionSource(contrast.Sum, $"contrasts.{contrast.Name}", Usage), names)))];
+                ParseLinearCombination(
+                    new ExpressionSource(contrast.Sum, $"contrasts.{contrast.Name}", Usage), names)))];
     }
 
     public AnalysisLimits Limits => new(0) { MaxCells = CellsOfContrast * _contrasts.Count };

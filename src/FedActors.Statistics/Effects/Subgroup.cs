@@ -67,7 +67,8 @@ internal sealed class Subgroup
     [
         .. formula.Terms
             .Where(term => !term.Variables.Contains(treatment.Variable))
-            .Where(term => !formula.Changes.LeavesOut(OmittedTermsKey, [.. term.Variables.Select(variable => variable.Name)])),
+            .Where(term =>
+                !formula.Changes.LeavesOut(OmittedTermsKey, [.. term.Variables.Select(variable => variable.Name)])),
     ];
 
     // outcome ~ covariates + subgroup + subgroup:treatment. The treatment has no main effect, so the interaction's

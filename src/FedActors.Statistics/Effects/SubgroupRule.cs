@@ -79,7 +79,8 @@ internal sealed class SubgroupRule(
         foreach (var term in subgroup.Covariates)
         {
             if (Count(counts, subgroup.HasValue, isTrue: true, term.Variables).Any(smallCounts.IsSmall))
-                changes = changes.Add(new LeftOutTerm(subgroup.OmittedTermsKey, [.. term.Variables.Select(variable => variable.Name)]),
+                changes = changes.Add(
+                    new LeftOutTerm(subgroup.OmittedTermsKey, [.. term.Variables.Select(variable => variable.Name)]),
                     $"In the model of '{subgroup.Name}', '{term.Name}' has a group of fewer than "
                     + $"{minimum}. So the effects in that subgroup are not adjusted for it. {SmallCounts.Remedies}");
         }

@@ -37,7 +37,8 @@ internal sealed class Subgroups
             throw SettingFault.Forbid(Key, $"a job has at most {MaxSubgroups} of them");
         _model = model;
         _treatment = treatment;
-        _subgroups = [.. texts.Select(text => new Subgroup(model, treatment, text)).DistinctBy(subgroup => subgroup.Name)];
+        _subgroups =
+            [.. texts.Select(text => new Subgroup(model, treatment, text)).DistinctBy(subgroup => subgroup.Name)];
         _subgroups.RemoveAll(subgroup => model.Formula.Changes.LeavesOut(Key, subgroup.Name));
         var parameters = _subgroups.Select(subgroup => subgroup.Model.WidestMethod.Parameters).DefaultIfEmpty().Max();
         ParallelFitStage.CheckSize(_subgroups.Count, parameters, Key);
@@ -105,7 +106,8 @@ internal sealed class Subgroups
         var overall = main.CreateDesign(state).Columns.Index()
             .Single(item => item.Item.Term?.Variables.Contains(_treatment.Variable) == true);
         List<SubgroupRow> rows = [CountArms(counts, smallCounts, SubgroupRow.All, subgroup: null, level: 0)];
-        result = _treatment.WithLabels(result).AddEffect(Estimate(main.Estimate(state), overall.Index, SubgroupRow.All));
+        result = _treatment.WithLabels(result)
+            .AddEffect(Estimate(main.Estimate(state), overall.Index, SubgroupRow.All));
         foreach (var (k, subgroup) in _subgroups.Index())
         {
             var (variable, model) = (subgroup.RequestedVariable, subgroup.Model);
@@ -199,7 +201,8 @@ internal sealed class Subgroups
         if (!fit.HasStandardErrors || !Array.TrueForAll(indices, fit.HasEstimate))
             return new ResultTest(name, double.NaN, indices.Length - 1, double.NaN);
         var (first, others) = (indices[0], indices[1..]);
-        return Significance.TestAllZero(name, Array.ConvertAll(others, index => fit.GetCoefficient(index) - fit.GetCoefficient(first)),
+        return Significance.TestAllZero(
+            name, Array.ConvertAll(others, index => fit.GetCoefficient(index) - fit.GetCoefficient(first)),
             (i, j) => fit.GetCovariance(others[i], others[j]) - fit.GetCovariance(others[i], first)
                 - fit.GetCovariance(first, others[j]) + fit.GetCovariance(first, first));
     }

@@ -26,8 +26,8 @@ public static class EvaluationFaults
     /// order of <c>patients.csv</c>.</remedy>
     public static readonly FaultNumber SubgroupsChanged = new(4092, ExitCode.Done);
 
-    /// <summary>A warning in the result of a training with noise. The test on the held-out patients cannot tell the
-    /// model from chance, or the model gives nearly all patients the same class.</summary>
+    /// <summary>A warning in the result of a training with differential privacy. The test on the held-out patients
+    /// cannot tell the model from chance, or the model gives nearly all patients the same class.</summary>
     /// <remedy>Do not use the model. <c>fedactors privacy plan</c> says how many patients the noise needs. Include more
     /// patients, choose fewer inputs, or raise <c>privacy.epsilon</c>. Each new job costs budget.</remedy>
     public static readonly FaultNumber ModelUseless = new(4089, ExitCode.Done);

@@ -154,7 +154,7 @@ public abstract class Evaluator
     /// <summary>The one sum of an evaluation with differential privacy.</summary>
     /// <exception cref="NotSupportedException">No proof covers this outcome.</exception>
     public virtual NoisyEvaluation CreateNoisyEvaluation(NoisyOutcome outcome) =>
-        throw new NotSupportedException("This outcome has no evaluation with noise.");
+        throw new NotSupportedException("This outcome has no evaluation with differential privacy.");
 
     private protected static int FindBin(double distance, int bins = Bins)
     {

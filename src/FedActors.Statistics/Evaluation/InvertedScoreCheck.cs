@@ -21,7 +21,8 @@ internal static class InvertedScoreCheck
         if (rows.Truth.Kind == OutcomeKind.Nothing || rows.Values.Length < rows.Truth.Rows * rows.Outputs)
             return null;
         var finding = Enumerable.Range(0, rows.Outputs).Select(output => CompareOutput(rows, output))
-            .FirstOrDefault(dataFinding => dataFinding is not null)?.DescribeOutcome(outcome.Length > 0 ? outcome : "outcome", outcome);
+            .FirstOrDefault(dataFinding => dataFinding is not null)?.DescribeOutcome(
+                outcome.Length > 0 ? outcome : "outcome", outcome);
         if (finding is not null)
             hospital.OnFinding(finding);
         return finding;

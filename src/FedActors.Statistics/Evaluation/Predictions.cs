@@ -48,8 +48,8 @@ public sealed record Predictions
     /// script need not send predictions, and then there are no cases.</summary>
     public ImmutableArray<MetricSums> CustomMetricSums { get; init; } = [];
 
-    /// <summary>For each entry of <see cref="CustomMetricSums"/>: the value of each patient. Empty if the script sent none.
-    /// </summary>
+    /// <summary>For each entry of <see cref="CustomMetricSums"/>: the value of each patient. Empty if the script sent
+    /// none.</summary>
     public ImmutableArray<double[]> CustomMetricValues { get; init; } = [];
 
     /// <summary>How a script's outcomes fit the target's column. Metrics always use the script's outcomes.</summary>

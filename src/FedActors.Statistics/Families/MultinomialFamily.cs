@@ -177,6 +177,7 @@ public sealed record MultinomialLikelihood(int Columns, InterceptKind Intercept,
         public override Contrast[] ListTerms(Contrast[] perColumn, ColumnMoments moments) =>
             Slopes.ListTerms(perColumn, moments);
 
-        public override void CheckForManipulation(PatientTable rows, double[] point) => Slopes.CheckForManipulation(rows, point);
+        public override void CheckForManipulation(PatientTable rows, double[] point) =>
+            Slopes.CheckForManipulation(rows, point);
     }
 }

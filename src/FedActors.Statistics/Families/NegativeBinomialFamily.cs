@@ -28,7 +28,7 @@ internal sealed class NegativeBinomialFamily : GlmFamily
     public override ModelSpec Bind(Formula formula, FamilyKeys keys) => new Spec(this, formula);
 
     public override FaultException RefuseNoise() => NoiseFaults.RefuseUnproven("family", "a negative binomial model",
-        "Write family = poisson. With noise, its errors allow for overdispersion.");
+        "Write family = poisson. With differential privacy, its errors allow for overdispersion.");
 
     private sealed class Spec(GlmFamily family, Formula formula) : GlmSpec(family, formula)
     {
@@ -91,7 +91,8 @@ internal sealed record NegativeBinomialLikelihood(int Columns, InterceptKind Int
 
     public override int CountMaxSums(int maxInSearch) => 2 * base.CountMaxSums(maxInSearch);
 
-    public override int GetSearchVectorLength() => Math.Max(base.GetSearchVectorLength(), ThetaStep.GetVectorLength(Columns));
+    public override int GetSearchVectorLength() =>
+        Math.Max(base.GetSearchVectorLength(), ThetaStep.GetVectorLength(Columns));
 
     public override int GetDiagnosticsLength() => SquaredMeansAt + 1;
 

@@ -82,7 +82,8 @@ internal sealed class OrdinalSpec(Formula formula) : CategoricalSpec(formula, is
         public override double[] CreateInitialParameters(ColumnMoments moments)
         {
             var start = FullLikelihood.CreateInitialParameters(moments);
-            return [.. new double[Columns], .. SharedParameters[Columns..].Select(index => start[index] - start[Columns + 1])];
+            return [.. new double[Columns],
+                .. SharedParameters[Columns..].Select(index => start[index] - start[Columns + 1])];
         }
     }
 

@@ -55,7 +55,8 @@ internal sealed class PiecewiseFamily : RegressionFamily, IProvenWithNoise
         {
             var interval = intervals.Variable;
             var whole = terms with { Terms = terms.Terms.Insert(0, new FormulaTerm([interval])) };
-            return base.CreateDesign(whole, variable => variable == interval ? FormulaModel.ListAllLevels(variable) : levelsOf(variable));
+            return base.CreateDesign(
+                whole, variable => variable == interval ? FormulaModel.ListAllLevels(variable) : levelsOf(variable));
         }
 
         public override PatientTable Expand(

@@ -47,7 +47,8 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
         return within.SumDiagnostics(rows, within.Profile(prepared, fit.Search!.Point), fit);
     }
 
-    public override double[] CreateInitialParameters(ColumnMoments moments) => [.. Plain.CreateInitialParameters(moments), InitialDeviation];
+    public override double[] CreateInitialParameters(ColumnMoments moments) =>
+        [.. Plain.CreateInitialParameters(moments), InitialDeviation];
 
     public override Derivatives Differentiate(PatientTable rows, double[] point)
     {
@@ -56,7 +57,8 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
         if (rows.Rows == 0)
             return new Derivatives(0, 0, new double[Parameters], hessian);
         double[] linearPredictors =
-            [.. Enumerable.Range(0, rows.Rows).Select(row => rows.ComputeLinearPredictor(row, point.AsSpan(0, Columns)))];
+            [.. Enumerable.Range(0, rows.Rows)
+                .Select(row => rows.ComputeLinearPredictor(row, point.AsSpan(0, Columns)))];
         var outcomes = rows.Labels.ToArray();
         for (var k = 0; k < Parameters; k++)
         {

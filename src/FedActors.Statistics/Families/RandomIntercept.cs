@@ -69,7 +69,8 @@ internal sealed class LinearMixedSpec(GlmFamily family, Formula formula, bool is
 
     public override Likelihood CreateLikelihood(Design design) => new LeastSquares(design.Columns.Length, Intercept);
 
-    public override IEnumerable<IAnalysis> ListStagesAfterFit(FormulaFit main) => [new VarianceSearch(main, isRestricted)];
+    public override IEnumerable<IAnalysis> ListStagesAfterFit(FormulaFit main) =>
+        [new VarianceSearch(main, isRestricted)];
 
     public override IEnumerable<string> Describe(Design design) =>
     [

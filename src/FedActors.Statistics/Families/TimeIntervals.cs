@@ -54,7 +54,8 @@ internal sealed class TimeIntervals
     public void AddTo(Selection selection)
     {
         if (_outcome.Start is { } start)
-            selection.Keep($"'{start.Name}' is not before the last time", start.ToCondition(entry => entry < Grid.Times[^1]));
+            selection.Keep(
+                $"'{start.Name}' is not before the last time", start.ToCondition(entry => entry < Grid.Times[^1]));
         selection.Count(new Grouping(Key, Variable) { Role = GroupRole.Counted });
         selection.Revisions.Add(Revise);
         var events = new Variable(Event with { Name = "(event until the last time)" });
@@ -87,7 +88,8 @@ internal sealed class TimeIntervals
                 [.. episodes.Select(episode => Math.Log(episode.Exposure) + (records.Offsets?[episode.Record] ?? 0))],
         };
 
-        T[]? Repeat<T>(T[]? perRecord) => perRecord is null ? null : [.. episodes.Select(item => perRecord[item.Record])];
+        T[]? Repeat<T>(T[]? perRecord) =>
+            perRecord is null ? null : [.. episodes.Select(item => perRecord[item.Record])];
     }
 
     // The coefficient of an interval describes all who reach it. Nobody is left out for the length of her follow-up.

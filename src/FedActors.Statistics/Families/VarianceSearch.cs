@@ -153,7 +153,8 @@ internal sealed class VarianceSearch(FormulaFit main, bool isReml) : IAnalysis
             if (rows.Rows == 0)
                 return new double[ratios.Length * GetLength(point.Length)];
             var all = Enumerable.Range(0, rows.Rows)
-                .Select(double[] (row) => [.. rows.Row(row), rows.Labels[row] - rows.ComputeLinearPredictor(row, point)]).ToList();
+                .Select(double[] (row) =>
+                    [.. rows.Row(row), rows.Labels[row] - rows.ComputeLinearPredictor(row, point)]).ToList();
             double[] means = [.. all[0].Select((_, k) => all.Average(row => row[k]))];
             var within =
                 OuterProducts.Sum(all.Select(row => row.Zip(means, (x, mean) => x - mean).ToArray()), means.Length);

@@ -18,7 +18,8 @@ public sealed record Derivatives(double Rows, double Loss, double[] Gradient, do
 
     /// <summary>Reads <see cref="ToNumbers"/>, or a sum of such numbers.</summary>
     public static Derivatives Read(ReadOnlySpan<double> numbers, int parameters) => new(
-        numbers[0], numbers[1], [.. numbers.Slice(2, parameters)], [.. numbers[(2 + parameters)..GetLength(parameters)]]);
+        numbers[0], numbers[1], [.. numbers.Slice(2, parameters)],
+        [.. numbers[(2 + parameters)..GetLength(parameters)]]);
 
     public double[] ToNumbers() => [Rows, Loss, .. Gradient, .. Hessian];
 

@@ -208,7 +208,8 @@ public sealed class Estimates
         if (!HasStandardErrors || !Array.TrueForAll(testedColumns, HasStandardError))
             return new ResultTest(name, double.NaN, testedColumns.Length, double.NaN);
         var test = Significance.TestAllZero(
-            name, Array.ConvertAll(testedColumns, GetCoefficient), (i, j) => GetCovariance(testedColumns[i], testedColumns[j]));
+            name, Array.ConvertAll(testedColumns, GetCoefficient), (i, j) =>
+                GetCovariance(testedColumns[i], testedColumns[j]));
         // With few clusters, a robust covariance can be singular.
         if (test.Df < testedColumns.Length)
             return new ResultTest(name, double.NaN, testedColumns.Length, double.NaN);
@@ -217,7 +218,8 @@ public sealed class Estimates
             : test;
     }
 
-    private bool HasStandardError(int column) => HasStandardErrors && HasEstimate(column) && CountDegreesOfFreedom([column]) is not < 1;
+    private bool HasStandardError(int column) =>
+        HasStandardErrors && HasEstimate(column) && CountDegreesOfFreedom([column]) is not < 1;
 
     private bool? CheckConvergence()
     {

@@ -98,7 +98,7 @@ internal sealed class FitReport(Estimates estimates, string[] names, FitRemedies
             return result.Warn(RegressionFaults.ConvergenceUnknown,
                 "Nothing has shown that the training has converged. An unfinished fit can give a large coefficient to "
                 + "an input without any effect, above all with a rare outcome or skewed inputs. Do not publish the "
-                + "coefficients as effects. That needs training.algorithm = newton, without noise.");
+                + "coefficients as effects. That needs training.algorithm = newton, without differential privacy.");
         if (estimates.IsConverged)
             return result;
         return result.Warn(RegressionFaults.NotConverged,
@@ -110,7 +110,8 @@ internal sealed class FitReport(Estimates estimates, string[] names, FitRemedies
     {
         if (estimates.Search.Aliased.Length > 0)
             result = result.Warn(RegressionFaults.Aliased, ExplainAliased(), ListTerms(estimates.IsAliased));
-        if (estimates is { IsPenalised: true, IsConverged: true } && estimates.ListBoundedOnlyByPenalty() is [_, ..] penaltyBound)
+        if (estimates is { IsPenalised: true, IsConverged: true }
+            && estimates.ListBoundedOnlyByPenalty() is [_, ..] penaltyBound)
             result = result.Warn(RegressionFaults.PenaltyDecides,
                 $"The penalty decides the size of {QuoteTerms(penaltyBound.Contains)}. "
                 + "Possible causes are separation, few "

@@ -54,7 +54,8 @@ public abstract record Likelihood(int Columns, InterceptKind Intercept)
 
     /// <summary>Gives the linear predictors of a point to the <see cref="Tripwire"/>.</summary>
     /// <param name="rows">With scaled columns.</param>
-    public virtual void CheckForManipulation(PatientTable rows, double[] point) => Tripwire.Check(rows, point[..Columns]);
+    public virtual void CheckForManipulation(PatientTable rows, double[] point) =>
+        Tripwire.Check(rows, point[..Columns]);
 
     /// <summary>The rows after their hospital has fitted the parameters that it keeps to itself.</summary>
     /// <inheritdoc cref="CheckForManipulation" path="/param"/>

@@ -78,7 +78,8 @@ internal abstract record ProfileLikelihood(int Columns) : Likelihood(Columns, In
 
     public sealed override int GetDiagnosticsLength() => 1;
 
-    public sealed override double[] SumDiagnostics(PatientTable rows, PatientTable prepared, Fit fit) => [LocalParameters.Length];
+    public sealed override double[] SumDiagnostics(PatientTable rows, PatientTable prepared, Fit fit) =>
+        [LocalParameters.Length];
 
     public sealed override double CountProfiled(FinalSums final) => final.Diagnostics[0];
 
@@ -91,7 +92,8 @@ internal abstract record ProfileLikelihood(int Columns) : Likelihood(Columns, In
     }
 
     private double[] Reduce(double[] derivatives, double[][] shares) =>
-        [.. SharedParameters.Zip(shares, (index, share) => derivatives[index] - DeterministicSum.Dot(share, derivatives))];
+        [.. SharedParameters.Zip(
+            shares, (index, share) => derivatives[index] - DeterministicSum.Dot(share, derivatives))];
 
     private Cholesky Factorise(Derivatives sums) => new(sums.ReadCurvature, LocalParameters, RoundingError);
 

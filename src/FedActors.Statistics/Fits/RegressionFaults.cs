@@ -42,7 +42,7 @@ public static class RegressionFaults
     /// <summary>A warning in a result. No sum has shown that the coefficients are those of the best fit: the job has
     /// noise, or too many parameters.</summary>
     /// <remedy>Judge the model by its predictions. More rounds bring it nearer to the best fit. To publish effects, use
-    /// <c>training.algorithm = newton</c> without noise.</remedy>
+    /// <c>training.algorithm = newton</c> without differential privacy.</remedy>
     public static readonly FaultNumber ConvergenceUnknown = new(4088, ExitCode.Done);
 
     /// <summary>A warning in a regression or an exact training. Own intercepts for the hospitals would move an estimate

@@ -64,7 +64,8 @@ public sealed class FormulaModel
     public List<Coefficient> ListCoefficients(Design design)
     {
         var columns =
-            design.Columns.Select(column => new Coefficient(column.Name, Labels.Name(column, design), column.Term)).ToList();
+            design.Columns.Select(column => new Coefficient(column.Name, Labels.Name(column, design), column.Term))
+                .ToList();
         var coefficients = new List<Coefficient>();
         foreach (var coefficient in Spec.ListCoefficients(design, columns, Labels))
         {
@@ -86,7 +87,8 @@ public sealed class FormulaModel
             result = result.AddLabel(coefficient.Name, coefficient.Label);
         foreach (var term in Formula.Terms)
             result = result.AddLabel(term.Name, Labels.Name(term));
-        string[] baselines = [.. coefficients.Where(item => !Formula.Terms.Contains(item.Term!)).Select(item => item.Name)];
+        string[] baselines =
+            [.. coefficients.Where(item => !Formula.Terms.Contains(item.Term!)).Select(item => item.Name)];
         return baselines is [] or [DesignColumn.Intercept] ? result : result.With(ResultRoles.Baselines, baselines);
     }
 
@@ -97,7 +99,8 @@ public sealed class FormulaModel
         foreach (var sentence in Spec.DescribeOutcome())
             yield return sentence;
         var references = Formula.Variables.Where(item => item.Value.Kind == ValueKind.Category)
-            .Select(item => $"{Labels.GetLabel(item.Value)} = {Labels.GetLevelLabel(item.Value, getLevels(item)[0])}").ToList();
+            .Select(item => $"{Labels.GetLabel(item.Value)} = {Labels.GetLevelLabel(item.Value, getLevels(item)[0])}")
+            .ToList();
         if (references.Count > 0)
             yield return $"The reference categories are {string.Join(", ", references)}.";
         if (Formula.Variables.Any(variable => variable.Spline is not null))
@@ -179,7 +182,8 @@ public sealed class FormulaModel
     {
         var columns = Formula.Variables.SelectMany(variable => variable.Value.Columns).ToList();
         var lead = coefficients.Find(
-            coefficient => Formula.Terms.Contains(coefficient.Term!) && coefficient.Term!.Variables is [{ Spline: null } only]
+            coefficient =>
+                Formula.Terms.Contains(coefficient.Term!) && coefficient.Term!.Variables is [{ Spline: null } only]
             && only.Value.Columns.All(name => columns.Count(other => other == name) == 1));
         if (lead is null)
             return result;

@@ -177,7 +177,8 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
                     .Scatter(random.DrawNormals(size));
                 return [.. search.Propose().Zip(errors, (estimate, error) => estimate + error)];
             });
-            return chains.Add(new Draw(column, [.. parameters]), Array.Exists(searches, state => state.Aliased.Length > 0));
+            return chains.Add(
+                new Draw(column, [.. parameters]), Array.Exists(searches, state => state.Aliased.Length > 0));
         }
         if (searches[0].Sums < MaxCategoricalIterations)
             return chains with { Searches = searches };

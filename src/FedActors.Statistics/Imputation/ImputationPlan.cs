@@ -103,7 +103,8 @@ internal sealed class ImputationPlan
         var plan = new ImputationPlan(model, settings);
         if (plan.Targets.IsEmpty && plan.IsOriginalJob && settings.Complete.IsEmpty)
             throw SettingFault.Forbid(Key, "the formula has no column to impute");
-        if (model.Formula.Variables.FirstOrDefault(variable => plan.ReplacesMissingValues(variable.Value)) is { } filling)
+        if (model.Formula.Variables.FirstOrDefault(
+            variable => plan.ReplacesMissingValues(variable.Value)) is { } filling)
             throw SettingFault.Forbid(
                 Key, $"'{filling.Name}' gives missing values a value of its own, as is.na() does");
         return plan;
@@ -155,7 +156,8 @@ internal sealed class ImputationPlan
         var predictors = Values.Select(Describe).ToList();
         if (Model.Survival is { } outcome)
             predictors.Add(new Predictor(
-                records => EstimateCumulativeHazards(outcome.Time.Evaluate(records), outcome.Event.Evaluate(records)), []));
+                records =>
+                    EstimateCumulativeHazards(outcome.Time.Evaluate(records), outcome.Event.Evaluate(records)), []));
         return predictors;
 
         Predictor Describe(Expression value) => value switch
@@ -198,7 +200,8 @@ internal sealed class ImputationPlan
             var readers = terms.FindAll(term => term.Columns.Contains(name));
             if (readers.Count == 0)
                 readers = auxiliary.FindAll(value => value.Columns.Contains(name));
-            var curves = readers.SelectMany(reader => InvertibleTransform.ListNonlinearTransforms(reader, Model.Formula.Binder));
+            var curves =
+                readers.SelectMany(reader => InvertibleTransform.ListNonlinearTransforms(reader, Model.Formula.Binder));
             if (curves.FirstOrDefault(curve => curve.Value.Columns.Contains(name)) is { } scale)
                 scales[column.Name] = scale;
         }

@@ -83,7 +83,8 @@ internal sealed class ImputationWarnings(
 
     private IEnumerable<string> DescribeSkewness()
     {
-        foreach (var target in Incomplete.Where(k => models.Predictors[k].Classes.IsEmpty && !plan.UsesPredictiveMeanMatching(k)))
+        foreach (var target in Incomplete.Where(
+            k => models.Predictors[k].Classes.IsEmpty && !plan.UsesPredictiveMeanMatching(k)))
         {
             var skewness = models.MeasureSkewness(target);
             if (Math.Abs(skewness) <= MaxSkewness)
@@ -100,7 +101,8 @@ internal sealed class ImputationWarnings(
     private IEnumerable<string> DescribeChains(double largestShare)
     {
         if (aliased.Length > 0)
-            yield return $"Among the patients who have {TruncatedList.Quote([.. aliased.Select(plan.GetTargetName)])}, a predictor "
+            yield return $"Among the patients who have {TruncatedList.Quote([.. aliased.Select(plan.GetTargetName)])}, "
+                + "a predictor "
                 + "never varies or repeats others. If that is not so for those with a missing value, nothing in the "
                 + "data says what it is.";
         var donors = Incomplete.Where(plan.UsesPredictiveMeanMatching).Select(k => counts.Used - _missing[k]);

@@ -63,7 +63,8 @@ internal sealed class MultipleImputation
         var missing = _chains.CountMissing(state);
         var incomplete = Enumerable.Range(0, missing.Length).Where(target => missing[target] > 0).ToList();
         var small = result.SmallCounts;
-        var imputed = incomplete.Select(target => new ImputedRow(_plan.GetTargetName(target), small.Round(missing[target])));
+        var imputed =
+            incomplete.Select(target => new ImputedRow(_plan.GetTargetName(target), small.Round(missing[target])));
         result = result.Add(ImputedRow.Table.Write(imputed))
             .Add(ImputationRow.Table.Write(
                 design.Columns.Zip(shares, (column, share) => new ImputationRow(column.Name, share))));
@@ -117,7 +118,8 @@ internal sealed class MultipleImputation
         if (_plan.HasHospitalIntercepts)
             yield return "In these models, each hospital had an intercept of its own, with a weak normal prior.";
         if (incomplete.Select(_plan.FindScale).OfType<InvertibleTransform>().ToList() is [_, ..] scales)
-            yield return $"We imputed on these scales: {string.Join(", ", scales.Select(transform => transform.Value.Name))}.";
+            yield return $"We imputed on these scales: "
+                + $"{string.Join(", ", scales.Select(transform => transform.Value.Name))}.";
         yield return incomplete.Exists(_plan.IsOutcome)
             ? "We imputed the outcome too. Any count of events includes only observed ones."
             : "We imputed no outcome.";

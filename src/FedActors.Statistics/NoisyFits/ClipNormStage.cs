@@ -32,7 +32,7 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
 
     public AnalysisLimits Limits => field ??= new(MaxRounds: 1)
     {
-        Sums = ["counts of patients by the size of their influence on the fit, with noise"],
+        Sums = ["counts of patients by the size of their influence on the fit, with differential privacy"],
         Noise = [model.Cohort.PlanNoise(Parts, rounds: 1)],
     };
 

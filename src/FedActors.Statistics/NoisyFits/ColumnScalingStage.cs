@@ -30,7 +30,7 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
 
     public AnalysisLimits Limits => field ??= new(MaxRounds: 2)
     {
-        Sums = ["counts of patients by outcome, and in ranges of each number, with noise"],
+        Sums = ["counts of patients by outcome, and in ranges of each number, with differential privacy"],
         Noise = [model.Cohort.PlanNoise(CountParts + HistogramParts, rounds: 1)],
     };
 

@@ -13,7 +13,7 @@ internal sealed class FinalNewtonSteps(NoisyModel model) : IAnalysis
 
     /// <inheritdoc cref="AnalysisLimits.Sums"/>
     public const string Sums = "weighted sums of the inputs, and of their products with each other and the outcome, "
-        + "with noise";
+        + "with differential privacy";
 
     private const int Steps = 4;
 

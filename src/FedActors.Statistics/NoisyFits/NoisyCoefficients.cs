@@ -49,7 +49,8 @@ internal sealed class NoisyCoefficients
         _values = Array.ConvertAll(contrasts, contrast => DeterministicSum.Dot(contrast, whitening.Point));
         _influences = Array.ConvertAll(contrasts, contrast => inverse.Multiply(axes.Multiply(contrast)));
         var edge = found.Information.Edge;
-        _concerns = Array.ConvertAll(_influences, item => edge * ComputeNorm(inverse.Multiply(item)) / ComputeNorm(item));
+        _concerns =
+            Array.ConvertAll(_influences, item => edge * ComputeNorm(inverse.Multiply(item)) / ComputeNorm(item));
 
         var weighted = _ofSampling.AddToDiagonal(_ofNoise).Apply(value => 1 / value).Multiply(found.Score);
         var drift = DeterministicSum.Dot(found.Score, weighted) / model.Size;

@@ -41,7 +41,8 @@ internal sealed class WarmUpNewtonSteps(NoisyModel model) : IAnalysis
         var located = before.Find<ColumnLocationScales>()!;
         var counts = located.Census;
         var offset = model.Offset is null ? 0 : located.Scales[model.Columns.Length].Centre;
-        double[] point = [.. counts.Intercepts.Select(intercept => intercept - offset), .. new double[model.Columns.Length]];
+        double[] point =
+            [.. counts.Intercepts.Select(intercept => intercept - offset), .. new double[model.Columns.Length]];
         var shape = SymmetricMatrix.FromDiagonal([.. counts.Variances, .. model.Columns.Select(_ => counts.Variance)]);
         return before.With(new Whitening(point, shape));
     }

@@ -3,11 +3,11 @@ using FedActors.Tables.Faults;
 
 namespace FedActors.Statistics.NoisySums;
 
-/// <summary>The faults and warnings of the analyses with noise.</summary>
+/// <summary>The faults and warnings of the analyses with differential privacy.</summary>
 public static class NoiseFaults
 {
-    /// <summary>A warning in a result with noise. The noise makes a figure unreliable, so the result hides it. The rule
-    /// reads only noisy sums.</summary>
+    /// <summary>A warning in a result with differential privacy. The noise makes a figure unreliable, so the result
+    /// hides it. The rule reads only noisy sums.</summary>
     /// <remedy>Include more patients, ask for fewer terms or groups, or raise <c>privacy.epsilon</c>. Each new job
     /// costs budget, so try it with <c>fedactors privacy plan</c> and <c>fedactors simulate</c> first.</remedy>
     public static readonly FaultNumber HiddenByNoise = new(4128, ExitCode.Done);
@@ -22,7 +22,7 @@ public static class NoiseFaults
 
     /// <summary>Refuses a part of a job that no proof for noise covers.</summary>
     /// <param name="key">Below <c>job</c>.</param>
-    /// <param name="alternative">What the user can do with noise instead, in a sentence.</param>
+    /// <param name="alternative">What the user can do with differential privacy instead, in a sentence.</param>
     public static FaultException RefuseUnproven(string key, string part, string alternative) => SettingFault.Refuse(
         InputFaults.NotAllowedTogether, key, $"Differential privacy is not supported for {part}.",
         $"{alternative} Or set privacy.mode = off.");

@@ -94,9 +94,12 @@ public sealed class NoisyCohort : IAnalysis
     /// <param name="events">Null unless the outcome is an event.</param>
     public JobResult AddPatients(JobResult result, double used, double? events, double noise)
     {
-        PublishedCount? publishedEvents = events is { } count ? PublishedCount.Unrounded(RoundOrSuppress(count, noise)) : null;
+        PublishedCount? publishedEvents = events is { } count
+            ? PublishedCount.Unrounded(RoundOrSuppress(count, noise))
+            : null;
         var patients = new PatientCounts(
-            Total: PublishedCount.Hidden, RoundOrSuppress(used, noise), HeldOut: PublishedCount.Unrounded(0), publishedEvents, []);
+            Total: PublishedCount.Hidden, RoundOrSuppress(used, noise), HeldOut: PublishedCount.Unrounded(0),
+            publishedEvents, []);
         return result with { Patients = patients with { Noise = Math.Ceiling(noise) } };
     }
 
@@ -129,13 +132,14 @@ public sealed class NoisyCohort : IAnalysis
         result = CohortCountStage.AddFilter(Job, result.Explain(DescribeGuarantee())).Explain(rows);
         if (Selection.RowRules.Count > 0)
             result = result.Explain("Rows without a usable value in a needed variable were left out.");
-        return result.Explain("With noise, the checks of the data do not run. The hospitals have not compared their "
+        return result.Explain(
+            "With differential privacy, the checks of the data do not run. The hospitals have not compared their "
             + "columns, and nothing has checked whether the hospital is a confounder, or the unit of an exposure.");
     }
 
     private static void RequireOnlyEpsilon(PrivacyPlan privacy)
     {
-        const string Reason = "an analysis with noise needs only epsilon, and chooses the rest itself";
+        const string Reason = "an analysis with differential privacy needs only epsilon, and chooses the rest itself";
         if (privacy.NoiseMultiplier is not null)
             throw SettingFault.Forbid("privacy.noise-multiplier", Reason);
         if (privacy.SamplingRate != 1)

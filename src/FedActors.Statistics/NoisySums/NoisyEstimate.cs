@@ -32,7 +32,8 @@ internal readonly record struct NoisyEstimate(double Value, double SamplingVaria
     /// <summary>Adds a row for each estimate to <see cref="NoiseRow.Table"/>.</summary>
     internal static JobResult AddShares(JobResult result, IEnumerable<NamedEstimate> estimates)
     {
-        var rows = estimates.Select(estimate => new NoiseRow(estimate.Name, estimate.Estimate.StandardError, estimate.Estimate.NoiseShare))
+        var rows = estimates.Select(
+            estimate => new NoiseRow(estimate.Name, estimate.Estimate.StandardError, estimate.Estimate.NoiseShare))
             .ToList();
         return rows.Count == 0 ? result : result.Add(NoiseRow.Table.Write(rows));
     }

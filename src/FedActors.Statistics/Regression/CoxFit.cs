@@ -21,6 +21,7 @@ public sealed record CoxFit(FitInput Input, Fit Fit, double[] Coefficients, doub
         var rows = await Input.Read(patients, cancellationToken);
         // Sums have chosen the coefficients, so the tripwire judges them first.
         _ = Input.Method.Prepare(rows, Fit, Fit.Search!.Point);
-        return (rows, [.. Enumerable.Range(0, rows.Rows).Select(row => rows.ComputeLinearPredictor(row, Coefficients) - Centre)]);
+        return (rows,
+            [.. Enumerable.Range(0, rows.Rows).Select(row => rows.ComputeLinearPredictor(row, Coefficients) - Centre)]);
     }
 }

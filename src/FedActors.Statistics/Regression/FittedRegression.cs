@@ -47,7 +47,8 @@ public sealed record FittedRegression(
 
         var declared = job.DeclareColumns();
         var sources = variables.SelectMany(variable => ExpressionText.ListNames(variable.Is)).Select(declared.Find);
-        var outcome = new StoredVariables(variables, [.. sources.OfType<DeclaredColumn>().DistinctBy(declaredColumn => declaredColumn.Name)]);
+        var outcome = new StoredVariables(
+            variables, [.. sources.OfType<DeclaredColumn>().DistinctBy(declaredColumn => declaredColumn.Name)]);
         var encoders = EncodedColumns.List(design.Columns.Select(column => dictionary.Find(column.Name)!));
         return new FittedRegression(DesignJson.Write(design), [.. coefficients], outcome.ToJson(), encoders);
 

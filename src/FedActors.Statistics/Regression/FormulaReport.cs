@@ -61,7 +61,8 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
     {
         var indices = Enumerable.Range(0, _coefficients.Count).ToList();
         foreach (var term in model.Formula.Terms)
-            result = result.Add(Estimates.ComputeWaldTest(term.Name, indices.Where(k => _coefficients[k].Term == term)));
+            result =
+                result.Add(Estimates.ComputeWaldTest(term.Name, indices.Where(k => _coefficients[k].Term == term)));
         var test = finished.Method.Likelihood.HasDispersion ? "F" : "Wald";
         return result.Explain($"Each term has a joint {test} test of its coefficients.");
     }
@@ -83,7 +84,9 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
 
         // Other levels of the same term may vary within hospitals.
         string Name(DesignColumn column) =>
-            columns.Where(designColumn => designColumn.Term == column.Term).All(constant.Contains) ? column.Term!.Name : column.Name;
+            columns.Where(designColumn => designColumn.Term == column.Term).All(constant.Contains)
+                ? column.Term!.Name
+                : column.Name;
     }
 
     private string ExplainExposure()
@@ -97,11 +100,13 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
         if (degreesOfFreedom < 1)
             return "They are too few to tell this effect from their other differences. Do not publish it.";
         if (!finished.Method.IsMixed)
-            return $"The standard errors count patients, and can be far too small. {remedies.AdviseOnHospitalLevelTerm()}{oneRow}";
+            return $"The standard errors count patients, and can be far too small. "
+                + $"{remedies.AdviseOnHospitalLevelTerm()}{oneRow}";
         if (Estimates.DegreesOfFreedom is not null)
             return $"Its intervals and p-values have {degreesOfFreedom} degrees of freedom.";
         var widening = Significance.Describe("", 0, 1, degreesOfFreedom).High!.Value / Interval.Z975;
-        return $"Wald's intervals assume many hospitals. Student's t with {degreesOfFreedom} degrees of freedom would make them "
+        return $"Wald's intervals assume many hospitals. Student's t with {degreesOfFreedom} degrees of freedom would "
+            + "make them "
             + $"{NumberText.Of(widening, 3)} times as wide.";
     }
 

@@ -54,7 +54,8 @@ internal sealed class LongStepCountStage(RegressionJob regression) : IAnalysis
         var with = fit.Search!.Point;
         rows = method.Prepare(rows, fit, with);
         var without = LeaveOneHospitalOut.LeaveOut(method, fit, rows)!;
-        var steps = Enumerable.Range(0, rows.Rows).Select(row => rows.ComputeLinearPredictor(row, without) - rows.ComputeLinearPredictor(row, with));
+        var steps = Enumerable.Range(0, rows.Rows)
+            .Select(row => rows.ComputeLinearPredictor(row, without) - rows.ComputeLinearPredictor(row, with));
         return [steps.Count(step => Math.Abs(step) > LongStep), rows.Rows];
     }
 

@@ -88,7 +88,8 @@ internal sealed class NoisyEffects
     }
 
     private static NoisyEstimate Subtract(NoisyEstimate estimate, NoisyEstimate other) =>
-        new(estimate.Value - other.Value, estimate.SamplingVariance + other.SamplingVariance, estimate.NoiseVariance + other.NoiseVariance);
+        new(estimate.Value - other.Value, estimate.SamplingVariance + other.SamplingVariance,
+            estimate.NoiseVariance + other.NoiseVariance);
 
     private static JobResult.Term PublishRisk(NamedEstimate risk)
     {
@@ -123,7 +124,8 @@ internal sealed class NoisyEffects
 
         var minPatients = Math.Max(result.MinimumCount, PatientsPerNoise * noise);
         var risks = Array.ConvertAll(
-            arms, arm => arm.Sum() < minPatients ? null : (NoisyEstimate?)NoisyEstimate.EstimateProportion(arm, 1, noise));
+            arms, arm =>
+                arm.Sum() < minPatients ? null : (NoisyEstimate?)NoisyEstimate.EstimateProportion(arm, 1, noise));
         result = AddOddsRatios(AddEffects(result, risks), arms, noise);
         foreach (var level in _arm.Levels.Where((_, arm) => risks[arm] is null))
             result = result.Warn(NoiseFaults.HiddenByNoise, $"The noise hides the risk of {_arm.Name} = {level}, which "
@@ -141,7 +143,8 @@ internal sealed class NoisyEffects
         foreach (var (level, risk) in _arm.Levels.Zip(risks).Skip(1))
         {
             var isShown = risk is not null && risks[0] is not null;
-            Add($"difference:{level}", isShown ? Subtract(risk!.Value, risks[0]!.Value) : null, namedEstimate => namedEstimate.Publish());
+            Add($"difference:{level}", isShown ? Subtract(risk!.Value, risks[0]!.Value) : null, namedEstimate =>
+                namedEstimate.Publish());
             var name = $"logRatio:{level}";
             effects.Add(isShown ? ComputeLogRiskRatio(name, risk!.Value, risks[0]!.Value) : JobResult.Term.Hide(name));
             if (isShown && effects[^1] is { Low: null } or { High: null })

@@ -39,7 +39,8 @@ internal sealed class NoisyRegression
         _filter = RowFilter.Parse(job);
         _design = Model.Spec.CreateDesign(Formula, ListLevels);
         if (_design.Columns.Length > NoisyModel.MaxParameters)
-            throw Formula.Refuse($"With noise, a formula has at most {NoisyModel.MaxParameters} coefficients.",
+            throw Formula.Refuse(
+                $"With differential privacy, a formula has at most {NoisyModel.MaxParameters} coefficients.",
                 "Use fewer terms, or analysis = train.");
         _slopes = new Design(Formula, hasOtherIntercept: true, ListLevels);
         var selection = SelectRows(Model, family);
@@ -80,7 +81,8 @@ internal sealed class NoisyRegression
         var contrasts = new Contrasts(settings.Contrasts, names);
         var limits = plan.DescribeLimits(names.Count * names.Count + contrasts.Limits.MaxCells);
         var publication = new PublicationStage(
-            limits, (state, result) => regression.AddCovariancesAndContrasts(state, regression.Publish(state, result), contrasts));
+            limits, (state, result) =>
+                regression.AddCovariancesAndContrasts(state, regression.Publish(state, result), contrasts));
         return new AnalysisSequence(regression._noisy.Cohort, regression._noisy.ListSums(), publication);
     }
 
@@ -105,7 +107,7 @@ internal sealed class NoisyRegression
         if (settings.Test == TestMethod.Lrt)
             throw NoiseFaults.RefuseUnproven("test", "a likelihood-ratio test", Remove);
         if (settings is { Effects: not null, Contrasts.IsEmpty: false })
-            throw SettingFault.Forbid("contrasts", "with noise, a job has either effects or contrasts");
+            throw SettingFault.Forbid("contrasts", "with differential privacy, a job has either effects or contrasts");
         if (settings.Firth)
             throw NoiseFaults.RefuseUnproven("firth", "Firth's correction", "Remove the key, and join rare values.");
         if (settings.Weights is not null)
@@ -187,7 +189,8 @@ internal sealed class NoisyRegression
         {
             Converged = coefficients.Refusal is null ? true : null,
             Terms = [.. estimates.Select(
-                estimate => hiddenEstimates.Contains(estimate) ? JobResult.Term.Hide(estimate.Name) : estimate.Publish())],
+                estimate =>
+                    hiddenEstimates.Contains(estimate) ? JobResult.Term.Hide(estimate.Name) : estimate.Publish())],
             Methods = [.. result.Methods, .. DescribeMethod()],
         };
         result = NoisyEstimate.AddShares(result, estimates.Except(hiddenEstimates));

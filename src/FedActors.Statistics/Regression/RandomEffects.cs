@@ -30,7 +30,8 @@ internal sealed class RandomEffects
         var weights = Array.ConvertAll(estimates, estimate => 1 / (estimate.Error * estimate.Error));
         var totalWeight = weights.Sum();
         var mean = estimates.Zip(weights, (estimate, weight) => weight * estimate.Value).Sum() / totalWeight;
-        _cochranQ = estimates.Zip(weights, (estimate, weight) => weight * (estimate.Value - mean) * (estimate.Value - mean)).Sum();
+        _cochranQ = estimates.Zip(
+            weights, (estimate, weight) => weight * (estimate.Value - mean) * (estimate.Value - mean)).Sum();
         var scalingFactor = totalWeight - weights.Sum(weight => weight * weight) / totalWeight;
         _tau2 = estimates.Length < 2 ? double.NaN : Math.Max(0, (_cochranQ - DegreesOfFreedom) / scalingFactor);
     }

@@ -106,7 +106,8 @@ internal sealed class RegressionJob
     private bool IsPrognostic => Plan.Model.Spec.Allows(ModelOptions.Prognosis);
 
     private bool HasLostTreatment => _original?._treatment is { } original
-        && !Plan.Model.Formula.Variables.Any(variable => variable.Name == original.Variable.Name && !Plan.IsConstant(variable));
+        && !Plan.Model.Formula.Variables.Any(
+            variable => variable.Name == original.Variable.Name && !Plan.IsConstant(variable));
 
     private bool HasLostAllTerms => _original is not null && !Plan.HasCoefficients;
 
@@ -248,7 +249,8 @@ internal sealed class RegressionJob
     {
         Selection.Require("weights", weights);
         Selection.Keep($"the weight '{weights.Name}' is 0", weights.ToCondition(weight => weight != 0));
-        Selection.AddValueRule(weights.ToCondition(weight => weight < 0), "weights", $"The weight '{weights.Name}' is below 0 for "
+        Selection.AddValueRule(
+            weights.ToCondition(weight => weight < 0), "weights", $"The weight '{weights.Name}' is below 0 for "
             + "some patients.", "Correct the weights, or leave these patients out with job.where.");
         if (Plan.Model.Weights == WeightKind.Frequency)
             Selection.AddValueRule(weights.ToCondition(weight => !double.IsInteger(weight)), "weights-are",

@@ -23,7 +23,8 @@ public sealed class RegressionKind : AnalysisKind<RegressionSettings>
     internal RegressionKind(FamilyCatalog families) => _families = families;
 
     public override string Name => Key;
-    public override string Summary => "Fits a formula exactly, as R does with pooled data, or with noise.";
+    public override string Summary =>
+        "Fits a formula exactly, as R does with pooled data, or with differential privacy.";
 
     public override int Revision => 3;
 
@@ -64,7 +65,8 @@ public sealed class RegressionKind : AnalysisKind<RegressionSettings>
         if (!job.HasNoise)
             return idle;
         return idle.Append(new UnusedSetting(
-            "patients-per-coefficient", "no count of patients ends a job with noise", "set privacy.mode = off"));
+            "patients-per-coefficient", "no count of patients ends a job with differential privacy",
+            "set privacy.mode = off"));
     }
 
     protected override IAnalysis Create(RegressionSettings settings, JobContext job)

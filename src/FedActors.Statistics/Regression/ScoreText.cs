@@ -38,7 +38,8 @@ internal static class ScoreText
             _ => Restrict($"{inverse}({sums[0]})"),
         };
         var read = (model.Survival?.Values ?? [model.Outcome]).Concat(model.Formula.Inputs);
-        var score = Score.Declare($"{model.Formula.Response}", prediction, read.SelectMany(expression => expression.Columns), job);
+        var score = Score.Declare(
+            $"{model.Formula.Response}", prediction, read.SelectMany(expression => expression.Columns), job);
         return result.WithScore(
             score with { Classes = model.Spec is CategoricalSpec ? NameClasses(model, design) : null });
 

@@ -115,7 +115,8 @@ internal sealed class CurveReport
     private int ChooseMaxPlottedPoints()
     {
         const int Shared = SharedCells / DrawnPoint.Cells;
-        var lengths = ListCauses().SelectMany(cause => _curves.Select(curve => ListPlottedTimes(curve, cause).Count)).ToList();
+        var lengths = ListCauses().SelectMany(cause => _curves.Select(curve => ListPlottedTimes(curve, cause).Count))
+            .ToList();
         return Enumerable.Range(1, Shared)
             .LastOrDefault(max => lengths.Sum(length => Math.Min(length, max)) <= Shared, 1);
     }
@@ -182,7 +183,8 @@ internal sealed class CurveReport
         var names = nonEmptyGroups.Where(group => _groups[group].Steps.IsEmpty).Select(_survival.GetGroupName).ToList();
         if (names.Count == 0)
             return result;
-        return result.Warn(AnalysisFaults.EstimateMissing, $"A group of fewer than {MinimumCount} patients has no curve and "
+        return result.Warn(
+            AnalysisFaults.EstimateMissing, $"A group of fewer than {MinimumCount} patients has no curve and "
             + $"no median: {TruncatedList.Quote(names)}. The log-rank test includes its patients. "
             + SmallCounts.Remedies,
             _survival.ListTerms());

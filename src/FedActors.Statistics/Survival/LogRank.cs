@@ -62,7 +62,8 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
                 return small.Screen(expected[group], patients[group]);
             }
         }
-        var strata = string.Join(" and ", survival.Formula.Strata.Select(variable => variable.Name).Prepend("hospital"));
+        var strata =
+            string.Join(" and ", survival.Formula.Strata.Select(variable => variable.Name).Prepend("hospital"));
         result = result.Add(LogRankRow.Table.Write(rows))
             .Explain($"Groups were compared by the log-rank test, stratified by {strata}. It uses the exact times, "
                 + "and the whole follow-up.");

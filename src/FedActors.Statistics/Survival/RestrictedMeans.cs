@@ -49,7 +49,8 @@ internal sealed class RestrictedMeans(SurvivalJob survival, double end)
         if (early.Count == 0)
             return result;
         return result.Warn(AnalysisFaults.AssumptionDoubtful, "No patient was observed until "
-            + $"{NumberText.Of(end)} in {TruncatedList.Quote([.. early.Select(survival.GetGroupName)])}. Such a curve keeps "
+            + $"{NumberText.Of(end)} in {TruncatedList.Quote([.. early.Select(survival.GetGroupName)])}. Such a curve "
+            + "keeps "
             + "its last value, so its restricted mean can be too high. Lower rmean.", survival.ListTerms());
     }
 }

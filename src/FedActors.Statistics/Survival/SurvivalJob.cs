@@ -164,7 +164,8 @@ internal sealed class SurvivalJob
         foreach (var group in Enumerable.Range(0, Groups))
         {
             var label = FormatGroup(group, labels.GetStandaloneLabel, "All patients");
-            result = result.AddLabel(GetGroupName(group), label).AddLabel(ResultRoles.NameArm(GetLevelNames(group)), label);
+            result = result.AddLabel(GetGroupName(group), label)
+                .AddLabel(ResultRoles.NameArm(GetLevelNames(group)), label);
         }
         foreach (var cause in Enumerable.Range(1, Causes))
             result = result.AddLabel(

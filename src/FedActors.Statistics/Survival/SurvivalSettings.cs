@@ -11,7 +11,8 @@ public sealed record SurvivalSettings(
     string Formula)
 {
     [Setting("The times at which the result prints the curves, the smallest first. They are multiples of the "
-        + "column's step. Left out: the job chooses them. With noise they are required, and are also the curves' "
+        + "column's step. Left out: the job chooses them. With differential privacy they are required, and are also "
+        + "the curves' "
         + "steps.", Example = "[30, 90, 180]")]
     [Caption("Times")]
     public ImmutableArray<double> Times { get; init; } = [];

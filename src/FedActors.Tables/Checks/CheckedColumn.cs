@@ -72,7 +72,8 @@ internal sealed class CheckedColumn
     public IEnumerable<DataFinding?> Compare(LocalData data, WatchedCounts local, LocalColumn values, double[] others)
     {
         var localCompleteness = new Proportion(local.PatientsWithValue, data.Counts.Candidates);
-        var otherCompleteness = new Proportion(_totals.PatientsWithValue, data.Totals.Candidates).Without(localCompleteness);
+        var otherCompleteness = new Proportion(_totals.PatientsWithValue, data.Totals.Candidates)
+            .Without(localCompleteness);
         if (IsEmpty(localCompleteness, otherCompleteness, data.Significance))
             yield return new DataFinding(DataDiscrepancy.Empty,
                 $"{localCompleteness} of the patients here have a value, "
@@ -113,7 +114,8 @@ internal sealed class CheckedColumn
 /// <param name="Counts">Its own part of the first sum.</param>
 /// <param name="Totals">The first sum.</param>
 internal sealed record LocalData(
-    PatientRecords Used, PatientSample Sample, CohortCounts Counts, CohortCounts Totals, SignificanceLevel Significance);
+    PatientRecords Used, PatientSample Sample, CohortCounts Counts, CohortCounts Totals,
+    SignificanceLevel Significance);
 
 /// <summary>The values of one column at one hospital.</summary>
 /// <param name="Min">Of all used patients; NaN if none has a value.</param>

@@ -37,7 +37,8 @@ public sealed class DataCheckStage(JobContext job, CohortCountStage cohort) : IA
             return new SumStep("moments", job, TableQuestion.AskForReals(comparison.MomentsLength, comparison.Sum));
         if (state.Find<PooledMoments>() is not { } moments)
             return null;
-        var question = TableQuestion.AskForCounts(comparison.FlagsLength, own => comparison.ComputeFlags(own, moments.Numbers));
+        var question =
+            TableQuestion.AskForCounts(comparison.FlagsLength, own => comparison.ComputeFlags(own, moments.Numbers));
         return new SumStep("compare", job, question);
     }
 

@@ -77,7 +77,8 @@ internal sealed class DataComparison
         var significance = new SignificanceLevel((double)Totals.Hospitals * _columns.Count);
         var measured = _localMoments.GetValue(patients, ComputeLocalMoments);
         var data = new LocalData(_selection.Apply(patients), measured.Sample, counts, Totals, significance);
-        List<LocalColumn> columns = [.. _columns.Select((checkedColumn, k) => checkedColumn.Inspect(data.Used, measured.Profiles[k]))];
+        List<LocalColumn> columns =
+            [.. _columns.Select((checkedColumn, k) => checkedColumn.Inspect(data.Used, measured.Profiles[k]))];
         double[] otherHospitals = [.. moments.Zip(measured.Numbers, (all, local) => all - local)];
         var findings =
             Compare(data, columns, measured.Numbers[RelationsAt..TimesAt], otherHospitals, patients.IsChecked);
@@ -154,7 +155,8 @@ internal sealed class DataComparison
         var relations = otherHospitals[RelationsAt..TimesAt];
         var times = otherHospitals[TimesAt..];
         var columnFindings =
-            CompareColumns(data, columns, otherHospitals, _times?.CreateFollowUpExplanation(data, times) ?? ((_, _) => false));
+            CompareColumns(
+                data, columns, otherHospitals, _times?.CreateFollowUpExplanation(data, times) ?? ((_, _) => false));
         // A doubtful column takes no part in the check of the outcome. One that an officer has checked does.
         var doubtful = columnFindings.Where(pair => !isChecked(pair.Value.DescribeColumn(pair.Key, Outcome)))
             .ToDictionary();

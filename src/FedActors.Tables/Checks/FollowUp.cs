@@ -59,7 +59,8 @@ internal sealed record FollowUp(PowerSums[] Endings, double Time, Correlation Or
         double[] events = [.. patients.Select(patient => patient.Ending > 0 ? 1.0 : 0)];
         // A time of 0 has no logarithm. It counts as half of the shortest other time.
         var shortest = times.Where(time => time > 0).DefaultIfEmpty(1).Min() / 2;
-        var logarithms = patients.ToLookup(followedPatient => followedPatient.Ending, followedPatient => Math.Log(Math.Max(shortest, followedPatient.Time)));
+        var logarithms = patients.ToLookup(followedPatient => followedPatient.Ending, followedPatient =>
+            Math.Log(Math.Max(shortest, followedPatient.Time)));
         var sums = Enumerable.Range(0, endings).Select(ending => PowerSums.Add([.. logarithms[ending]]));
         return new FollowUp([.. sums], times.Sum(), Correlation.Measure(events, times, patients.Count));
     }

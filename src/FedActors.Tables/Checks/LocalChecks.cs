@@ -21,7 +21,8 @@ public static class LocalChecks
         var records = selection.ListCandidates(patients);
         if (records.Count < EnoughPatients)
             return;
-        foreach (var column in selection.Watched.Select(declaredColumn => records.Table.Find(declaredColumn.Name)).OfType<Column>())
+        foreach (var column in selection.Watched.Select(declaredColumn => records.Table.Find(declaredColumn.Name))
+            .OfType<Column>())
         {
             var values = records.Rows.Select(column.Text).OfType<string>().Distinct().Take(2).Count();
             if (values > 1)

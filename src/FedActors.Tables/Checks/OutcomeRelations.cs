@@ -53,7 +53,8 @@ internal sealed class OutcomeRelations
 
     /// <summary>One hospital's part of the sum.</summary>
     public double[] Sum(PatientSample sample) =>
-        [.. _outcomes.SelectMany(read => Correlate(sample, read(sample))).SelectMany(correlation => correlation.ToNumbers())];
+        [.. _outcomes.SelectMany(read => Correlate(sample, read(sample)))
+            .SelectMany(correlation => correlation.ToNumbers())];
 
     /// <summary>The columns whose relation to the outcome differs here.</summary>
     /// <param name="own">This hospital's <see cref="Sum"/>.</param>

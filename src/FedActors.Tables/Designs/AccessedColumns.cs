@@ -18,7 +18,8 @@ public static class AccessedColumns
         return new AnalysisLimits(MaxRounds: 0)
         {
             Columns = [.. RowFilter.Parse(job).Columns.Union(columns, StringComparer.OrdinalIgnoreCase)],
-            Variables = [.. listed.Select(dictionary.Find).OfType<DerivedColumn>().Select(derivedColumn => derivedColumn.Name).Distinct()],
+            Variables = [.. listed.Select(dictionary.Find).OfType<DerivedColumn>()
+                .Select(derivedColumn => derivedColumn.Name).Distinct()],
         };
     }
 }

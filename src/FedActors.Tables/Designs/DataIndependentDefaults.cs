@@ -65,7 +65,8 @@ public static class DataIndependentDefaults
         var requestedTerms = scaled.Matrix.RequestedFormula.Terms.ToHashSet();
         var terms = scaled.Matrix.Design.Columns.GroupBy(column => column.Term!)
             .Where(grouping => requestedTerms.Contains(grouping.Key));
-        return Math.Max(1, terms.Sum(columns => columns.First().IsIndicator ? 1 : MaxScaledValue * MaxScaledValue * columns.Count()));
+        return Math.Max(1,
+            terms.Sum(columns => columns.First().IsIndicator ? 1 : MaxScaledValue * MaxScaledValue * columns.Count()));
     }
 
     /// <summary>A clipping norm, rounded up to a tenth, that leaves every single row's gradient

@@ -83,7 +83,8 @@ public sealed class DesignMatrix
     {
         foreach (var category in _design.Categories.Where(category => !category.Small.IsEmpty))
         {
-            if (RequestedFormula.Variables.FirstOrDefault(variable => variable.Name == category.Name) is { } categoryVariable)
+            if (RequestedFormula.Variables.FirstOrDefault(
+                variable => variable.Name == category.Name) is { } categoryVariable)
                 selection.LeaveOutLevels(categoryVariable.Value, category.Small);
         }
         foreach (var column in _design.Files)
@@ -118,8 +119,10 @@ public sealed class DesignMatrix
     {
         if (_design.FillsMissing)
             return selection;
-        selection.Require(RequestedFormula.Key, RequestedFormula.Variables.Select(variable => variable.Value).Concat(RequestedFormula.Offsets));
-        foreach (var category in RequestedFormula.Variables.Where(variable => variable.Value.Kind == ValueKind.Category))
+        selection.Require(RequestedFormula.Key,
+            RequestedFormula.Variables.Select(variable => variable.Value).Concat(RequestedFormula.Offsets));
+        foreach (var category in RequestedFormula.Variables.Where(
+            variable => variable.Value.Kind == ValueKind.Category))
             selection.Keep($"a value of '{category.Name}' that the model does not know",
                 CreateMissingIndicator(category).ToCondition(isUnknown => isUnknown == 0), warns: true);
         return selection;
@@ -145,9 +148,11 @@ public sealed class DesignMatrix
         {
             terms.Add(term);
             if (term.Variables is [var input] && HasMissingIndicator(input))
-                terms.Add(new FormulaTerm([new Variable(CreateMissingIndicator(input) with { Name = GetMissingIndicatorName(input) })]));
+                terms.Add(new FormulaTerm(
+                    [new Variable(CreateMissingIndicator(input) with { Name = GetMissingIndicatorName(input) })]));
         }
-        terms.AddRange(RequestedFormula.Offsets.Select(offset => new FormulaTerm([new Variable(offset with { Levels = [] })])));
+        terms.AddRange(
+            RequestedFormula.Offsets.Select(offset => new FormulaTerm([new Variable(offset with { Levels = [] })])));
         var formula = RequestedFormula with { Terms = [.. terms], Offsets = [] };
         return CreateDesign(formula).Columns.IsEmpty ? formula with { Terms = [new([Placeholder])] } : formula;
     }

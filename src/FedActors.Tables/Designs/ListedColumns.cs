@@ -67,7 +67,8 @@ public sealed record ListedColumns(ImmutableArray<string> Inputs, TargetPlan Tar
     {
         ImmutableArray<DeclaredColumn> named =
             [.. Inputs.Where(name => name != All).Select(name => dictionary.Require(name, Key))];
-        if (named.OfType<DerivedColumn>().FirstOrDefault(derivedColumn => derivedColumn.Spline is not null) is { } spline)
+        if (named.OfType<DerivedColumn>()
+            .FirstOrDefault(derivedColumn => derivedColumn.Spline is not null) is { } spline)
             throw SettingFault.Forbid("inputs", $"'{spline.Name}' is a spline, which only a formula can use");
 
         // Each input of a pattern gets a copy of its declaration. A short text must not become a huge model.

@@ -121,8 +121,10 @@ public sealed record ModelDesign(TargetPlan Target)
             variables.Insert(0, variable.Definition);
             names.AddRange(ExpressionText.Parse(variable.Definition.Is).ListNames());
         }
-        var columns = names.Select(dictionary.Find).OfType<DeclaredColumn>().Where(declaredColumn => declaredColumn is not DerivedColumn)
-            .DistinctBy(column => column.Name).Select(declaredColumn => declaredColumn with { Label = "", Labels = [], Encoder = null });
+        var columns = names.Select(dictionary.Find).OfType<DeclaredColumn>()
+            .Where(declaredColumn => declaredColumn is not DerivedColumn)
+            .DistinctBy(column => column.Name)
+            .Select(declaredColumn => declaredColumn with { Label = "", Labels = [], Encoder = null });
         // Only an expression needs ranges and steps.
         if (FillsMissing && variables.Count == 0)
             columns = columns.Select(column => column with { Minimum = null, Maximum = null, Step = null });
@@ -154,7 +156,8 @@ public sealed record ModelDesign(TargetPlan Target)
             keptTerms.Contains(column.Term!.Name) ? feature : feature with { IsLeftOut = true, Share = null });
         var withSmallLevels = ListCategories(fitted, Matrix.ListLevels).Where(levels => !levels.Small.IsEmpty);
         return this
-            with { Features = [.. features], Categories = [.. withSmallLevels.UnionBy(Categories, levels => levels.Name)] };
+            with { Features = [.. features],
+                Categories = [.. withSmallLevels.UnionBy(Categories, levels => levels.Name)] };
     }
 
     /// <summary>A decided design whose features are the columns of the design matrix, as they are.</summary>
@@ -205,7 +208,8 @@ public sealed record ModelDesign(TargetPlan Target)
 
     private static IEnumerable<CategoryLevels> ListCategories(
         Formula fitted, Func<Variable, ImmutableArray<int>> getLevels) =>
-        fitted.Variables.Where(variable => variable.Value.Kind == ValueKind.Category).Select(variable => new CategoryLevels(variable.Name)
+        fitted.Variables.Where(variable => variable.Value.Kind == ValueKind.Category)
+            .Select(variable => new CategoryLevels(variable.Name)
         {
             Levels = [.. getLevels(variable).Select(level => variable.Value.Levels[level])],
             Small = [.. fitted.Changes.ListLeftOut(LeftOutLevels.WholeJob, variable.Name)],

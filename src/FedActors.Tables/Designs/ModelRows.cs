@@ -40,7 +40,8 @@ public static class ModelRows
     public static PatientTable[] Tabulate(this ModelDesign design, IReadOnlyList<PatientRecords> records, string where)
     {
         var width = design.Features.Length;
-        ArraySegment<double> remaining = new double[records.Sum(patientRecords => (long)patientRecords.Rows.Length) * width];
+        ArraySegment<double> remaining =
+            new double[records.Sum(patientRecords => (long)patientRecords.Rows.Length) * width];
         var tables = new PatientTable[records.Count];
         foreach (var (k, one) in records.Index())
         {

@@ -45,7 +45,8 @@ public static class TargetRows
         if (target.Kind == OutcomeKind.Nothing)
             return Expression.Zero;
         if (target.Kind == OutcomeKind.Class)
-            return Expression.FromColumn(new DeclaredColumn(target.Name, ColumnType.Category) { Values = target.Classes });
+            return Expression.FromColumn(
+                new DeclaredColumn(target.Name, ColumnType.Category) { Values = target.Classes });
         if (target.Kind != OutcomeKind.Real)
             return ReadNumber(target.Name);
         var scaling = new Feature(target.Name, target.Centre!.Value, target.Scale!.Value);
@@ -67,7 +68,8 @@ public static class TargetRows
         return Expression.FromColumn(column);
     }
 
-    private static Expression ReadNumber(string name) => Expression.FromColumn(new DeclaredColumn(name, ColumnType.Number));
+    private static Expression ReadNumber(string name) =>
+        Expression.FromColumn(new DeclaredColumn(name, ColumnType.Number));
 
     private static Expression Test(string name, Func<Column, int, bool> holds)
     {

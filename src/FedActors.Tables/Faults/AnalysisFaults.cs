@@ -7,8 +7,8 @@ public static class AnalysisFaults
 {
     /// <summary>The query lacks a column that it needs: <c>hospital</c> in a simulation, or any column that can be an
     /// input.</summary>
-    /// <remedy>Add the column to the query. [data.md](../research/data.md#columns-with-a-special-meaning) lists the columns with a
-    /// special meaning.</remedy>
+    /// <remedy>Add the column to the query. [data.md](../research/data.md#columns-with-a-special-meaning) lists the
+    /// columns with a special meaning.</remedy>
     public static readonly FaultNumber MissingColumn = new(2002, ExitCode.BadInput);
 
     /// <summary>A value is infinite, or larger than any measurement of a patient. Or a target that should be a number
@@ -53,7 +53,8 @@ public static class AnalysisFaults
 
     /// <summary>Too few patients are left for the study's <c>minimum-count</c>. That ends a job in two cases: all its
     /// patients are fewer, or a class of its outcome is. The exit code is 2.
-    /// [disclosure-control.md](../concepts/disclosure-control.md#small-counts) says what happens to other small groups.</summary>
+    /// [disclosure-control.md](../concepts/disclosure-control.md#small-counts) says what happens to other small
+    /// groups.</summary>
     /// <remedy>Select more patients, or join the outcome's levels in the formula. If the patients' consent allows small
     /// counts, amend the study to <c>minimum-count = 1</c>.</remedy>
     public static readonly FaultNumber GroupTooSmall = new(2076, ExitCode.Refused);
@@ -112,13 +113,14 @@ public static class AnalysisFaults
     /// earlier time than the job asks for. Or a program sent other outcomes than the target has, or no trained model
     /// was better than the first one. Or the whole interval of the AUROC lies below 0.5, which points to a swapped
     /// outcome or sign.</summary>
-    /// <remedy>Train more rounds, and check whether the held-out patients differ from the others. With noise, raise
-    /// <c>privacy.epsilon</c>.</remedy>
+    /// <remedy>Train more rounds, and check whether the held-out patients differ from the others. With differential
+    /// privacy, raise <c>privacy.epsilon</c>.</remedy>
     public static readonly FaultNumber ModelDoubtful = new(4083, ExitCode.Done);
 
     /// <summary>A warning in a result. The patients are too few for the noise, or it keeps running statistics at
-    /// the hospitals. Or a test with noise has a limit that the warning names.</summary>
-    /// <remedy>Compare other settings with <c>fedactors privacy plan</c>. See [differential-privacy.md](../concepts/differential-privacy.md).</remedy>
+    /// the hospitals. Or a test with differential privacy has a limit that the warning names.</summary>
+    /// <remedy>Compare other settings with <c>fedactors privacy plan</c>. See
+    /// [differential-privacy.md](../concepts/differential-privacy.md).</remedy>
     public static readonly FaultNumber NoiseCaveat = new(4084, ExitCode.Done);
 
     /// <summary>A warning in a result. Some rows have no target, no value for a term of the formula, or

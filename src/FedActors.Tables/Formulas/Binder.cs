@@ -65,7 +65,8 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
             return cached;
         var expression = syntax.IsCall ? BindCall(syntax) : BindLeaf(syntax);
         var computes = syntax.IsCall && syntax.Token.Text is not ("(" or "I" or "factor" or "as.factor" or "relevel");
-        return _cache[syntax] = expression with { Name = $"{syntax}", HasInlineComputation = expression.HasInlineComputation || computes };
+        return _cache[syntax] =
+            expression with { Name = $"{syntax}", HasInlineComputation = expression.HasInlineComputation || computes };
     }
 
     /// <summary>An expression or a spline.</summary>
@@ -338,7 +339,8 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
         var sides = RequireArguments(call, 2);
         var column = BindCompared(sides[0]);
         var values = ListItems(sides[1]).Select(item => ReadValue(column, item)).ToHashSet();
-        return Expression.Combine(ValueKind.Condition, x => values.Contains(x[0]) ? 1 : 0, Expression.FromColumn(column));
+        return Expression.Combine(
+            ValueKind.Condition, x => values.Contains(x[0]) ? 1 : 0, Expression.FromColumn(column));
     }
 
     // A computed category has only its levels, so a comparison with it makes no new cut.

@@ -28,7 +28,8 @@ internal sealed class CategoryBinder(Binder binder)
             throw Source.Refuse(call, "cut() needs a column and its breaks.", CutUsage);
         var column = binder.BindColumn(input);
         double[] breaks =
-            [.. binder.ListItems(list).Select(syntax => ReadInfinity(syntax) ?? binder.ParseCutPoint(column, syntax)).Order()];
+            [.. binder.ListItems(list).Select(syntax => ReadInfinity(syntax) ?? binder.ParseCutPoint(column, syntax))
+                .Order()];
         if (breaks.Length is < 3 or > Binder.MaxLevels || breaks.Distinct().Count() < breaks.Length)
             throw Source.Refuse(list, $"cut() needs 3 to {Binder.MaxLevels} different breaks. They cannot follow "
                 + "from the patients.", CutUsage);

@@ -163,7 +163,9 @@ public sealed class Design
         return [.. byVariable.Select(same => new VariableReader(same.Key, Read(same.Key), [.. same]))];
 
         ValueReader Read(Variable variable) =>
-            variable == assigned?.Variable ? ValueReader.ReadEach(_ => assigned.Value) : variable.Value.CreateReader(table);
+            variable == assigned?.Variable
+                ? ValueReader.ReadEach(_ => assigned.Value)
+                : variable.Value.CreateReader(table);
     }
 
     // Writes table row rows[i] to matrix row indices[i].

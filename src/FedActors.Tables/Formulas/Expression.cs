@@ -22,7 +22,8 @@ public enum ValueKind
 
 /// <summary>A checked expression. It gives one number for each row. NaN is a missing value, and so is an infinite
 /// result.</summary>
-/// <param name="CreateReader">Creates a reader of the expression's values in a table that conforms to the dictionary.</param>
+/// <param name="CreateReader">Creates a reader of the expression's values in a table that conforms to the
+/// dictionary.</param>
 public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> CreateReader)
 {
     /// <summary>The value of a number that is read as a category, and is none of its levels.</summary>

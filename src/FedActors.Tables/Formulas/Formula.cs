@@ -39,7 +39,8 @@ public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Form
     public IEnumerable<Variable> Variables => Terms.SelectMany(term => term.Variables).Distinct();
 
     /// <summary>Everything on the right side that needs a value.</summary>
-    public IEnumerable<Expression> Inputs => Variables.Concat(Strata).Select(variable => variable.Value).Concat(Offsets);
+    public IEnumerable<Expression> Inputs =>
+        Variables.Concat(Strata).Select(variable => variable.Value).Concat(Offsets);
 
     /// <param name="key">The formula's key below <c>job</c>, for faults.</param>
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>
@@ -69,9 +70,11 @@ public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Form
     public static Formula Add(IEnumerable<string> names, string key, DataDictionary dictionary)
     {
         const string Text = "target ~ .";
-        var variables = names.Select(name => new Variable(Expression.FromColumn(dictionary.Require(name, $"job.{key}"))));
+        var variables =
+            names.Select(name => new Variable(Expression.FromColumn(dictionary.Require(name, $"job.{key}"))));
         var binder = new Binder(new ExpressionSource(Text, key, "Correct the inputs or the target."), dictionary);
-        return new Formula(binder, Syntax.Name("target"), [.. variables.Select(variable => new FormulaTerm([variable]))])
+        return new Formula(
+            binder, Syntax.Name("target"), [.. variables.Select(variable => new FormulaTerm([variable]))])
         {
             Text = Text,
             HasIntercept = true,
@@ -118,7 +121,8 @@ public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Form
     /// <exception cref="FaultException">FA-1070: it has a random intercept.</exception>
     public Formula RequireFixed() => HasRandomIntercept
         ? throw Refuse($"This formula cannot have {RandomIntercept}.",
-            "Write strata(hospital), or with noise the term hospital. A random intercept needs family = gaussian, "
+            "Write strata(hospital), or with differential privacy the term hospital. A random intercept needs family = "
+                + "gaussian, "
             + "binomial or poisson, and no noise.")
         : this;
 

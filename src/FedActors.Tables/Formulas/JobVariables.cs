@@ -41,7 +41,8 @@ public static partial class JobVariables
     }
 
     /// <summary>These columns, and those that the variables among them read.</summary>
-    public static IEnumerable<string> WithSourceColumns(this DataDictionary dictionary, IEnumerable<string> columns) => columns
+    public static IEnumerable<string> WithSourceColumns(this DataDictionary dictionary, IEnumerable<string> columns) =>
+        columns
         .SelectMany(
             name => dictionary.Find(name) is DerivedColumn derived ? derived.Value.Columns.Insert(0, name) : [name])
         .Distinct(StringComparer.OrdinalIgnoreCase);
@@ -63,9 +64,11 @@ public static partial class JobVariables
     {
         if (job.Settings.Variables.IsEmpty)
             return result;
-        var variables = job.Settings.Variables.Select(expression => expression with { Is = ExpressionText.Normalise(expression.Is) })
+        var variables = job.Settings.Variables.Select(
+            expression => expression with { Is = ExpressionText.Normalise(expression.Is) })
             .ToList();
-        var definitions = variables.Where(expression => expression.Name != expression.Is).Select(expression => $"{expression.Name} = {expression.Is}").ToList();
+        var definitions = variables.Where(expression => expression.Name != expression.Is)
+            .Select(expression => $"{expression.Name} = {expression.Is}").ToList();
         if (definitions.Count > 0)
             result = result.Explain($"We derived these variables: {string.Join("; ", definitions)}.");
         var sources = job.Columns.Entries.OfType<DerivedColumn>().SelectMany(variable => variable.Value.Columns);

@@ -11,7 +11,8 @@ public sealed class Labels(DataDictionary dictionary)
     /// <summary>The result with the labels of these columns and variables, and of their values.</summary>
     public JobResult AddColumns(JobResult result, IEnumerable<string> names)
     {
-        foreach (var column in names.Select(dictionary.Find).OfType<DeclaredColumn>().Where(declaredColumn => !declaredColumn.IsPattern))
+        foreach (var column in names.Select(dictionary.Find).OfType<DeclaredColumn>()
+            .Where(declaredColumn => !declaredColumn.IsPattern))
         {
             result = result.AddLabel(column.Name, column.Label);
             foreach (var (value, label) in column.Values.Zip(column.Labels))
@@ -25,7 +26,8 @@ public sealed class Labels(DataDictionary dictionary)
         value.Column is { Label: not "" and var label } ? $"“{label}”" : $"'{value.Name}'";
 
     /// <summary>Such as "Age", or "Age >= 75".</summary>
-    public string GetLabel(Expression value) => ExpressionText.FormatWithLabels(ExpressionText.Unwrap(value.Name), Name);
+    public string GetLabel(Expression value) =>
+        ExpressionText.FormatWithLabels(ExpressionText.Unwrap(value.Name), Name);
 
     /// <summary>A column's label, or else its name.</summary>
     public string Name(string column) => dictionary.Find(column) is { Label: not "" and var label } ? label : column;
@@ -81,7 +83,8 @@ public sealed class Labels(DataDictionary dictionary)
     public string GetStandaloneLabel(Expression value, int level)
     {
         var levelLabel = GetLevelLabel(value, level);
-        var needsHeading = levelLabel is "yes" or "no" or { Length: 1 } || double.IsFinite(Column.ParseNumber(levelLabel));
+        var needsHeading = levelLabel is "yes" or "no" or { Length: 1 }
+            || double.IsFinite(Column.ParseNumber(levelLabel));
         return needsHeading ? GetGroupLabel(value, level) : levelLabel;
     }
 
@@ -99,9 +102,12 @@ public sealed class Labels(DataDictionary dictionary)
     /// <summary>The label of a follow-up time. A truncated time, such as pmin(days, 365), keeps the label of its
     /// column.</summary>
     public string GetTimeLabel(Expression time) => GetLabelWithUnit(
-        time is { Column: null, Step: not null, Columns: [var only] } ? Expression.FromColumn(dictionary.Find(only)!) : time);
+        time is { Column: null, Step: not null, Columns: [var only] }
+            ? Expression.FromColumn(dictionary.Find(only)!)
+            : time);
 
-    public string Name(FormulaTerm term) => string.Join(" × ", term.Variables.Select(variable => GetLabel(variable.Value)));
+    public string Name(FormulaTerm term) =>
+        string.Join(" × ", term.Variables.Select(variable => GetLabel(variable.Value)));
 
     /// <summary>Such as "Sex: Male vs Female", "Age, per 10 years", or "Aspirin × Sex: Male".</summary>
     public string Name(DesignColumn column, Design design)

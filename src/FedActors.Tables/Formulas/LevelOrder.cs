@@ -30,7 +30,8 @@ public static class LevelOrder
     internal static bool HasRanks(Expression category)
     {
         double[] codes = [.. category.Levels.Select(Column.ParseNumber)];
-        return category.LevelsWithInferredOrder == GuessedLevels.None || codes.Zip(codes.Skip(1)).All(two => two.First < two.Second);
+        return category.LevelsWithInferredOrder == GuessedLevels.None
+            || codes.Zip(codes.Skip(1)).All(two => two.First < two.Second);
     }
 
     /// <summary>Checks the status of a survival time, whose first level means censored.</summary>

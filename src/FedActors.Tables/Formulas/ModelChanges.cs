@@ -40,11 +40,13 @@ public sealed record ModelChanges(
 
     /// <summary>The names of the levels that a category has lost.</summary>
     public List<string> ListLeftOut(string key, string variable) =>
-        [.. Levels.Where(levels => levels.Key == key && levels.Variable == variable).SelectMany(levels => levels.Levels)];
+        [.. Levels.Where(levels => levels.Key == key && levels.Variable == variable)
+            .SelectMany(levels => levels.Levels)];
 
     /// <summary>Whether the job's patients have only one level left in this category.</summary>
     public bool IsConstant(string variable) =>
-        Levels.Any(levels => levels is { Key: LeftOutLevels.WholeJob, IsConstant: true } && levels.Variable == variable);
+        Levels.Any(
+            levels => levels is { Key: LeftOutLevels.WholeJob, IsConstant: true } && levels.Variable == variable);
 
     /// <summary>Whether a term with these variables is left out.</summary>
     public bool LeavesOut(string key, params IReadOnlyCollection<string> variables) =>

@@ -79,7 +79,8 @@ public sealed class RowFilter
 
         // One row for each declared value, and one without a value.
         int[] codes = [.. Enumerable.Range(-1, declared.Values.Length + 1)];
-        ParsingBudget.Reserve(BytesOfValue * codes.Length * (category.OperationCount + _parts.Sum(part => part.OperationCount)));
+        ParsingBudget.Reserve(
+            BytesOfValue * codes.Length * (category.OperationCount + _parts.Sum(part => part.OperationCount)));
         var values = new Table([new Column(name, codes, declared.Values) { Declared = declared.Type }], codes.Length);
         var conditions = _parts.Where(part => part.Columns.SequenceEqual([name])).Select(part => part.Bind(values));
         var kept = Enumerable.Range(0, codes.Length).ToList();

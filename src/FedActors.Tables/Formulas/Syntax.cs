@@ -52,12 +52,14 @@ public sealed partial record Syntax(Token Token)
     public static string QuoteText(string text) => text.Contains('"') ? $"'{text}'" : $"\"{text}\"";
 
     /// <summary>The names in it, without those of functions and arguments.</summary>
-    public IEnumerable<string> ListNames() => IsName ? [Token.Text] : Arguments.SelectMany(syntax => syntax.ListNames());
+    public IEnumerable<string> ListNames() =>
+        IsName ? [Token.Text] : Arguments.SelectMany(syntax => syntax.ListNames());
 
     public bool Calls(string function) => IsCall && Token.Text == function;
 
     /// <summary>The argument of this name, without the name; null if the call has none.</summary>
-    internal Syntax? FindArgument(string label) => Arguments.FirstOrDefault(syntax => syntax.Label == label)?.WithoutLabel;
+    internal Syntax? FindArgument(string label) =>
+        Arguments.FirstOrDefault(syntax => syntax.Label == label)?.WithoutLabel;
 
     /// <summary>The same in brackets, if it needs them to be an operand.</summary>
     internal Syntax Parenthesize() => IsOperator ? Call(new Token(TokenKind.Symbol, "(", Position), this) : this;

@@ -43,7 +43,8 @@ internal static partial class SyntaxProposals
     /// <summary>Such as <c>age + I(age^2)</c>.</summary>
     public static string FormatPowers(Syntax input, int highest)
     {
-        var powers = Enumerable.Range(2, highest - 1).Select(power => $"I({input.WithoutLabel.Parenthesize()}^{power})");
+        var powers = Enumerable.Range(2, highest - 1)
+            .Select(power => $"I({input.WithoutLabel.Parenthesize()}^{power})");
         return string.Join(" + ", powers.Prepend(FormatTerm(input)));
     }
 

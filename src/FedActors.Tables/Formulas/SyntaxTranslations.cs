@@ -27,6 +27,7 @@ internal static class SyntaxTranslations
 
     /// <summary>An ordered factor has treatment contrasts here, so it is a factor.</summary>
     public static Syntax? DropOrdered(Syntax call) => call.Token.Text is "ordered" or "as.ordered" or "factor"
-        ? Syntax.Call(call.Token with { Text = "factor" }, call.Arguments.RemoveAll(syntax => syntax.Label == "ordered"))
+        ? Syntax.Call(
+            call.Token with { Text = "factor" }, call.Arguments.RemoveAll(syntax => syntax.Label == "ordered"))
         : null;
 }

@@ -163,12 +163,14 @@ public sealed class CohortCountStage : IAnalysis
     // Records how many hospitals contribute to the rarest partially observed value, and checks that they are enough.
     private AnalysisState RequireEnoughContributors(AnalysisState state, CohortCounts counts)
     {
-        var rarest = Selection.Partial.Where(value => counts.CountHospitalsWithValue(value) > 0).MinBy(counts.CountHospitalsWithValue);
+        var rarest = Selection.Partial.Where(value => counts.CountHospitalsWithValue(value) > 0)
+            .MinBy(counts.CountHospitalsWithValue);
         if (rarest is null || counts.CountHospitalsWithValue(rarest) == counts.HospitalsWithPatients)
             return state;
         var remaining = state.Find<RemainingHospitals>()
             ?? new RemainingHospitals(counts.Hospitals, Causes: "") { AreSelected = SelectsHospitals(counts) };
-        return (remaining with { Rarest = new HeldValue(rarest.Name, counts.CountHospitalsWithValue(rarest)) }).AddTo(state, _job);
+        return (remaining with { Rarest = new HeldValue(rarest.Name, counts.CountHospitalsWithValue(rarest)) })
+            .AddTo(state, _job);
     }
 
     // By the filter, or by a value that only some hospitals have, such as factor(hospital, levels = c('a', 'b')).
@@ -201,7 +203,8 @@ public sealed class CohortCountStage : IAnalysis
     private PatientCounts PublishPatients(CohortCounts counts, SmallCounts smallCounts)
     {
         var leftOut = counts.Losses.Select(loss => PublishLoss(loss, smallCounts))
-            .Prepend(new LeftOutPatients("where", smallCounts.Round(counts.Excluded))).Where(patients => patients.Patients != 0);
+            .Prepend(new LeftOutPatients("where", smallCounts.Round(counts.Excluded)))
+            .Where(patients => patients.Patients != 0);
         PublishedCount? events = Selection.Event is null ? null : smallCounts.Round(counts.WithEvent);
         var unused = counts.HeldOut + counts.Validation + counts.Excluded + counts.Losses.Sum(loss => loss.Patients);
         var total = unused == 0 ? PublishedCount.Unrounded(counts.Used) : smallCounts.Round(counts.Used + unused);
@@ -230,7 +233,8 @@ public sealed class CohortCountStage : IAnalysis
             Warn(loss.Rule.Keeps, $"The job left out {rows} rows of {patients} patients: {Shorten(loss.Rule.Reason)}. "
                 + "Their other rows count, but an event in a lost row does not. This can bias the result.");
         }
-        foreach (var rule in counts.Losses.Where(loss => loss.Rule.Warns && loss.Patients > 0).Select(ruleLoss => ruleLoss.Rule))
+        foreach (var rule in counts.Losses.Where(loss => loss.Rule.Warns && loss.Patients > 0)
+            .Select(ruleLoss => ruleLoss.Rule))
             Warn(rule.Keeps, $"Some patients are left out, because {rule.Reason}. {rule.Advice}".TrimEnd());
         foreach (var (value, _) in Selection.Required.Zip(counts.Uncomputable).Where(item => item.Second > 0))
             Warn(value, $"'{Shorten(value.Name)}' has no value for some patients who have all its columns, as with "

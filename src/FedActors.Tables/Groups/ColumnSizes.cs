@@ -61,7 +61,8 @@ public sealed record ColumnSizes(DeclaredColumn Input, long Missing, long Others
 
     private static void AddWords(PatientCounter groups, DeclaredColumn input, Column column, PatientRecords records)
     {
-        var levels = input.Values.Index().DistinctBy(word => word.Item).ToDictionary(item => item.Item, item => item.Index);
+        var levels = input.Values.Index().DistinctBy(word => word.Item)
+            .ToDictionary(item => item.Item, item => item.Index);
         int[] ofWords = [.. column.DistinctValues.Select(FindLevel)];
         var rows = records.RowsToCount;
         for (var i = 0; i < rows.Length; i++)

@@ -151,7 +151,8 @@ internal sealed class GroupSets
                 AddClasses(values, variable, first, classes);
             }
         }
-        return [.. classes.Select((rows, cell) => new GroupSet(cell, rows)).Where(groupSet => groupSet.Rows is not null)];
+        return [.. classes.Select((rows, cell) => new GroupSet(cell, rows))
+            .Where(groupSet => groupSet.Rows is not null)];
     }
 
     // Adds the rows that have another value than this one. The first row begins a word.

@@ -21,8 +21,8 @@ public enum GroupRole
 
 /// <summary>The cross-classification of patients by the variables of an outcome or a term, used to find small groups. A
 /// category has a class for each level, and a spline for each interval between knots. A number has two overlapping
-/// classes, "not the high value" and "not the low value" (see <see cref="GetReferenceValues"/>). They reveal when all but a few
-/// patients share the same value.</summary>
+/// classes, "not the high value" and "not the low value" (see <see cref="GetReferenceValues"/>). They reveal when all
+/// but a few patients share the same value.</summary>
 /// <param name="Key">The key of the job that asks for these groups.</param>
 public sealed record Grouping(string Key, params Variable[] Variables)
 {

@@ -115,7 +115,8 @@ public sealed class Selection
         }
     }
 
-    /// <summary>As <see cref="Require(string, IEnumerable{Expression})"/>, but a row stays without this value.</summary>
+    /// <summary>As <see cref="Require(string, IEnumerable{Expression})"/>, but a row stays without this
+    /// value.</summary>
     public void Read(string key, Expression value)
     {
         ParsingBudget.Check();
@@ -233,7 +234,8 @@ public sealed class Selection
     public void LeaveOutWrongValues()
     {
         foreach (var rule in _valueRules)
-            _rowRules.Add(new(rule.Fault.What, rule.IsViolated.ToCondition(isWrong => isWrong == 0)) { Advice = rule.Fault.Fix });
+            _rowRules.Add(
+                new(rule.Fault.What, rule.IsViolated.ToCondition(isWrong => isWrong == 0)) { Advice = rule.Fault.Fix });
     }
 
     /// <exception cref="FaultException">FA-4100: the job has too many groups.</exception>

@@ -5,7 +5,8 @@ using FedActors.Tables.Formulas;
 namespace FedActors.Tables.Groups;
 
 /// <summary>A small group gets no coefficient, because partner hospitals would see its rows in the sums. A small level
-/// of a category loses its patients, and any other small group loses its term. See docs/concepts/disclosure-control.md.</summary>
+/// of a category loses its patients, and any other small group loses its term. See
+/// docs/concepts/disclosure-control.md.</summary>
 internal sealed class SmallGroupFormulaRule(CohortCounts counts, int minimum)
 {
     /// <summary>The changes so far, and further ones. The same object if no group is small.</summary>

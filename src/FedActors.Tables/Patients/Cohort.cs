@@ -84,7 +84,8 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, PatientRe
     }
 
     /// <inheritdoc cref="HospitalRecords.SetAside"/>
-    public Cohort SetAside(double share) => this with { Hospitals = [.. Hospitals.Select(records => records.SetAside(share))] };
+    public Cohort SetAside(double share) =>
+        this with { Hospitals = [.. Hospitals.Select(records => records.SetAside(share))] };
 
     /// <summary>The training, validation and test records of each hospital.</summary>
     public IEnumerable<PatientRecords> OfHospitals =>

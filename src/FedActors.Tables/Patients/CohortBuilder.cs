@@ -124,7 +124,9 @@ internal sealed class CohortBuilder(
             return _ => false;
         if (_roles.HeldOutColumn is { } column)
             return row => column.Number(row) == 1;
-        var isHeldOut = _roles.PatientColumn is { } ids ? holdout.HoldsOut(ids.DistinctValues) : holdout.HoldsOut(_rowKeys!);
+        var isHeldOut = _roles.PatientColumn is { } ids
+            ? holdout.HoldsOut(ids.DistinctValues)
+            : holdout.HoldsOut(_rowKeys!);
         return row => isHeldOut[_patientOf[row]];
     }
 
@@ -146,13 +148,15 @@ internal sealed class CohortBuilder(
         Parallel.For(0, sorted.Length, k => sorted[k / 2, k % 2] = Sort(content, rowSets[k / 2 + 1, k % 2], orderKeys));
         var records = hospitals.Select((id, h) => new HospitalRecords(id, sorted[h, 0], sorted[h, 1])).ToList();
         _notes.CheckTraining(records);
-        var training = records.Where(IsRetained).OrderBy(hospitalRecords => hospitalRecords.Hospital).ToImmutableArray();
+        var training = records.Where(IsRetained).OrderBy(hospitalRecords => hospitalRecords.Hospital)
+            .ToImmutableArray();
         if (training.IsEmpty)
             throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "No patient is left to train on.", where,
                 "Check the columns hospital and held_out: a patient trains if the hospital is not NULL and held_out is "
                     + "false."));
         var externalTestRows = rowSets[0, 1] ?? [];
-        externalTestRows.AddRange(records.Where(hospitalRecords => !IsRetained(hospitalRecords)).SelectMany(empty => empty.Test.Rows));
+        externalTestRows.AddRange(
+            records.Where(hospitalRecords => !IsRetained(hospitalRecords)).SelectMany(empty => empty.Test.Rows));
         return new Cohort(training, Sort(content, isFold ? [] : externalTestRows, orderKeys), content)
         {
             Patients = _patientCount,

@@ -32,7 +32,8 @@ internal sealed class CohortNotes(Table table)
         else if (column.DistinctValues.GroupBy(word => string.Concat(word.Where(letter => !char.IsWhiteSpace(letter))))
             .FirstOrDefault(same => same.Count() > 1)?.ToList() is [var one, var other, ..])
             _notes.Add($"Hospitals: '{one}' and '{other}' differ only in spaces, but count as two hospitals.");
-        if (column.DistinctValues.FirstOrDefault(word => word.Length > 1 && ColumnChecks.IsMissingMark(word)) is { } mark)
+        if (column.DistinctValues.FirstOrDefault(
+            word => word.Length > 1 && ColumnChecks.IsMissingMark(word)) is { } mark)
             _notes.Add($"Hospitals: '{mark}' counts as a hospital. If it means unknown, leave these rows out.");
     }
 
@@ -52,7 +53,8 @@ internal sealed class CohortNotes(Table table)
             _notes.Add(
                 $"{repeated:#,0} rows are exact copies of another row of the same patient. Such a patient counts "
                 + "several times in the model. If a join or the export has repeated the rows, write: SELECT DISTINCT.");
-        var largest = patientOf.CountBy(patient => patient).Select(pair => pair.Value).OrderDescending().Take(2).ToList();
+        var largest = patientOf.CountBy(patient => patient).Select(pair => pair.Value).OrderDescending().Take(2)
+            .ToList();
         if (largest is [>= MinRepeats and var max, var next] && max > 10 * next)
             _notes.Add($"One id in the column patient has {max:#,0} records, and no other has more than {next:#,0}. "
                 + "If this id stands for unknown patients, give them ids of their own, or leave them out.");
@@ -69,7 +71,8 @@ internal sealed class CohortNotes(Table table)
     }
 
     /// <param name="getHospitalIndex">A row's index in <paramref name="hospitals"/>; -1 if it has no hospital.</param>
-    public void CheckSharedPatients(int[] patientOf, int patients, Func<int, int> getHospitalIndex, HospitalId[] hospitals)
+    public void CheckSharedPatients(
+        int[] patientOf, int patients, Func<int, int> getHospitalIndex, HospitalId[] hospitals)
     {
         var isShared = FindPatientsAtSeveralHospitals(patientOf, patients, getHospitalIndex);
         var shared = isShared.AsSpan().Count(true);
@@ -104,7 +107,8 @@ internal sealed class CohortNotes(Table table)
 
     public void CheckTraining(IEnumerable<HospitalRecords> records)
     {
-        var idle = records.Where(hospitalRecords => hospitalRecords.Train.Rows.Length == 0).Select(hospitalRecords => hospitalRecords.Hospital).ToList();
+        var idle = records.Where(hospitalRecords => hospitalRecords.Train.Rows.Length == 0)
+            .Select(hospitalRecords => hospitalRecords.Hospital).ToList();
         if (idle.Count > 0)
             _notes.Add(HospitalChecks.ExplainNonTrainingHospitals(idle, "held out"));
     }

@@ -129,7 +129,8 @@ public static partial class ColumnChecks
 
     /// <summary>Whether a column holds dates, also as text among years or other words.</summary>
     public static bool LooksLikeDates(Column column) => column.HoldsDates
-        || 2 * column.DistinctValues.Take(SampleSize).Count(DatePattern().IsMatch) > Math.Min(SampleSize, column.DistinctValues.Length);
+        || 2 * column.DistinctValues.Take(SampleSize)
+            .Count(DatePattern().IsMatch) > Math.Min(SampleSize, column.DistinctValues.Length);
 
     /// <summary>For a column that <see cref="LooksLikeDates"/>: "time" for values such as 2:15, else "date".</summary>
     public static string GetDateKind(Column column) => column.DistinctValues is [[_, _, ':', ..], ..] ? "time" : "date";
@@ -203,12 +204,14 @@ public static partial class ColumnChecks
             return null;
         if (HoldsNames(column))
             return PersonNamesWarning;
-        if (!column.IsCategorical && LooksLikePatientId(column, rows) || FindPatientIdWarning(column, rowsByHospital) is not null)
+        if (!column.IsCategorical && LooksLikePatientId(column, rows)
+            || FindPatientIdWarning(column, rowsByHospital) is not null)
             return PatientIdWarning;
         var labels = target.Column.Length + target.Event.Length > 0
             ? table.Find(target.Column.Length > 0 ? target.Column : target.Event)
             : null;
-        return FindNumericLeakage(column, target, table, labels, rows) ?? FindLabelLeakage(column, target, labels, rows);
+        return FindNumericLeakage(column, target, table, labels, rows)
+            ?? FindLabelLeakage(column, target, labels, rows);
     }
 
     private static string? FindNumericLeakage(Column column, TargetPlan target, Table table, Column? labels, int[] rows)
@@ -236,7 +239,8 @@ public static partial class ColumnChecks
             .Select(row => (Row: row, Label: labels.IsText ? labels.Code(row) : labels.Number(row)))
             .Where(item => hasClasses ? !labels.IsMissing(item.Row) : item.Label is 0 or 1);
         var predictsTarget = !hasClasses && MissingnessPredictsTarget(column, labels, rows)
-            || (column.IsCategorical ? LevelsPredictTarget(column, labelled, rows.Length) : ThresholdsSeparateLabels(column, labelled));
+            || (column.IsCategorical
+                ? LevelsPredictTarget(column, labelled, rows.Length) : ThresholdsSeparateLabels(column, labelled));
         return predictsTarget
             ? $"alone tells '{labels.Name}' without an error, so it probably repeats the target"
             : null;
@@ -285,7 +289,8 @@ public static partial class ColumnChecks
 
     // A column 'name' with a few words holds something else, such as the names of drugs.
     private static bool HoldsNames(Column column) =>
-        column.IsCategorical && column.DistinctValues.Length > MinRecords / 2 && PersonNamePattern().IsMatch(column.Name);
+        column.IsCategorical && column.DistinctValues.Length > MinRecords / 2
+            && PersonNamePattern().IsMatch(column.Name);
 
     /// <summary>Returns a warning for each of a hospital's columns that is empty, constant, or an identifier.</summary>
     public static IEnumerable<string> ListUselessColumnWarnings(PatientRecords records)

@@ -61,14 +61,17 @@ public sealed class Homoglyphs
         var changes = _differences.Distinct().Where(difference => difference.Found is not null).ToList();
         if (Apply(_found) == _expected && allowed.All(value => Apply(value) == value))
             return changes.Aggregate(Sql.Name(column),
-                (inner, difference) => $"replace({inner}, {ToSqlLiteral($"{difference.Found}")}, {ToSqlLiteral($"{difference.Expected}")})");
+                (inner, difference) =>
+                    $"replace({inner}, {ToSqlLiteral($"{difference.Found}")}, "
+                        + $"{ToSqlLiteral($"{difference.Expected}")})");
         if (!mayQuote)
             return null;
         var name = Sql.Name(column);
         return $"CASE {name} WHEN {ToSqlLiteral(_found)} THEN {ToSqlLiteral(_expected)} ELSE {name} END";
 
         string Apply(string text) => changes.Aggregate(
-            text, (changed, difference) => changed.Replace($"{difference.Found}", $"{difference.Expected}", StringComparison.Ordinal));
+            text, (changed, difference) =>
+                changed.Replace($"{difference.Found}", $"{difference.Expected}", StringComparison.Ordinal));
     }
 
     // Compares two texts character by character. Returns null if they are equal, or differ in more than look-alike and

@@ -9,7 +9,8 @@ public static class MissingCodes
         var numbers = codes.Select(Column.ParseNumber).Where(double.IsFinite).ToHashSet();
         if (!column.IsText)
             return row => column.IsMissing(row) || numbers.Contains(column.Number(row));
-        bool[] isCode = [.. column.DistinctValues.Select(word => codes.Contains(word) || numbers.Contains(ReadCode(word)))];
+        bool[] isCode =
+            [.. column.DistinctValues.Select(word => codes.Contains(word) || numbers.Contains(ReadCode(word)))];
         return row => column.IsMissing(row) || isCode[column.Code(row)];
     }
 

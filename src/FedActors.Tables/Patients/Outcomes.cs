@@ -98,7 +98,8 @@ public sealed class Outcomes
     public int Rows => Kind == OutcomeKind.Labels ? _labels.Length / Classes : _labels.Length;
 
     /// <summary>Whether a row belongs to class <paramref name="k"/>, or has that label.</summary>
-    public bool HasLabel(int row, int k) => Kind == OutcomeKind.Labels ? _labels[row * Classes + k] == 1 : _labels[row] == k;
+    public bool HasLabel(int row, int k) =>
+        Kind == OutcomeKind.Labels ? _labels[row * Classes + k] == 1 : _labels[row] == k;
 
     /// <summary>The labels: 0 or 1, the index of the class, a number, or 1 for an event. Several labels stand
     /// row after row.</summary>
@@ -132,7 +133,8 @@ public sealed class Outcomes
     public static Outcomes Concat(IReadOnlyList<Outcomes> all)
     {
         if (all.Count == 0
-            || all.Any(outcomes => (outcomes.Kind, outcomes.Classes, outcomes.Unit) != (all[0].Kind, all[0].Classes, all[0].Unit)))
+            || all.Any(outcomes =>
+                (outcomes.Kind, outcomes.Classes, outcomes.Unit) != (all[0].Kind, all[0].Classes, all[0].Unit)))
             throw new ArgumentException("Outcomes must be non-empty and of the same kind.", nameof(all));
         var strata = new List<int>();
         foreach (var outcomes in all)
@@ -143,7 +145,8 @@ public sealed class Outcomes
         }
         return new Outcomes(
             all[0].Kind, all[0].Classes, all[0].Unit, [.. all.SelectMany(outcomes => outcomes._labels)],
-            [.. all.SelectMany(outcomes => outcomes._times)], [.. strata], [.. all.SelectMany(outcomes => outcomes._entries)]);
+            [.. all.SelectMany(outcomes => outcomes._times)], [.. strata],
+            [.. all.SelectMany(outcomes => outcomes._entries)]);
     }
 
     private static double[] RequireBinary(double[] labels, string name) =>

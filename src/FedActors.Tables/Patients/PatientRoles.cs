@@ -36,7 +36,8 @@ public sealed partial class PatientRoles
             (table.Find(Hospital), table.Find(Patient), table.Find(HeldOut));
         if (HeldOutColumn is { IsText: true } text)
             HeldOutColumn = new Column(
-                text.Name, [.. Enumerable.Range(0, table.Rows).Select(row => Table.ParseBoolean(text.Text(row) ?? ""))]);
+                text.Name,
+                [.. Enumerable.Range(0, table.Rows).Select(row => Table.ParseBoolean(text.Text(row) ?? ""))]);
         for (var row = 0; HeldOutColumn is not null && row < table.Rows; row++)
         {
             if (HeldOutColumn.Number(row) is not (0 or 1))
@@ -49,7 +50,8 @@ public sealed partial class PatientRoles
                 "The column patient has numbers such as 4.5E+15. "
                 + "A spreadsheet has rounded them, so several people can have the same one.",
                 where, "Export the patients again, with this column as text."));
-        if (PatientColumn?.DistinctValues.FirstOrDefault(id => id.Length <= 4 && ColumnChecks.IsMissingMark(id)) is { } mark)
+        if (PatientColumn?.DistinctValues.FirstOrDefault(
+            id => id.Length <= 4 && ColumnChecks.IsMissingMark(id)) is { } mark)
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"The column patient has the value '{mark}'. All records with it would count as one person.", where,
                 $"Fill in the patients, or leave the rows out: WHERE patient <> {Sql.Text(mark)}."));
@@ -72,7 +74,8 @@ public sealed partial class PatientRoles
 
     public static bool IsName(string column) => Is(column, Hospital) || Is(column, Patient);
 
-    public static bool IsRole(string column) => IsName(column) || Is(column, HeldOut) || EncodedColumns.IsMarkerColumn(column);
+    public static bool IsRole(string column) =>
+        IsName(column) || Is(column, HeldOut) || EncodedColumns.IsMarkerColumn(column);
 
     private static bool Is(string column, string role) =>
         string.Equals(column, role, StringComparison.OrdinalIgnoreCase);

@@ -176,7 +176,8 @@ public sealed class PatientTable
     private static ArraySegment<double> ConcatValues(List<ArraySegment<double>> parts)
     {
         var length = parts.Sum(part => part.Count);
-        if (parts.Zip(parts.Skip(1), (segment, next) => segment.Array == next.Array && segment.Offset + segment.Count == next.Offset)
+        if (parts.Zip(parts.Skip(1), (segment, next) =>
+            segment.Array == next.Array && segment.Offset + segment.Count == next.Offset)
             .All(isAdjacent => isAdjacent))
             return new(parts[0].Array!, parts[0].Offset, length);
         var values = new double[length];

@@ -158,9 +158,11 @@ public sealed partial class Column
                 return false;
             if (Declared is not null)
                 return true;
-            var nonNumericCount = DistinctValues.Where((word, k) => double.IsNaN(ParsedValues[k]) && !HasAmbiguousComma(word))
+            var nonNumericCount =
+                DistinctValues.Where((word, k) => double.IsNaN(ParsedValues[k]) && !HasAmbiguousComma(word))
                 .Count();
-            if (_isGuessedText && (nonNumericCount > 0 || PaddedRows.Count > 0) && nonNumericCount < DistinctValues.Length
+            if (_isGuessedText && (nonNumericCount > 0 || PaddedRows.Count > 0)
+                && nonNumericCount < DistinctValues.Length
                 && HasOnlyNumbersOrMissing)
                 return false;
             return nonNumericCount > 0
@@ -177,7 +179,8 @@ public sealed partial class Column
 
     /// <summary>Whether each word spells another number, and none has a zero at the front.</summary>
     public bool HasOnlyPlainNumbers =>
-        ParsedValues.Where(double.IsFinite).Distinct().Count() == DistinctValues.Length && !DistinctValues.Any(HasLeadingZero);
+        ParsedValues.Where(double.IsFinite).Distinct().Count() == DistinctValues.Length
+            && !DistinctValues.Any(HasLeadingZero);
 
     private static bool HasLeadingZero(string word) => word is ['0', >= '0' and <= '9', ..];
 
@@ -192,7 +195,8 @@ public sealed partial class Column
     public Column AsInferredText() =>
         new(Name, _codes, DistinctValues) { _isGuessedText = true, HoldsDates = HoldsDates, PaddedRows = PaddedRows };
 
-    /// <summary>The index of a row's word in <see cref="DistinctValues"/>; -1 if it is missing. Only for text.</summary>
+    /// <summary>The index of a row's word in <see cref="DistinctValues"/>; -1 if it is missing. Only for
+    /// text.</summary>
     public int Code(int row) => _codes[row];
 
     /// <summary>The number in a row; NaN if it is missing. A word counts as the number that it spells.</summary>

@@ -65,7 +65,8 @@ public sealed record QueryColumns(JobContext Job)
 
     /// <summary>Why a hospital cannot compute these columns; null if it can. This reads no row.</summary>
     internal Fault? Check(Table table) =>
-        FindFaults().FirstOrDefault() ?? TableRules.FindMissing(Expressions.SelectMany(expression => expression.Columns), table);
+        FindFaults().FirstOrDefault()
+            ?? TableRules.FindMissing(Expressions.SelectMany(expression => expression.Columns), table);
 
     internal QueryTable Compute(PatientRecords records)
     {

@@ -93,7 +93,8 @@ public sealed partial class ConsoleRequest(HttpContext context)
 
     // Razor escapes all text. But invisible characters in a peer's text could still hide or reorder words.
     private static IResult SendHtml(string html, int status) =>
-        Results.Text(PossiblyInvisibleCharacterRegex().Replace(html, KeepIfVisible), "text/html; charset=utf-8", statusCode: status);
+        Results.Text(PossiblyInvisibleCharacterRegex().Replace(html, KeepIfVisible), "text/html; charset=utf-8",
+            statusCode: status);
 
     private static string KeepIfVisible(Match match)
     {

@@ -22,7 +22,8 @@ namespace FedActors.Web.Server;
 /// </summary>
 public sealed class ConsoleServer : IAsyncDisposable
 {
-    private const string ContentSecurityPolicy = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; "
+    private const string ContentSecurityPolicy =
+        "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; "
         + "form-action 'self'; base-uri 'self'; frame-ancestors 'none'";
 
     private const int MaxFormLength = 16 << 10;
@@ -136,7 +137,8 @@ public sealed class ConsoleServer : IAsyncDisposable
         catch (Exception e) when (!context.RequestAborted.IsCancellationRequested)
         {
             // The exception's message could quote data.
-            await new ConsoleRequest(context).WriteErrorPageAsync(new FaultException(new Fault(InternalFaults.Unexpected,
+            await new ConsoleRequest(context)
+                .WriteErrorPageAsync(new FaultException(new Fault(InternalFaults.Unexpected,
                 $"An unexpected error occurred: {UnexpectedError.Locate(e)}.", "",
                 "Try again. If the error comes back, please report it.")));
         }

@@ -87,7 +87,8 @@ public sealed class IdleSettingsTests
     {
         var file = Open("training { algorithm = fedavg, learning-rate = 0.1 }", KeyValuePair.Create(key, value));
 
-        var again = JobFile.FromText(HoconWriter.Write(new JsonObject { ["job"] = file.ListSettings() }), "job.conf", []);
+        var again =
+            JobFile.FromText(HoconWriter.Write(new JsonObject { ["job"] = file.ListSettings() }), "job.conf", []);
 
         Assert.That(again.Compile().Hash, Is.EqualTo(file.Compile().Hash));
     }

@@ -54,7 +54,8 @@ public sealed class StudyPaperTests
 
         var paper = Write(Tell([First, Second], new() { [Hospitals[0]] = WriteTimeline(1), [Hospitals[1]] = honest }));
 
-        Assert.That(paper.Results[^1].StatusText, Does.StartWith("Exploring, because it ran before the study planned it"));
+        Assert.That(
+            paper.Results[^1].StatusText, Does.StartWith("Exploring, because it ran before the study planned it"));
     }
 
     [TestCase("anything", Prespecification.Exploring)]

@@ -810,7 +810,8 @@ public sealed class QueryFilesTests
     public void A_JSON_field_with_numbers_and_texts_has_no_quotes()
     {
         _files.Write("mixed.json", """[{"id":7,"of":{"sex":"F","JSON":1}}, {"id":"7","of":{"sex":9}}]""");
-        Assert.That(_files.Read("SELECT id AS patient, m.of.sex FROM 'mixed.json' m").Columns.Select(one => one.DistinctValues),
+        Assert.That(
+            _files.Read("SELECT id AS patient, m.of.sex FROM 'mixed.json' m").Columns.Select(one => one.DistinctValues),
             Is.EqualTo(new[] { ["7"], new[] { "F", "9" } }));
     }
 

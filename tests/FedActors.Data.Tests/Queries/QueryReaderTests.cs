@@ -80,7 +80,8 @@ public sealed class QueryReaderTests
     public void Hexadecimal_ids_keep_their_spelling()
     {
         _files.Write("p.csv", "patient,age\n0x1F,50\n31,60\n0x001F,70\n");
-        Assert.That(_files.Read("FROM 'p.csv'").Find("patient")!.DistinctValues, Is.EqualTo(new[] { "0x1F", "31", "0x001F" }));
+        Assert.That(
+            _files.Read("FROM 'p.csv'").Find("patient")!.DistinctValues, Is.EqualTo(new[] { "0x1F", "31", "0x001F" }));
     }
 
     [TestCase("age;crea;y\n", "\n")]

@@ -23,7 +23,8 @@ public sealed class QueryRulesTests
     [TestCase("SELECT id AS patient, max(crp) AS crp FROM 'labs.csv' GROUP BY 1")]
     [TestCase("SELECT id AS patient, max(crp) AS crp FROM 'labs.csv' GROUP BY ALL")]
     [TestCase(
-        "SELECT id AS patient, ward, avg(crp) FILTER (crp < 500) AS crp FROM 'labs.csv' GROUP BY id, ward HAVING count(*) > 1")]
+        "SELECT id AS patient, ward, avg(crp) FILTER (crp < 500) AS crp FROM 'labs.csv' GROUP BY id, ward HAVING "
+            + "count(*) > 1")]
     [TestCase("SELECT patient, geomean(crp) AS crp FROM 'labs.csv' GROUP BY patient, ROLLUP (ward)")]
     [TestCase("PIVOT 'labs.csv' ON test IN ('crp', 'crea') USING max(value) GROUP BY patient")]
     [TestCase(
@@ -31,17 +32,21 @@ public sealed class QueryRulesTests
     [TestCase("SELECT site || id AS patient, max(crp) FROM 'labs.csv' GROUP BY patient")]
     [TestCase("SELECT * RENAME (id AS patient) FROM (SELECT id, max(crp) FROM 'labs.csv' GROUP BY id)")]
     [TestCase(
-        "SELECT p.id::text AS patient, m FROM p JOIN (SELECT who, max(crp) m FROM labs GROUP BY who) l ON l.who = p.id")]
+        "SELECT p.id::text AS patient, m FROM p JOIN (SELECT who, max(crp) m FROM labs GROUP BY who) l ON l.who = "
+            + "p.id")]
     [TestCase("SELECT a.id AS patient, max(b.day - a.day) FROM visits a JOIN visits b USING (id) GROUP BY a.id")]
     [TestCase("SELECT id AS patient FROM person JOIN concept a ON a.code = sex JOIN concept b ON b.code = race")]
     [TestCase("SELECT id AS patient FROM 'p.csv' EXCEPT SELECT id FROM 'objections.csv'")]
     [TestCase(
-        "SELECT split_part(subject.reference, '/', 2) AS patient, max(x) FROM o GROUP BY split_part(subject.reference, '/', 2)")]
+        "SELECT split_part(subject.reference, '/', 2) AS patient, max(x) FROM o GROUP BY split_part(subject.reference, "
+            + "'/', 2)")]
     [TestCase("SELECT md5(id::text) AS patient, max(crp) FROM labs GROUP BY id")]
     [TestCase(
-        "SELECT p.id AS patient, x FROM p JOIN (SELECT ref, max(x) x FROM o GROUP BY ref) o ON o.ref = 'Patient/' || p.id")]
+        "SELECT p.id AS patient, x FROM p JOIN (SELECT ref, max(x) x FROM o GROUP BY ref) o ON o.ref = 'Patient/' || "
+            + "p.id")]
     [TestCase(
-        "FROM (SELECT patient, max(a) FROM labs GROUP BY 1) NATURAL JOIN (SELECT patient, min(b) FROM labs GROUP BY 1)")]
+        "FROM (SELECT patient, max(a) FROM labs GROUP BY 1) NATURAL JOIN (SELECT patient, min(b) FROM labs GROUP BY "
+            + "1)")]
     [TestCase("SELECT a.id AS patient, b.x FROM labs a, labs b WHERE a.id = b.id")]
     [TestCase("SELECT * FROM 'p.json', unnest(codes) WITH ORDINALITY")]
     [TestCase("""
@@ -62,28 +67,37 @@ public sealed class QueryRulesTests
     [TestCase("SELECT cdm.labs.id AS patient, max(x) FROM cdm.labs GROUP BY id")]
     [TestCase("SELECT p.id AS patient, x FROM p JOIN (PIVOT labs ON t IN ('x') USING max(v) GROUP BY id) USING (id)")]
     [TestCase(
-        "SELECT p.id AS patient, max(o.x) FROM 'a.json' p JOIN 'a.json' o ON o.subject.reference = 'Patient/' || p.id GROUP BY 1")]
+        "SELECT p.id AS patient, max(o.x) FROM 'a.json' p JOIN 'a.json' o ON o.subject.reference = 'Patient/' || p.id "
+            + "GROUP BY 1")]
     [TestCase(
-        "SELECT p.id AS patient FROM p JOIN concept a ON a.code = p.sex JOIN (SELECT code FROM concept) b ON b.code = p.race")]
+        "SELECT p.id AS patient FROM p JOIN concept a ON a.code = p.sex JOIN (SELECT code FROM concept) b ON b.code = "
+            + "p.race")]
     [TestCase(
-        "WITH RECURSIVE c AS (SELECT 1 AS code UNION SELECT child FROM tree JOIN c ON parent = code) SELECT d.id AS patient FROM d JOIN c USING (code)")]
+        "WITH RECURSIVE c AS (SELECT 1 AS code UNION SELECT child FROM tree JOIN c ON parent = code) SELECT d.id AS "
+            + "patient FROM d JOIN c USING (code)")]
     [TestCase("WITH p AS (SELECT id, max(x) FROM p GROUP BY id) SELECT id AS patient FROM p")]
     [TestCase(
-        "SELECT o.person_id AS patient FROM o JOIN (SELECT d.id FROM concept c JOIN tree t ON t.up = c.id JOIN concept d ON d.id = t.down) s ON s.id = o.code")]
+        "SELECT o.person_id AS patient FROM o JOIN (SELECT d.id FROM concept c JOIN tree t ON t.up = c.id JOIN concept "
+            + "d ON d.id = t.down) s ON s.id = o.code")]
     [TestCase(
-        "WITH m AS (SELECT who, max(x) x FROM labs JOIN concept ON code = test GROUP BY who) SELECT p.id AS patient, g.name, x FROM p JOIN concept g ON g.code = p.sex JOIN m ON m.who = p.id")]
+        "WITH m AS (SELECT who, max(x) x FROM labs JOIN concept ON code = test GROUP BY who) SELECT p.id AS patient, "
+            + "g.name, x FROM p JOIN concept g ON g.code = p.sex JOIN m ON m.who = p.id")]
     [TestCase("SELECT * FROM labs WHERE test = ANY (ARRAY[1, 2])")]
     [TestCase(
-        "SELECT coalesce(a.id, b.id) AS patient FROM (SELECT id, max(v) FROM labs GROUP BY id) a FULL JOIN (SELECT id, max(v) FROM vitals GROUP BY id) b ON a.id = b.id")]
+        "SELECT coalesce(a.id, b.id) AS patient FROM (SELECT id, max(v) FROM labs GROUP BY id) a FULL JOIN (SELECT id, "
+            + "max(v) FROM vitals GROUP BY id) b ON a.id = b.id")]
     [TestCase(
-        "SELECT p.site || '-' || p.id AS patient, m FROM p JOIN (SELECT site, id, max(v) m FROM labs GROUP BY site, id) l USING (site, id)")]
+        "SELECT p.site || '-' || p.id AS patient, m FROM p JOIN (SELECT site, id, max(v) m FROM labs GROUP BY site, "
+            + "id) l USING (site, id)")]
     [TestCase(
         "SELECT p.id AS patient FROM read_csv(delim = ';', 'a.csv') p JOIN read_csv(delim = ';', 'b.csv') USING (k)")]
     [TestCase(
-        "SELECT p.id AS patient, m FROM p JOIN (SELECT id, max(v) m FROM labs GROUP BY id) l ON l.id IS NOT DISTINCT FROM p.id")]
+        "SELECT p.id AS patient, m FROM p JOIN (SELECT id, max(v) m FROM labs GROUP BY id) l ON l.id IS NOT DISTINCT "
+            + "FROM p.id")]
     [TestCase("SELECT p.id AS patient FROM hosp.patients p JOIN icu.patients h ON h.subject = p.id")]
     [TestCase(
-        "SELECT p.id AS patient, m FROM sites JOIN p ON p.site = code JOIN (SELECT who, max(v) m FROM labs GROUP BY 1) ON who = id")]
+        "SELECT p.id AS patient, m FROM sites JOIN p ON p.site = code JOIN (SELECT who, max(v) m FROM labs GROUP BY 1) "
+            + "ON who = id")]
     [TestCase("SELECT * FROM p, jsonb_array_elements(codes) WITH ORDINALITY")]
     [Category("Slow")]
     public void A_query_whose_rows_each_depend_on_one_patient_is_allowed(string query) =>
@@ -103,7 +117,8 @@ public sealed class QueryRulesTests
     [TestCase("SELECT * FROM 'p.csv' WHERE age > (SELECT avg(age) FROM 'p.csv')", "a subquery")]
     [TestCase("SELECT *, id IN (SELECT id FROM 'q.csv') AS dead FROM 'p.csv'", "a subquery")]
     [TestCase(
-        "WITH a AS (SELECT ward, max(crp) AS most FROM 'p.csv' GROUP BY ward) SELECT * FROM 'p.csv' JOIN a USING (ward)", "max")]
+        "WITH a AS (SELECT ward, max(crp) AS most FROM 'p.csv' GROUP BY ward) SELECT * FROM 'p.csv' JOIN a USING "
+            + "(ward)", "max")]
     [TestCase("SELECT patient, avg(crp) FROM 'p.csv' GROUP BY ROLLUP (patient)", "avg")]
     [TestCase("SELECT patient, avg(crp) FROM 'p.csv' GROUP BY CUBE (patient, ward)", "avg")]
     [TestCase("SELECT patient, avg(crp) FROM 'p.csv' GROUP BY GROUPING SETS ((patient), (ward))", "avg")]
@@ -131,15 +146,18 @@ public sealed class QueryRulesTests
     [TestCase(
         "SELECT a.id AS patient, b.age FROM 'p.csv' a ASOF JOIN read_csv('p.csv') b ON a.days > b.days", "with itself")]
     [TestCase(
-        "SELECT id AS patient, m FROM p JOIN (SELECT sex AS patient, avg(age) m FROM q GROUP BY patient) g ON g.patient = sex", "avg")]
+        "SELECT id AS patient, m FROM p JOIN (SELECT sex AS patient, avg(age) m FROM q GROUP BY patient) g ON "
+            + "g.patient = sex", "avg")]
     [TestCase(
-        "SELECT p.patient, p.age - m.a FROM p JOIN (SELECT sex AS patient, avg(age) a FROM p GROUP BY ALL) m ON m.patient = p.sex", "avg")]
+        "SELECT p.patient, p.age - m.a FROM p JOIN (SELECT sex AS patient, avg(age) a FROM p GROUP BY ALL) m ON "
+            + "m.patient = p.sex", "avg")]
     [TestCase(
         "SELECT p.age - m.a FROM (SELECT sex AS patient, avg(age) a FROM p GROUP BY ALL) m JOIN p ON m.patient = p.sex",
         "avg")]
     [TestCase("SELECT * FROM p JOIN (SELECT sex AS patient, avg(age) FROM q GROUP BY 1) m ON m.patient = p.sex", "avg")]
     [TestCase(
-        "SELECT * EXCLUDE (m.patient) FROM (SELECT sex AS patient, avg(age) FROM q GROUP BY 1) m JOIN p ON m.patient = p.sex", "avg")]
+        "SELECT * EXCLUDE (m.patient) FROM (SELECT sex AS patient, avg(age) FROM q GROUP BY 1) m JOIN p ON m.patient = "
+            + "p.sex", "avg")]
     [TestCase(
         "SELECT p.id AS patient, a FROM p JOIN (SELECT id, avg(beds) a FROM wards GROUP BY id) w ON w.id = p.ward",
         "avg")]
@@ -152,9 +170,11 @@ public sealed class QueryRulesTests
         "SELECT p.id AS patient, a FROM p, (SELECT id, avg(x) a FROM q GROUP BY id) m WHERE NOT m.id = p.id", "avg")]
     [TestCase("SELECT any_value(id) AS patient, avg(x) FROM p GROUP BY ALL", "any_value")]
     [TestCase(
-        "SELECT id AS patient, x FROM a UNION ALL SELECT ward, avg(x) AS patient FROM b GROUP BY ward, 3 UNION ALL SELECT 1, avg(id) FROM b", "avg")]
+        "SELECT id AS patient, x FROM a UNION ALL SELECT ward, avg(x) AS patient FROM b GROUP BY ward, 3 UNION ALL "
+            + "SELECT 1, avg(id) FROM b", "avg")]
     [TestCase(
-        "WITH m AS (SELECT id, max(x) x FROM q GROUP BY id) SELECT p.id AS patient, o.x FROM p JOIN m USING (id) JOIN m o ON o.id = p.mother", "max")]
+        "WITH m AS (SELECT id, max(x) x FROM q GROUP BY id) SELECT p.id AS patient, o.x FROM p JOIN m USING (id) JOIN "
+            + "m o ON o.id = p.mother", "max")]
     [TestCase("SELECT p.id AS patient, child.died FROM p JOIN p child ON child.mother = p.id", "with itself")]
     [TestCase(
         "SELECT id AS patient, y FROM 'p.csv' JOIN (SELECT ward, died AS y FROM 'p.csv') USING (ward)", "with itself")]
@@ -163,13 +183,15 @@ public sealed class QueryRulesTests
     [TestCase("SELECT * FROM 'a.csv' UNION ALL SELECT * FROM 'b.csv' LIMIT 5", "LIMIT")]
     [TestCase("SELECT * FROM p JOIN q ON p.x = (SELECT max(x) FROM p)", "a subquery")]
     [TestCase(
-        "SELECT pid AS patient, avg(b.v) FROM people JOIN labs a ON a.id = pid JOIN labs b ON b.day = a.day GROUP BY pid", "labs with itself")]
+        "SELECT pid AS patient, avg(b.v) FROM people JOIN labs a ON a.id = pid JOIN labs b ON b.day = a.day GROUP BY "
+            + "pid", "labs with itself")]
     [TestCase(
         "SELECT id AS patient, o.died FROM p JOIN (SELECT COLUMNS('ward|died') FROM p) o USING (ward)", "with itself")]
     [TestCase("SELECT p.site || p.id AS patient, b.v FROM p JOIN labs a USING (site, id) JOIN labs b ON b.day = a.day",
         "with itself")]
     [TestCase(
-        "SELECT coalesce(p.id, a.id) AS patient, b.v FROM p FULL JOIN labs a ON a.id = p.id JOIN labs b ON b.day = a.day", "with itself")]
+        "SELECT coalesce(p.id, a.id) AS patient, b.v FROM p FULL JOIN labs a ON a.id = p.id JOIN labs b ON b.day = "
+            + "a.day", "with itself")]
     [TestCase(
         "SELECT p.site || p.id AS patient, m FROM p JOIN (SELECT site, avg(v) m FROM labs GROUP BY site) USING (site)",
         "avg")]
@@ -187,9 +209,11 @@ public sealed class QueryRulesTests
         "with itself")]
     [TestCase("SELECT a.id AS patient, b.v FROM labs a ASOF JOIN labs b USING (day, id)", "with itself")]
     [TestCase(
-        "WITH RECURSIVE f AS (SELECT id, mother FROM p UNION ALL SELECT f.id, p.mother FROM f JOIN p ON p.id = f.mother) SELECT id AS patient FROM f", "with itself")]
+        "WITH RECURSIVE f AS (SELECT id, mother FROM p UNION ALL SELECT f.id, p.mother FROM f JOIN p ON p.id = "
+            + "f.mother) SELECT id AS patient FROM f", "with itself")]
     [TestCase(
-        "SELECT p.id AS patient, a FROM p JOIN (SELECT k, avg(x) a FROM q GROUP BY k) m ON m.k = rtrim(p.id, '0123456789')", "avg")]
+        "SELECT p.id AS patient, a FROM p JOIN (SELECT k, avg(x) a FROM q GROUP BY k) m ON m.k = rtrim(p.id, "
+            + "'0123456789')", "avg")]
     [TestCase(
         "SELECT * FROM crosstab('SELECT id, t, v FROM labs LIMIT 5') AS t(patient, crp)", "a query inside a text")]
     [TestCase("SELECT jsonb_agg_strict(age) FROM p", "jsonb_agg_strict")]
@@ -362,7 +386,8 @@ public sealed class QueryRulesTests
     public void A_long_chain_whose_steps_each_read_the_last_one_twice_is_allowed()
     {
         var steps = Enumerable.Range(1, 40).Select(k =>
-            $"s{k} AS (SELECT a.id, m.x FROM s{k - 1} a JOIN (SELECT id, min(x) x FROM s{k - 1} GROUP BY id) m USING (id))");
+            $"s{k} AS (SELECT a.id, m.x FROM s{k - 1} a JOIN (SELECT id, min(x) x FROM s{k - 1} GROUP BY id) m USING "
+                + $"(id))");
         Assert.That(() => QueryRules.Check(SourceOf($"WITH {string.Join(", ", steps)} SELECT id AS patient FROM s40")),
             Throws.Nothing);
     }

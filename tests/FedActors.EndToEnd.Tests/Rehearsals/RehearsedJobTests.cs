@@ -49,7 +49,8 @@ public sealed class RehearsedJobTests
     {
         var dictionary = DictionaryFile.Write([new DeclaredColumn(name, ColumnType.Category) { Values = [name, "b"] }]);
 
-        var file = JobFile.FromText($"job {{ name = a, analysis = describe, dataset = b\n{dictionary} }}", "job.conf", []);
+        var file =
+            JobFile.FromText($"job {{ name = a, analysis = describe, dataset = b\n{dictionary} }}", "job.conf", []);
 
         var column = JobContext.Read(file.Compile()).Dictionary.Single();
         Assert.That((column.Name, column.Values[0]), Is.EqualTo((name, name)));

@@ -69,7 +69,8 @@ public abstract class ClusterNodes(string[] members) : SharedNodes
         await Task.WhenAny(client.Ended, Task.Delay(Timeout));
         Assert.That(client.WaitQuietly(TimeSpan.Zero), Is.Zero, client.Heard);
         await TestContext.Out.WriteLineAsync(
-            $"A new leader served after {takeover.TotalSeconds:0.0} s, the result came after {outage.Elapsed.TotalSeconds:0.0} s.");
+            $"A new leader served after {takeover.TotalSeconds:0.0} s, the result came after "
+                + $"{outage.Elapsed.TotalSeconds:0.0} s.");
         Assert.That(Path.Combine(folder, "model.safetensors"), Does.Exist);
         Assert.That(Federation.ResultOf(name), Is.EqualTo(await SmallFederation.Simulated(file, Federation.Hospitals)));
         await RepairAsync(victim, fault);

@@ -38,7 +38,8 @@ public sealed class TutorialTests
         Assert.That(output, Does.Contain("(Intercept)").And.Contain("pooled"));
     }
 
-    // The tutorial has fixed ports, and kills processes by their names. So it gets namespaces and a database of its own.
+    // The tutorial has fixed ports, and kills processes by their names. So it gets namespaces and a database of its
+    // own.
     [Test]
     [Category("ManyRuns")]
     [Category(Needs.Root)]

@@ -109,7 +109,8 @@ internal sealed class SoakJobs(ProcessFederation federation)
     {
         yield return $"jobs submitted | {_submitted}";
         yield return $"exact jobs done | {_outcomes.Count(one => one.Kind != Noisy && one.Result is not null)}";
-        yield return $"jobs with noise done | {_outcomes.Count(one => one.Kind == Noisy && one.Result is not null)}";
+        yield return $"jobs with differential privacy done | "
+            + $"{_outcomes.Count(one => one.Kind == Noisy && one.Result is not null)}";
         yield return $"jobs with noise that ran out of spare rounds | {_outcomes.Count(one => one.HasSpentItsRounds)}";
         yield return "longest job, seconds | "
             + $"{_outcomes.Select(one => one.Time).DefaultIfEmpty().Max().TotalSeconds:0}";

@@ -144,7 +144,8 @@ public sealed class UpdateTests : IDisposable
         var history = JobHistory.Begin(opened, GlobalModel.None, _hub.Ids.Length);
         var first = _hub.Sums[0];
         history =
-            history.Update(first, new SumCipher(key, first.Offer, history.GetSumShape(history.PlanRound(Ids))).Open(first))!;
+            history.Update(
+                first, new SumCipher(key, first.Offer, history.GetSumShape(history.PlanRound(Ids))).Open(first))!;
         var round = history.PlanRound(Ids);
         var vector = new byte[round.Encoding.Bytes];
         round.Encoding.Encode(new double[round.Encoding.Values], weight: 12, vector);

@@ -36,13 +36,15 @@ public sealed class RoundReportTests
     {
         var (first, second) = (Job("first", JobStage.Waiting), Job("second", JobStage.Waiting));
         var view = View([first, second], attached: true);
-        Assert.That(RoundReport.DescribeWait(view, first, Full), Is.EqualTo($"Job first waits: {Full.What} {Full.Fix}"));
+        Assert.That(
+            RoundReport.DescribeWait(view, first, Full), Is.EqualTo($"Job first waits: {Full.What} {Full.Fix}"));
         Assert.That(RoundReport.DescribeWait(view, second, null), Does.StartWith("Job second begins soon"));
         Assert.That(RoundReport.DescribeWait(View([first], attached: false), first, null),
             Does.Contain("Away: berlin, paris"));
         var away = View([first], attached: false);
         away = away with { Hospitals = [away.Hospitals[0] with { Suspended = "audit" }, away.Hospitals[1]] };
-        Assert.That(RoundReport.DescribeWait(away, first, null), Does.EndWith("'hospitals resume': berlin. Away: paris"));
+        Assert.That(
+            RoundReport.DescribeWait(away, first, null), Does.EndWith("'hospitals resume': berlin. Away: paris"));
 
         var told = Job("first", JobStage.Waiting, "another set of hospitals");
         Assert.That(RoundReport.DescribeWait(View([told], attached: true), told, null),

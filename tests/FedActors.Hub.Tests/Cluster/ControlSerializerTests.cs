@@ -82,7 +82,8 @@ public sealed class ControlSerializerTests
     [Test]
     public void A_message_beyond_the_limit_is_refused_at_both_ends()
     {
-        var message = new SumRefused(Round, JobFaults.TooFewHospitals, new string('x', ControlSerializer.MaxMessageBytes));
+        var message =
+            new SumRefused(Round, JobFaults.TooFewHospitals, new string('x', ControlSerializer.MaxMessageBytes));
 
         Assert.That(() => ControlSerializer.Write(message), Throws.InstanceOf<SerializationException>());
         Assert.That(ControlSerializer.TryRead(HostilePayloads.AsAnAttacker(message), out _, out _), Is.False);

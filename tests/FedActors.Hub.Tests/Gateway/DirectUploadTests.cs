@@ -190,7 +190,8 @@ public sealed class DirectUploadTests : ActorTest
     private static Upload Create(HospitalId hospital, int bytes = Bytes)
     {
         var vector = SealedVector.Of(wordBits: 32, tag: 5, RandomNumberGenerator.GetBytes(bytes));
-        return new Upload(new RoundId("job", 1, 1), View: default, MadeUpHub.Contribute(hospital), vector).WithChunkChecksums();
+        return new Upload(new RoundId("job", 1, 1), View: default, MadeUpHub.Contribute(hospital), vector)
+            .WithChunkChecksums();
     }
 
     private static Digest Name(Upload upload) => upload.Vector.Words.File!.Value;

@@ -127,7 +127,8 @@ public sealed class GatewayMachineTests : IDisposable
             new RoundOffer(new RoundId("job", 1, 1), default, default, Serial: 1, isGuarded, [Berlin], [Berlin]);
         Handle(new SendToHospital(Berlin, new RoundProtocol.Offered(offer, OfferStage.Usual)), Asker);
         var vector = MadeUpHub.Fill(1, 2 * Payload.MaxSmall);
-        var upload = new RoundProtocol.Upload(offer.Id, default, MadeUpHub.Contribute(Berlin), vector).WithChunkChecksums();
+        var upload = new RoundProtocol.Upload(offer.Id, default, MadeUpHub.Contribute(Berlin), vector)
+            .WithChunkChecksums();
         var named = upload.With(upload.Vector.Words.WithoutBytes());
 
         var effects = Handle(new Posted(Berlin, [.. WireSerializer.Seal(_berlin, 1, named)]));

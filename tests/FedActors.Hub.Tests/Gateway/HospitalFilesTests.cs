@@ -89,7 +89,8 @@ public sealed class HospitalFilesTests
         _files.Offer(hospital, new StartSent(new RoundId(job, 1, 1), Fill(value)));
 
     private bool Expect(string job) =>
-        _files.TryExpectUpload(Berlin, new ModelSent(new RoundId(job, 1, 1), Berlin, Fill(1).WithoutBytes()), _delivered.Add);
+        _files.TryExpectUpload(
+            Berlin, new ModelSent(new RoundId(job, 1, 1), Berlin, Fill(1).WithoutBytes()), _delivered.Add);
 
     private bool Has(HospitalId hospital, Digest name) => _files.OpenDownload(hospital, name) is not null;
 }

@@ -56,7 +56,8 @@ public class InterimTestTests
             if (double.IsNaN(figures.GetValue(metric)))
                 Assert.That(metric == Metric.RSquared || double.IsNaN(all.GetValue(metric)));
             else
-                Assert.That(figures.GetValue(metric), Is.EqualTo(all.GetValue(metric)).Within(error!.Value), $"{metric}");
+                Assert.That(
+                    figures.GetValue(metric), Is.EqualTo(all.GetValue(metric)).Within(error!.Value), $"{metric}");
         }
     }
 

@@ -76,7 +76,8 @@ public class TrainedModelTests
                 new TargetPlan { Column = "stage", Kind = outcome, Classes = outcome == OutcomeKind.Class
                     ? ["early", "late"] : [] });
             var plan = new ModelPlan(kind, []).With(design);
-            var model = new TrainedModel("small", plan, GlobalModel.Of(plan.Layout.CreateInitialParameters(1).AsSpan()), "");
+            var model =
+                new TrainedModel("small", plan, GlobalModel.Of(plan.Layout.CreateInitialParameters(1).AsSpan()), "");
             return (string?)JsonNode.Parse(model.ToJson())!["formula"];
         });
 

@@ -43,7 +43,8 @@ public class OneTableFitTests
             MinimiserState Fit(double l2)
             {
                 var method =
-                    new FitMethod(weights.Likelihood) { L2 = l2, Scaled = ColumnScales.Identity(4), MaxIterations = 100 };
+                    new FitMethod(
+                        weights.Likelihood) { L2 = l2, Scaled = ColumnScales.Identity(4), MaxIterations = 100 };
                 return method.FitLocally(weights.Tabulate(patients)).Search!;
             }
         }

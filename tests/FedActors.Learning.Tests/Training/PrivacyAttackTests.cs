@@ -79,7 +79,8 @@ public sealed class PrivacyAttackTests
         var noise = NoiseCalibration.Noise(RdpAccountant.Integer, Loose, Delta, rate: 1, steps: 30).NoiseMultiplier;
         var plan = PrivatePlans.Of(Wide, noise: noise, l2: 0, learningRate: 4, steps: 30, patients: Patients).Bind();
         var grid = new QuantizationGrid(
-            Wide + 2, plan.Privacy.Clip, noise, 1, QuantizationGrid.GetMaxBits(noise), plan.SecureAggregation.WeightCap);
+            Wide + 2, plan.Privacy.Clip, noise, 1, QuantizationGrid.GetMaxBits(noise),
+            plan.SecureAggregation.WeightCap);
         var (clear, hidden) = (0.0, 0.0);
         for (var set = 0UL; set < Sets; set++)
         {

@@ -41,7 +41,8 @@ public sealed class HoconStructureTests
     [TestCaseSource(nameof(HostileNames))]
     public void A_text_that_could_end_the_process_is_refused_before_it_is_parsed(string name)
     {
-        var fault = Assert.Throws<FaultException>(() => JobFile.FromText(Hostile[name], "job.conf", []))!.Faults.Single();
+        var fault =
+            Assert.Throws<FaultException>(() => JobFile.FromText(Hostile[name], "job.conf", []))!.Faults.Single();
 
         Assert.That(fault.Number, Is.AnyOf(
             RuntimeFaults.ConfigTooLarge, RuntimeFaults.ConfigRefers, RuntimeFaults.JobFileUnreadable));

@@ -12,8 +12,8 @@ using static FedActors.Runtime.Commands.OperatorRequest;
 namespace FedActors.Node.Tests.Management;
 
 /// <summary>
-/// Generates <c>docs/reference/openapi.json</c>. The commands follow from <see cref="OperatorPalette"/>, and the schemas from the
-/// records. <c>openapi-frame.json</c> has the other paths, which no table lists.
+/// Generates <c>docs/reference/openapi.json</c>. The commands follow from <see cref="OperatorPalette"/>, and the
+/// schemas from the records. <c>openapi-frame.json</c> has the other paths, which no table lists.
 /// </summary>
 internal static class OpenApiDocument
 {

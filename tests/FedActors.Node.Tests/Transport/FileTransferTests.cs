@@ -43,7 +43,8 @@ public sealed class FileTransferTests : ActorTest
         await Listen();
         Expect();
         using var half = new MemoryStream(Noise.Bytes.Span[..(Bytes / 2)].ToArray());
-        Assert.ThrowsAsync<EndOfStreamException>(() => _files.ReceiveUploadAsync(Berlin, Noise.File!.Value, 0, half, default));
+        Assert.ThrowsAsync<EndOfStreamException>(
+            () => _files.ReceiveUploadAsync(Berlin, Noise.File!.Value, 0, half, default));
 
         await SendAsync("berlin", Noise.File!.Value);
 

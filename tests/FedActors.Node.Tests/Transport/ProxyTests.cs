@@ -95,7 +95,8 @@ public sealed class ProxyTests : IAsyncDisposable
             while (await request.ReadLineAsync() is { Length: > 0 } line)
                 isBasic |= line.StartsWith("Proxy-Authorization: Basic", StringComparison.Ordinal);
             await connection.GetStream().WriteAsync(System.Text.Encoding.ASCII.GetBytes(
-                $"HTTP/1.1 {(isBasic ? 502 : 407)} No\r\nProxy-Authenticate: NTLM\r\nProxy-Authenticate: Basic realm=\"x\"\r\n"
+                $"HTTP/1.1 {(isBasic ? 502 : 407)} No\r\nProxy-Authenticate: NTLM\r\nProxy-Authenticate: Basic "
+                    + $"realm=\"x\"\r\n"
                 + "Connection: close\r\nContent-Length: 0\r\n\r\n"));
         }
 

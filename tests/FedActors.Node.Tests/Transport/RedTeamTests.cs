@@ -308,7 +308,8 @@ public sealed class RedTeamTests : IAsyncDisposable
         var hub = Certificates.ParseKey(_federation.Office.Federation.State.List.Find("hub")!.Key);
         using var socket = new TcpClient("127.0.0.1", port);
         await using var stream = new SslStream(
-            socket.GetStream(), false, (_, shown, _, _) => Certificates.GetPublicKey((X509Certificate2)shown!).Equals(hub));
+            socket.GetStream(), false, (_, shown, _, _) =>
+                Certificates.GetPublicKey((X509Certificate2)shown!).Equals(hub));
         try
         {
             await stream.AuthenticateAsClientAsync(new SslClientAuthenticationOptions

@@ -45,7 +45,8 @@ public sealed class LedgerWitnessTests
     [TestCase(SignedLedgerHead.MaxScopeLength, ExpectedResult = 1)]
     [TestCase(SignedLedgerHead.MaxScopeLength + 1, ExpectedResult = 0)]
     public int A_head_counts_only_if_a_ledger_can_have_its_scope(int letters) => LedgerWitness.Empty
-        .SelectNewVerifiedHeads([SignedLedgerHead.By(Key, Berlin, new string('a', letters), Head(1).Head)], Roster).Length;
+        .SelectNewVerifiedHeads([SignedLedgerHead.By(Key, Berlin, new string('a', letters), Head(1).Head)], Roster)
+        .Length;
 
     [Test]
     public void A_hospital_with_ever_new_scopes_neither_fills_a_witness_nor_pushes_out_its_known_ledger()
@@ -76,7 +77,8 @@ public sealed class LedgerWitnessTests
             Assert.That(others.Distinct().Except([by]).Count(), Is.EqualTo(most).And.EqualTo(others.Length));
             Assert.That(watched.Values.Count(some => some.Contains(by)), Is.EqualTo(most));
         }
-        Assert.That(LedgerWitness.ListWatchedHospitals(Berlin, roster), Is.Empty, "a hospital outside the roster watches no ledger");
+        Assert.That(LedgerWitness.ListWatchedHospitals(Berlin, roster), Is.Empty,
+            "a hospital outside the roster watches no ledger");
     }
 
     [Test]

@@ -14,7 +14,8 @@ public sealed class SessionEndpointTests
     private static readonly HospitalId Berlin = new("berlin"), Paris = new("paris");
     private static readonly SigningKey[] Keys =
         [.. Enumerable.Range(0, 3).Select(_ => SigningKey.Create(SecureRandomSource.Instance))];
-    private static readonly Digest Session = SessionProtocol.ComputeSessionId(Berlin, Digest.Of("a"u8), Digest.Of("b"u8));
+    private static readonly Digest Session =
+        SessionProtocol.ComputeSessionId(Berlin, Digest.Of("a"u8), Digest.Of("b"u8));
 
     private readonly SessionEndpoint _hospital = new(Session, Berlin, isHospital: true, Keys[0], Keys[2].Public, Cap);
     private readonly SessionEndpoint _hub = new(Session, Berlin, isHospital: false, Keys[2], Keys[0].Public, Cap);

@@ -16,7 +16,8 @@ internal sealed class AccuracyCases : IDisposable
     public static NoisyFederation OpenBloodCells(double epsilon, int each = 1000)
     {
         var query = "WITH cells AS (SELECT row_number() OVER (ORDER BY md5(parse_filename(file))) - 1 AS n, * "
-            + "FROM 'features.parquet') SELECT 'h' || if(n < 5000, n // 1000, n % 5) AS hospital, n >= 5000 AS held_out, "
+            + "FROM 'features.parquet') SELECT 'h' || if(n < 5000, n // 1000, n % 5) AS hospital, n >= 5000 AS "
+            + "held_out, "
             + "split_part(file, '/', -2) AS cell, * EXCLUDE (n, file, encoder) "
             + $"FROM cells WHERE n >= 5000 OR n % 1000 < {each}";
         return new NoisyFederation(

@@ -44,14 +44,16 @@ public sealed class AccuracyPlots
             withNoise.Add(new PlotPoint(place, runs.Average(run => run.Metrics.GetValue(metric))));
             withoutNoise.Add(new PlotPoint(place, others.WithoutNoise!.GetValue(metric)));
             alone.Add(new PlotPoint(place, others.Alone.Mean.GetValue(metric)));
-            await TestContext.Out.WriteLineAsync($"{name} {place}: with noise {withNoise[^1].Y:0.000}, without "
-                + $"{withoutNoise[^1].Y:0.000}, alone {alone[^1].Y:0.000}, {runs[0].Rounds.Max(round => round.Iteration)} steps");
+            await TestContext.Out.WriteLineAsync(
+                $"{name} {place}: with differential privacy {withNoise[^1].Y:0.000}, without "
+                + $"{withoutNoise[^1].Y:0.000}, alone {alone[^1].Y:0.000}, "
+                + $"{runs[0].Rounds.Max(round => round.Iteration)} steps");
         }
 
         var x = new Axis(across, places[0], places[^1], [.. places.Select(at => (at, $"{at:#,0.##}"))], IsLog: true);
         Line[] lines =
         [
-            new(withoutNoise, "low", "without noise"),
+            new(withoutNoise, "low", "without differential privacy"),
             new(alone, "alone", "alone"),
             new(withNoise, "federated", "private"),
         ];

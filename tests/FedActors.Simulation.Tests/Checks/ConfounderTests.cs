@@ -56,7 +56,8 @@ public sealed class ConfounderTests
     public async Task A_treatment_that_does_not_depend_on_the_hospital_gives_no_warning()
     {
         var result = await _clinics.RunAsync(
-            "analysis = regression, family = binomial, formula = \"died ~ smoker\", propensity.formula = \"smoker ~ age\"");
+            "analysis = regression, family = binomial, formula = \"died ~ smoker\", propensity.formula = \"smoker ~ "
+                + "age\"");
 
         Assert.That(ListWarnings(result), Is.Empty);
     }

@@ -46,7 +46,7 @@ public sealed record Advice(string Text, string Job, string Followed, Planted Pl
             Fit("poisson", "visits ~ drug + offset(log(days))")),
         new("Write a column before the ~", Fit("gaussian", "1 ~ drug"), Fit("gaussian", "score ~ drug")),
         new("as in I(count / 1e9)", Fit("gaussian", "score ~ I(age^30)"), Fit("gaussian", "score ~ I(age^30 / 1e55)")),
-        new("Write strata(hospital), or with noise", Fit("ordinal", "rankin ~ drug + (1 | hospital)"),
+        new("Write strata(hospital), or with differential privacy", Fit("ordinal", "rankin ~ drug + (1 | hospital)"),
             Fit("ordinal", "rankin ~ drug + strata(hospital)")),
         new("Write times = [30, 90, 180]", Fit("piecewise-exponential", Death),
             Fit("piecewise-exponential", Death, "times = [30, 90, 180]")),

@@ -139,7 +139,7 @@ internal sealed class Invariants(FaultSimulator world)
             $"Invariant 2: {hospital} folds a direct sum that lacks a hospital.");
         var needsAll = !before.Run.Job.HasNoise && world.Scenario.NeedsAll;
         Require(!needsAll || sum.ListHospitals().SequenceEqual(world.Scenario.Hospitals),
-            $"{hospital} folds a sum without noise that lacks a hospital of the study.");
+            $"{hospital} folds a sum without differential privacy that lacks a hospital of the study.");
 
         _folded.UnionWith(sum.ListHospitals().Select(part => (id.Job, hospital.Id, part)));
         HubView.NoteSecret($"the sum of {id}", truth.Bytes);

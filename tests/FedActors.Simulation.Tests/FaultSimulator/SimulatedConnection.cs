@@ -103,7 +103,7 @@ internal sealed class SimulatedConnection(HospitalNode hospital, Func<StateMachi
             }
         }
 
-        private static Payload Copy(Payload file) =>
+        private static Payload.Downloaded Copy(Payload file) =>
             new Payload.Downloaded(file.Bytes.Span.ToArray(), file.File!.Value);
 
         private void Transfer(Lead lead, Action end) => Later(Time.UpTo(0.05), () =>

@@ -60,7 +60,7 @@ public sealed class KnownLiesTests
             new JobListing([.. listing.Jobs.Select(job => job with { Reason = "\e]52;c;aGVsbG8=\a\e[2J" })]));
 
         Assert.That(outcome.HasStopped, Is.False);
-        Assert.That(outcome.Shown, Does.Contain("the hub's word").And.Contain("one.fit"));
+        Assert.That(outcome.Shown, Does.Contain("is unverified").And.Contain("one.fit"));
         Assert.That(outcome.Shown.Where(char.IsControl), Is.All.EqualTo('\n'));
     }
 

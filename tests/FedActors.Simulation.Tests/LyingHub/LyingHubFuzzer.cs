@@ -8,7 +8,8 @@ namespace FedActors.Simulation.Tests.LyingHub;
 /// </summary>
 internal sealed partial class LyingHubFuzzer(List<Scene> description) : IAsyncDisposable
 {
-    private static readonly string[] Marks = [UnverifiedReply.SentencePrefix, UnverifiedReply.LinePrefix, UnverifiedReply.FormatNotice("")];
+    private static readonly string[] Marks =
+        [UnverifiedReply.SentencePrefix, UnverifiedReply.LinePrefix, UnverifiedReply.FormatNotice("")];
 
     private readonly List<Allowance> _allowances = Allowance.ReadAll();
     private readonly StoppedClock _clock = new();

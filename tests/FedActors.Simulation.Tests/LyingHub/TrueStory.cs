@@ -152,7 +152,8 @@ public sealed class TrueStory : IAsyncDisposable
         _scenes.RemoveAt(_scenes.Count - 1);
         await PlayAsync(Operator, "members pull ~/out/requests.json", "GET /members");
         office.Admit([new IdentityFolder(desk.IdentityFolder).ReadRequest()]);
-        _desks[Operator].Write("members.json", office.Issue(TimeSpan.FromDays(CertificateAuthority.DefaultValidityDays)));
+        _desks[Operator].Write(
+            "members.json", office.Issue(TimeSpan.FromDays(CertificateAuthority.DefaultValidityDays)));
         await PlayAsync(Operator, "members push ~/members.json");
         await PlayAsync(Newcomer, "join ~/new.invite");
     }

@@ -65,7 +65,8 @@ internal sealed class NeighbourJob
     /// <exception cref="FaultException">The job is invalid.</exception>
     public static NeighbourJob Open(JobContext job, GlobalModel? weights, NeighbourJob? earlier)
     {
-        var compiled = job.WithHospitals(Study.Signed.Plan.ListHospitalNames()).Compile().Within(Study.Signed.Plan.Name);
+        var compiled = job.WithHospitals(Study.Signed.Plan.ListHospitalNames()).Compile()
+            .Within(Study.Signed.Plan.Name);
         var run = AnalysisRun.Open(compiled, AnalysisCatalog.BuiltIn.Create);
         if (job.Terms.StartFrom is not null)
         {

@@ -4,7 +4,8 @@ using System.Text.Json;
 namespace FedActors.Simulation.Tests.Papers;
 
 /// <summary>Regressions with noise against R, on cohorts with long tails. cohorts.R has the tables and the models. The
-/// Cake target <c>Coverage</c> draws 40 data sets for each model, and gives the figures of docs/research/private-statistics.md.</summary>
+/// Cake target <c>Coverage</c> draws 40 data sets for each model, and gives the figures of
+/// docs/research/private-statistics.md.</summary>
 [Category(Needs.Programs)]
 public sealed class CohortCoverageTests
 {

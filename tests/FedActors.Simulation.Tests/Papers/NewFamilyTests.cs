@@ -97,7 +97,8 @@ public sealed class NewFamilyTests
             var risk = Predict(score);
             var factor = GetMeanDerivative(score) / (risk * (1 - risk));
             return new RowLoss(
-                -Math.Log(outcome == 1 ? risk : 1 - risk), (risk - outcome) * factor, GetMeanDerivative(score) * factor);
+                -Math.Log(outcome == 1 ? risk : 1 - risk), (risk - outcome) * factor,
+                GetMeanDerivative(score) * factor);
         }
     }
 }

@@ -126,7 +126,8 @@ public sealed class ReviewerMethodTests
             Is.EqualTo((string[])["Intercept", "Heparin", "Age, per 10 years", "Sex: Male vs Female"]));
         Assert.That(tables["subgroups-table"], Is.EqualTo((string[])["Sex", "  Female", "  Male", "All patients"]));
         Assert.That(Figures.List(result).OfType<Forest>().First().Rows[1].Cells[0], Does.Match(@"^\d+/\d+$"));
-        Assert.That(Headline.Create(result), Does.StartWith("Illness. Risk ").And.Contain("percentage points (95 % CI"));
+        Assert.That(
+            Headline.Create(result), Does.StartWith("Illness. Risk ").And.Contain("percentage points (95 % CI"));
     }
 
     [Test]

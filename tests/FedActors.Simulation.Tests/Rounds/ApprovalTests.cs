@@ -239,8 +239,9 @@ public sealed class ApprovalTests : IDisposable
 
         Assert.That(Ask(noisy).Number, Is.EqualTo(StudyFaults.AccessAbovePolicy));
         Assert.That(Judge.JudgeRelease("trial.noisy").Verdict, Is.EqualTo(Verdict.Refused));
-        Assert.That(Ask(_study.Hash).Reason, Does.Contain("planned is needed for answers without noise (job planned)")
-            .And.Contain("trusted is needed for exploring without noise"));
+        Assert.That(Ask(_study.Hash).Reason,
+            Does.Contain("planned is needed for answers without differential privacy (job planned)")
+            .And.Contain("trusted is needed for exploring without differential privacy"));
     }
 
     [Test]

@@ -50,7 +50,8 @@ public class PerceptronTests
         var baselines = BareFederation.Compare(data, job);
         var federated = Federated(data, job);
         Assert.That(federated, Is.GreaterThanOrEqualTo(baselines.Pooled.GetValue(Metric.Auroc) - .010));
-        Assert.That(baselines.Alone.ByHospital.Average(one => one.GetValue(Metric.Auroc)), Is.LessThan(federated - .02));
+        Assert.That(
+            baselines.Alone.ByHospital.Average(one => one.GetValue(Metric.Auroc)), Is.LessThan(federated - .02));
     }
 
     [Test]

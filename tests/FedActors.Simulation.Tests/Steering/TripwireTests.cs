@@ -253,5 +253,6 @@ public sealed class TripwireTests
 
     // A whole number within three deviations of its mean. It takes three lots.
     private static string Bell(int patientHash, int mean, int deviation) =>
-        $"round({mean} + {2 * deviation} * ({Draw(patientHash)} + {Draw(patientHash + 1)} + {Draw(patientHash + 2)} - 1.5))::int";
+        $"round({mean} + {2 * deviation} * ({Draw(patientHash)} + {Draw(patientHash + 1)} + {Draw(patientHash + 2)} - "
+            + $"1.5))::int";
 }

@@ -71,7 +71,8 @@ public class ModelEvaluationTests
     public void A_hospital_keeps_the_metric_of_a_program_that_sends_no_predictions()
     {
         var dice = new Metric("dice", 0, 1, true);
-        var rows = new Predictions(default, Outcomes.None(0)) { CustomMetricSums = [MetricSums.FromValues(dice, [0.5, 0.75, 1])] };
+        var rows = new Predictions(
+            default, Outcomes.None(0)) { CustomMetricSums = [MetricSums.FromValues(dice, [0.5, 0.75, 1])] };
 
         var test = LocalEvaluation.Measure("weights", rows, isHeldOut: true);
 

@@ -32,7 +32,8 @@ public sealed class InvertibleTransformTests
         var formula = Formula.Parse($"b ~ {term}", "formula", Columns);
         var table = new Table([new Column("a", [Value]), new Column("b", [Value])], Rows: 1);
 
-        var scales = InvertibleTransform.ListNonlinearTransforms(formula.Variables.Single().Value, formula.Binder).ToList();
+        var scales = InvertibleTransform.ListNonlinearTransforms(formula.Variables.Single().Value, formula.Binder)
+            .ToList();
 
         Assert.That(scales.Select(scale => scale.Value.Name), Is.EqualTo(expected));
         foreach (var scale in scales)

@@ -61,7 +61,8 @@ public sealed class CountingTests
     {
         var records = MakeUp(seed: 2, rows: 1500, maxRowsOfPatient: 3);
         var ratio = Expression.Combine(ValueKind.Number, x => x[0] / x[1], Age, Dose);
-        var choice = Expression.Combine(ValueKind.Number, Binder.EvaluateIfElse, Stage.ToCondition(level => level > 0), ratio, Age);
+        var choice = Expression.Combine(
+            ValueKind.Number, Binder.EvaluateIfElse, Stage.ToCondition(level => level > 0), ratio, Age);
 
         Assert.That(choice.Evaluate(records), Is.EqualTo(records.Rows.Select(choice.Bind(records.Table))));
     }
@@ -100,7 +101,8 @@ public sealed class CountingTests
         foreach (var (row, patient) in records.Rows.Zip(records.Patients))
         {
             members.UnionWith(terms.SelectMany(
-                term => FindCells(term, records.Table, row).Select(cell => (patient, selection.GetCellOffset(term) + cell))));
+                term => FindCells(term, records.Table, row)
+                    .Select(cell => (patient, selection.GetCellOffset(term) + cell))));
         }
         var alone = new double[selection.Cells];
         foreach (var (_, group) in members)

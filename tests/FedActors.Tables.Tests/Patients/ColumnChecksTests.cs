@@ -106,7 +106,8 @@ public class ColumnChecksTests
             .Select(i => Math.Round(hours * days.Number(i), 1) + i * 11 % 13 * (hours > 0 ? 0.1 : 1))]);
         foreach (var target in (TargetPlan[])[new TargetPlan { Column = "days" },
             new TargetPlan { Time = "days", Event = "ill", Kind = OutcomeKind.Survival }])
-            Assert.That(ColumnChecks.FindSuspicion(stay, target, new Table([stay, days, new Column("ill", [.. Ill])], Rows),
+            Assert.That(
+                ColumnChecks.FindSuspicion(stay, target, new Table([stay, days, new Column("ill", [.. Ill])], Rows),
                 [.. Enumerable.Range(0, Rows)]),
                 why is null ? Is.Null : Does.Contain(why));
     }
@@ -155,7 +156,8 @@ public class ColumnChecksTests
     {
         var counts = new Column("leukocytes", numbers);
         var table = new Table([counts, MadeUpColumns.Words("crp", numbers.Select(_ => other))], numbers.Length);
-        Assert.That(ColumnChecks.GetThousandsSeparatorAdvice(counts, table), isNamed ? Does.Contain("thousands") : Is.Null);
+        Assert.That(
+            ColumnChecks.GetThousandsSeparatorAdvice(counts, table), isNamed ? Does.Contain("thousands") : Is.Null);
     }
 
     [TestCase("words", true)]
@@ -192,13 +194,15 @@ public class ColumnChecksTests
         var before = new Column("before", [.. rows.Select(i => i == 0 ? 3200.0 : i % 13)]);
         var after = new Column("after", [.. rows.Select(i => i == 0 ? 4100.0 : i % 13 + i % 7)]);
         Assert.That(
-            ColumnChecks.FindSuspicion(before, new TargetPlan { Column = "after" }, new Table([before, after], Rows), rows),
+            ColumnChecks.FindSuspicion(
+                before, new TargetPlan { Column = "after" }, new Table([before, after], Rows), rows),
             Is.Null);
     }
 
     private static string? SuspicionOf(Column column, int rows = Rows)
     {
         var table = new Table([column, new Column("ill", [.. Ill])], Rows);
-        return ColumnChecks.FindSuspicion(column, new TargetPlan { Column = "ill" }, table, [.. Enumerable.Range(0, rows)]);
+        return ColumnChecks.FindSuspicion(
+            column, new TargetPlan { Column = "ill" }, table, [.. Enumerable.Range(0, rows)]);
     }
 }

@@ -14,7 +14,8 @@ public sealed class HospitalChecksTests
         [Values("x", "record_id")] string name)
     {
         var visits = new Column(name, [.. All.Select(i => 1000.0 + i / 4)]);
-        Assert.That(HospitalChecks.FindHiddenPatientId(visits, With(visits), All), Does.Contain($"\"{name}\" AS patient"));
+        Assert.That(
+            HospitalChecks.FindHiddenPatientId(visits, With(visits), All), Does.Contain($"\"{name}\" AS patient"));
     }
 
     [Test]

@@ -62,7 +62,8 @@ internal static class AdaptCommand
         var model = ResultFolder.ReadModel(path);
         if (model.Facts.Network is not null)
             throw new FaultException(new Fault(AnalysisFaults.ScriptCannotStart, "FedActors cannot adapt a network.",
-                path, "Load its weights into your module, and fine-tune that in PyTorch: see docs/research/pytorch.md."));
+                path, "Load its weights into your module, and fine-tune that in PyTorch: see "
+                    + "docs/research/pytorch.md."));
         if (model.Facts.Script is null)
             return model;
         throw new FaultException(new Fault(AnalysisFaults.ScriptCannotStart,

@@ -15,7 +15,8 @@ internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
 {
     private readonly Option<string> _config = Required("--config", "NODE.conf", "The hospital's node file.");
 
-    public Command Create() => new("incidents", "At a hospital: shows steered fits, and why jobs with noise stop.")
+    public Command Create() =>
+        new("incidents", "At a hospital: shows manipulated fits, and why jobs with differential privacy stop.")
     {
         CreateList(), CreateAcknowledge(),
     };
@@ -23,7 +24,8 @@ internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
     private CommandWithExample CreateList()
     {
         var command = new CommandWithExample("list",
-            "Lists the incidents, and the crashes and missed deadlines that count towards one. The node may be running.",
+            "Lists the incidents, and the crashes and missed deadlines that count towards one. The node may be "
+                + "running.",
             "fedactors incidents list --config node.conf") { _config };
         command.SetAction(parsed =>
         {
@@ -40,7 +42,7 @@ internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
         var officer = OfficerCommands.CreateOfficerOption();
         var reason = Required("--reason", "TEXT", "What you have found. It stays at the hospital.");
         var command = new CommandWithExample("acknowledge",
-            "Records that you have seen an incident. If no other one is open, jobs with noise continue.",
+            "Records that you have seen an incident. If no other one is open, jobs with differential privacy continue.",
             "fedactors incidents acknowledge 1 --config node.conf --reason 'The server ran out of memory.'")
         {
             number, _config, officer, reason,
@@ -51,7 +53,8 @@ internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
             var log = new DataOfficer(node, OfficerCommands.RequireText(parsed, officer), terminal.Clock)
                 .Acknowledge(parsed.GetValue(number), OfficerCommands.RequireText(parsed, reason));
             var open = string.Join(", ", log.Stopping.Select(incident => incident.Number));
-            var outlook = open.Length == 0 ? "Jobs with noise continue." : $"Jobs with noise still wait for: {open}.";
+            var outlook = open.Length == 0 ? "Jobs with differential privacy continue."
+                : $"Jobs with differential privacy still wait for: {open}.";
             Print(parsed, log, $"Incident {parsed.GetValue(number)} is acknowledged. {outlook}");
         });
         return command;
@@ -86,8 +89,9 @@ internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
         var state = log switch
         {
             { Open.IsEmpty: true } => "No incident is open.",
-            { Stopping.IsEmpty: true } => "A partner may have steered a fit. No job has stopped.",
-            _ => "All jobs with noise at this hospital have stopped. Jobs without noise continue.",
+            { Stopping.IsEmpty: true } => "A partner may have manipulated a fit. No job has stopped.",
+            _ => "All jobs with differential privacy at this hospital have stopped. Jobs without differential privacy "
+                + "continue.",
         };
         var shown = sections.Where(section => !section.IsEmpty()).Select(section => $"{section}");
         return string.Join("\n\n", shown.Prepend(state));
@@ -105,7 +109,7 @@ internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
             $"fedactors study show {target} --job {job}",
             $"fedactors study refuse {target} --job {job} --reason TEXT",
             $"fedactors study withdraw {target} --reason TEXT",
-            incident.IsSteeredFit ? "To close the incident:" : "To let jobs with noise continue:",
+            incident.IsSteeredFit ? "To close the incident:" : "To let jobs with differential privacy continue:",
             $"fedactors incidents acknowledge {incident.Number} --config {config} --reason TEXT",
         ]);
     }

@@ -211,7 +211,8 @@ internal static class LedgerCommands
         PrintLine("cap", $"{cap}, {capSource}");
         PrintLine("left", $"{GetRemainingBudget(ledger, cap)}");
         if (spent.Epsilon > cap.Epsilon || spent.Delta > cap.Delta)
-            PrintLine("above the cap", "No new job with noise runs until the data officer raises epsilon-lifetime or "
+            PrintLine("above the cap",
+                "No new job with differential privacy runs until the data officer raises epsilon-lifetime or "
                 + "delta-lifetime above the spent amount.");
         PrintLine("rounds left", ledger.Grants.Any()
             ? ledger.Grants.Sum(grant => grant.Left).ToString(CultureInfo.InvariantCulture)

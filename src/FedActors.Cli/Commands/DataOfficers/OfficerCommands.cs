@@ -123,7 +123,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         var reason = Required("--reason", "TEXT", "Why these are other patients than those of the former ledger.");
         var command = new CommandWithExample("new-population",
             "Records that the node's new ledger and holdout key belong to other patients. Until then, no job with "
-                + "noise runs. For the same patients, "
+                + "differential privacy runs. For the same patients, "
                 + "restore the former ledger instead: a new one would renew their budget.",
             "fedactors privacy new-population --config node.conf --reason 'The stroke unit has closed.'")
         {
@@ -156,7 +156,8 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             WaitingResults = review.HeldJobs.Select(job => job.Signed.Job.Terms.Name).ToList(),
         }).ToList();
         var rows = documents.Select(document => (string[])
-            [document.Study, document.Verdict, document.Access, document.Author, PageSection.Clean(document.Dataset), document.Snapshot,
+            [document.Study, document.Verdict, document.Access, document.Author, PageSection.Clean(document.Dataset),
+                document.Snapshot,
                 $"{document.Ends:yyyy-MM-dd}",
                 string.Join(", ", document.WaitingJobs.Concat(document.WaitingResults.Select(NameResult)))]);
         terminal.Answer(isJson, new { Studies = documents }, studies.IsEmpty
@@ -242,7 +243,8 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
                 DecideJob(parsed, name, isApproved: false, RequireText(parsed, reason));
                 return;
             }
-            if (verb == "refuse" && CreateDataOfficer(parsed).Decisions.RefuseAmendment(study, RequireText(parsed, reason)))
+            if (verb == "refuse"
+                && CreateDataOfficer(parsed).Decisions.RefuseAmendment(study, RequireText(parsed, reason)))
             {
                 AwaitWitness(parsed);
                 terminal.Answer(parsed.GetValue(json),
@@ -316,7 +318,8 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     private static List<string> ListWaitingJobs(StudyReview review) =>
         [.. review.WaitingJobs.Select(job => job.Signed.Job.Terms.Name)];
 
-    private DataOfficer CreateDataOfficer(ParseResult parsed) => Open(parsed.GetValue(_config)!, RequireText(parsed, _officer));
+    private DataOfficer CreateDataOfficer(ParseResult parsed) =>
+        Open(parsed.GetValue(_config)!, RequireText(parsed, _officer));
 
     private DataOfficer Open(string config, string officer) =>
         new(HospitalNode.Read(config), officer, terminal.Clock) { Log = PrintNote };

@@ -18,7 +18,8 @@ internal static class OfficeCommands
     public static Command Create(Terminal terminal, Option<bool> json) =>
         new("office", "At the federation's office, offline: invites, admits and revokes members.")
         {
-            CreateInit(terminal, json), CreateInvite(terminal, json), CreateAdmit(terminal, json), CreateRevoke(terminal, json),
+            CreateInit(terminal, json), CreateInvite(terminal, json), CreateAdmit(terminal, json),
+            CreateRevoke(terminal, json),
             CreateCatchUp(terminal, json),
         };
 
@@ -224,9 +225,11 @@ internal static class OfficeCommands
     private static FederationOffice OpenOffice(string folder, Terminal terminal) =>
         new(CertificateAuthority.Open(folder, () => Passphrase.Read(terminal), terminal.Clock));
 
-    private static Option<string> CreateOfficeOption() => WithDefault("--office", "DIR", "The office's folder.", "office");
+    private static Option<string> CreateOfficeOption() =>
+        WithDefault("--office", "DIR", "The office's folder.", "office");
 
-    private static Option<string> CreateInvitationOption() => WithDefault("--out", "DIR", "The folder for invitations.", ".");
+    private static Option<string> CreateInvitationOption() =>
+        WithDefault("--out", "DIR", "The folder for invitations.", ".");
 
     /// <summary>The options of a command that issues a members file.</summary>
     private sealed class MembersFileOptions
@@ -237,7 +240,8 @@ internal static class OfficeCommands
             WithDefault("--out", "FILE", "The new members file.", MembersFile.DefaultName);
 
         private readonly Option<int> _days = Count("--days", "N",
-            "Days until the members file and its certificates expire.", CertificateAuthority.DefaultValidityDays, 1, 3_650);
+            "Days until the members file and its certificates expire.", CertificateAuthority.DefaultValidityDays, 1,
+            3_650);
 
         private readonly Option<int>[] _lifetimes;
 

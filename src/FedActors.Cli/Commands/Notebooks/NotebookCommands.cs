@@ -36,7 +36,8 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
 
     private ProgressLog Progress => terminal.ToProgress() with { IsBrief = true };
 
-    public Command Create() => new("notebook", "Serves the packages for Python and R. See docs/research/python-and-r.md.")
+    public Command Create() =>
+        new("notebook", "Serves the packages for Python and R. See docs/research/python-and-r.md.")
     {
         CreateRun(), CreatePropose(), CreateWrite(), CreateReport(), CreatePredict(), CreateDictionary(), CreateMock(),
         CreateTerms(), CreateServe(),
@@ -57,7 +58,8 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
 
     private CommandWithExample CreateRun()
     {
-        var command = CreateCommand("run", "Runs a job on a data frame or in a study. The job gets its name from its content.");
+        var command =
+            CreateCommand("run", "Runs a job on a data frame or in a study. The job gets its name from its content.");
         var hub = new HubOptions(command);
         return WithHandler(command, async (request, parsed, cancellationToken) =>
         {
@@ -84,12 +86,14 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
 
     private CommandWithExample CreateWrite()
     {
-        var command = CreateCommand("write", "Writes the files or the dossier of a study. With a dictionary, it needs no hub.");
+        var command =
+            CreateCommand("write", "Writes the files or the dossier of a study. With a dictionary, it needs no hub.");
         var hub = new HubOptions(command);
         return WithHandler(command, async (request, parsed, cancellationToken) =>
         {
             if (request.Dictionary is not null)
-                return WriteStudyFiles(request, new StudyDraft(request.Study, person: null), request.ReadDictionary().Entries);
+                return WriteStudyFiles(
+                    request, new StudyDraft(request.Study, person: null), request.ReadDictionary().Entries);
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             var draft = new StudyDraft(request.Study, endpoint.RequirePerson().Name);
             var columns = await new NotebookStudy(endpoint, Progress)
@@ -109,7 +113,8 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
 
     private CommandWithExample CreateReport()
     {
-        var command = CreateCommand("report", "Runs all planned jobs of a study, and answers with their results and faults.");
+        var command =
+            CreateCommand("report", "Runs all planned jobs of a study, and answers with their results and faults.");
         var hub = new HubOptions(command);
         return WithHandler(command, async (request, parsed, cancellationToken) =>
         {
@@ -125,10 +130,12 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
                 Supplement = Path.Combine(folder, ResultFolder.StudySupplement),
                 Results = outcomes.Where(outcome => outcome.Result is not null)
                     .ToDictionary(outcome => outcome.Job, outcome => ToDocument(new(outcome.Result!, outcome.Folder))),
-                Failures = outcomes.Where(outcome => outcome.Fault is not null).ToDictionary(outcome => outcome.Job, outcome => new
+                Failures = outcomes.Where(outcome => outcome.Fault is not null)
+                    .ToDictionary(outcome => outcome.Job, outcome => new
                 {
                     ExitCode = (int)outcome.Fault!.Number.ExitCode,
-                    Faults = new[] { new { outcome.Fault.Code, outcome.Fault.What, outcome.Fault.Where, outcome.Fault.Fix } },
+                    Faults = new[] { new { outcome.Fault.Code, outcome.Fault.What, outcome.Fault.Where,
+                        outcome.Fault.Fix } },
                 }),
             };
         });
@@ -141,7 +148,8 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
 
     private CommandWithExample CreateDictionary()
     {
-        var command = CreateCommand("dictionary", "Answers with the dictionary of a dataset, in the form of a request.");
+        var command =
+            CreateCommand("dictionary", "Answers with the dictionary of a dataset, in the form of a request.");
         var hub = new HubOptions(command);
         return WithHandler(command, async (request, parsed, cancellationToken) =>
         {
@@ -152,7 +160,8 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
 
     private CommandWithExample CreateTerms()
     {
-        var command = CreateCommand("terms", "Lists the terms that a network gets, from a data frame, dictionary or study.");
+        var command =
+            CreateCommand("terms", "Lists the terms that a network gets, from a data frame, dictionary or study.");
         var hub = new HubOptions(command);
         return WithHandler(command, async (request, parsed, cancellationToken) =>
         {

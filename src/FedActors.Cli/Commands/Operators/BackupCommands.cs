@@ -91,7 +91,8 @@ internal static class BackupCommands
             + $"programs. Check that the policy is current.\n     fedactors data check --config {config}";
         if (report.Node.Hospital!.Privacy is { Ledger: var ledger })
             yield return "Reconcile the ledger. The hub's operator finds its HEAD with 'fedactors privacy status'. "
-                + "Leave --witness out only if you know that no job with noise has run since the backup.\n"
+                + "Leave --witness out only if you know that no job with differential privacy has run since the "
+                + "backup.\n"
                 + $"     fedactors privacy reconcile --ledger {ledger} "
                 + $"--operator NAME --reason restored --shared-up-to {report.LedgerRecord} --witness HEAD";
         yield return "Start the node.";

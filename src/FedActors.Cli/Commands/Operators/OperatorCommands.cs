@@ -73,7 +73,8 @@ internal static class OperatorCommands
     public static CommandWithExample Create(OperatorCommand command, Terminal terminal, Option<bool> json)
     {
         var cliCommand = new CommandWithExample(command.Name, command.Description, $"fedactors {command.Example}");
-        var readers = command.Arguments.ToDictionary(argument => argument, argument => AddArgument(cliCommand, argument));
+        var readers =
+            command.Arguments.ToDictionary(argument => argument, argument => AddArgument(cliCommand, argument));
         var hub = new HubOptions(cliCommand);
         var output = Optional<string?>("--out", "DIR",
             "Writes result.json, report.html, the tables, the model and the hospitals' signatures into this folder.");

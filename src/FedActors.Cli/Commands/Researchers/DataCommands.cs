@@ -22,7 +22,8 @@ internal static class DataCommands
     public static Command CreateData(Terminal terminal, Option<bool> json) =>
         new("data", "Looks at tables of patients.")
         {
-            CreateDescribe(terminal, json), DictionaryCommands.Check(terminal, json), DictionaryCommands.Mock(terminal, json),
+            CreateDescribe(terminal, json), DictionaryCommands.Check(terminal, json),
+            DictionaryCommands.Mock(terminal, json),
         };
 
     private static CommandWithExample CreateDescribe(Terminal terminal, Option<bool> json)
@@ -121,7 +122,8 @@ internal static class DataCommands
             if (reportPath is not null)
             {
                 var html = ImagePage.Render(
-                    model, predictor.Table, predictor.RawOutputs, ListImageFolders(imageFolders, files), cancellationToken);
+                    model, predictor.Table, predictor.RawOutputs, ListImageFolders(imageFolders, files),
+                    cancellationToken);
                 using (var file = OutputFile.Create(reportPath))
                     file.Write(html);
                 terminal.ProgressText.WriteLine($"Report: {reportPath}");

@@ -29,8 +29,10 @@ internal static class DictionaryCommands
             var findings = hospital.Datasets.Select(DatasetCheck.Examine).ToList();
             var passed = findings.FindAll(finding => finding.Faults.Count == 0);
             var text = string.Join('\n', passed.Select(datasetCheck =>
-                $"Dataset {datasetCheck.Name}: all {datasetCheck.Rows:#,0} rows of {datasetCheck.Patients:#,0} patients follow the dictionary."));
-            terminal.Notes(findings.SelectMany(finding => finding.Notes.Select(note => $"Dataset {finding.Name}: {note}")));
+                $"Dataset {datasetCheck.Name}: all {datasetCheck.Rows:#,0} rows of {datasetCheck.Patients:#,0} "
+                    + "patients follow the dictionary."));
+            terminal.Notes(
+                findings.SelectMany(finding => finding.Notes.Select(note => $"Dataset {finding.Name}: {note}")));
             if (passed.Count < findings.Count)
             {
                 terminal.ProgressText.WriteLine(text);

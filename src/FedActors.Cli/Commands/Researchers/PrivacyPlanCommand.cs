@@ -109,7 +109,8 @@ internal static class PrivacyPlanCommand
                 + $"{Format(GetMainNoise(plan).Privacy.Clip)}, "
                 + $"at a sampling rate of {Format(GetMainNoise(plan).Privacy.SamplingRate)}");
         PrintLine("epsilon",
-            $"{ResultText.PrivacyBound(forecast.Enforced.Epsilon)} at delta {NumberText.Of(forecast.Enforced.Delta)} is "
+            $"{ResultText.PrivacyBound(forecast.Enforced.Epsilon)} at delta {NumberText.Of(forecast.Enforced.Delta)} "
+                + "is "
                 + "charged to each hospital");
         foreach (var (rounds, epsilon) in forecast.Course)
             PrintLine($"  after {Plural(rounds, "round")}", ResultText.PrivacyBound(epsilon));

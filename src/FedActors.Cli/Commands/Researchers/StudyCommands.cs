@@ -52,7 +52,7 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
         var output = Required("--out", "DIR", "Gets one folder for each job.");
         var command = new CommandWithExample("run",
             "Runs all planned jobs, and fetches their results. After an interruption, the same command continues. "
-                + "After a hospital has renewed its data, it repeats the jobs without noise.",
+                + "After a hospital has renewed its data, it repeats the jobs without differential privacy.",
             "fedactors study run heparin --out results") { _name, output };
         var hub = new HubOptions(command);
         command.SetAction(async (parsed, cancellationToken) =>
@@ -61,7 +61,8 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
             var name = parsed.GetValue(_name)!;
             var run = new StudyRun(endpoint, terminal.ToProgress())
                 .RunAsync(name, parsed.GetValue(output)!, cancellationToken);
-            return PrintOutcomes(await ResearcherCommands.AwaitHubWorkAsync(name, run), terminal, parsed.GetValue(json));
+            return PrintOutcomes(
+                await ResearcherCommands.AwaitHubWorkAsync(name, run), terminal, parsed.GetValue(json));
         });
         return command;
     }
@@ -91,7 +92,8 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
     public static int PrintOutcomes(List<PlannedOutcome> outcomes, Terminal terminal, bool isJson)
     {
         terminal.Warn(
-            outcomes.SelectMany(outcome => (outcome.Result?.Warnings ?? []).Select(warning => $"{outcome.Job}: {warning}")));
+            outcomes.SelectMany(
+                outcome => (outcome.Result?.Warnings ?? []).Select(warning => $"{outcome.Job}: {warning}")));
         var jobs = outcomes.Select(outcome => new
         {
             outcome.Job,
@@ -110,7 +112,8 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
     private static void ThrowIfAnyFailed(List<PlannedOutcome> outcomes)
     {
         var faults = outcomes.Where(outcome => outcome.Fault is not null)
-            .Select(outcome => outcome.Fault! with { Where = $"job {outcome.Job}: {outcome.Fault!.Where}".TrimEnd(':', ' ') }).ToList();
+            .Select(outcome => outcome.Fault!
+                with { Where = $"job {outcome.Job}: {outcome.Fault!.Where}".TrimEnd(':', ' ') }).ToList();
         if (faults.Count > 0)
             throw new FaultException(faults);
     }

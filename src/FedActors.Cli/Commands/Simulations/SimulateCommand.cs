@@ -76,7 +76,8 @@ internal static class SimulateCommand
             if (!runs.IsSingleRun)
             {
                 var result = await runs.RunAsync(
-                    options, simulationOptions => RunAsync(simulationOptions.OpenFile(), simulationOptions), terminal.ProgressText.WriteLine);
+                    options, simulationOptions =>
+                        RunAsync(simulationOptions.OpenFile(), simulationOptions), terminal.ProgressText.WriteLine);
                 terminal.Answer(isJson, SweepText.ToJson(result), () => SweepText.Print(terminal.Output, result));
                 return (int)result.ExitCode;
             }

@@ -127,7 +127,8 @@ public sealed class QuantizationGrid
     }
 
     /// <summary>The random numbers for all releases of one charge.</summary>
-    public NoiseStream OpenNoiseStream(IRandomSource random) => new(DiscreteGaussian.GetShared(_variance), random, Dimension);
+    public NoiseStream OpenNoiseStream(IRandomSource random) =>
+        new(DiscreteGaussian.GetShared(_variance), random, Dimension);
 
     internal void Release(ClippedSum clipped, int maxUnits, NoiseStream noise, Span<long> released)
     {

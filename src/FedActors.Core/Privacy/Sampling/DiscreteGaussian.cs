@@ -60,7 +60,8 @@ public sealed class DiscreteGaussian
         _numeratorScale = (UInt128)variance.Denominator;
         _denominator = 2 * (UInt128)variance.Numerator;
         _halfInverse = _scaleBits == 0 ? 0 : (ulong)((baseVariance.Denominator << 31) / baseVariance.Numerator);
-        _acceptanceThresholds = [.. Enumerable.Range(0, ComputeHalfNormalCdf(baseVariance, 128).Length).Select(ComputeAcceptanceThreshold)];
+        _acceptanceThresholds =
+            [.. Enumerable.Range(0, ComputeHalfNormalCdf(baseVariance, 128).Length).Select(ComputeAcceptanceThreshold)];
         _table = new DyadicTable(bits => SplitByAcceptance(ComputeHalfNormalCdf(baseVariance, bits)), stride: 2);
     }
 
@@ -139,7 +140,8 @@ public sealed class DiscreteGaussian
             var validMask = count - position < GaussianBlock.Size ? (1UL << count - position) - 1 : ulong.MaxValue;
             restCount = AppendMarkedIndexes(marks[block].OfRest & validMask, position, restIndexes, restCount);
             if ((marks[block].MinusZero & validMask) != 0)
-                redrawCount = AppendMarkedIndexes(marks[block].MinusZero & validMask, position, redrawIndexes, redrawCount);
+                redrawCount =
+                    AppendMarkedIndexes(marks[block].MinusZero & validMask, position, redrawIndexes, redrawCount);
         }
         foreach (var index in restIndexes[..restCount])
         {

@@ -65,8 +65,10 @@ internal static class GaussianBlock
             var column = Vector512.LoadUnsafe(ref randomBytes);
             var isUpper = Vector512.LessThan(column.AsSByte(), Vector512<sbyte>.Zero).AsByte();
             var isPrimary =
-                Vector512.LessThan(Vector512.LoadUnsafe(ref randomBytes, Size), Look(table.Thresholds, column, isUpper));
-            Vector512.ConditionalSelect(isPrimary, column, Look(table.Aliases, column, isUpper)).StoreUnsafe(ref symbols);
+                Vector512.LessThan(
+                    Vector512.LoadUnsafe(ref randomBytes, Size), Look(table.Thresholds, column, isUpper));
+            Vector512.ConditionalSelect(isPrimary, column, Look(table.Aliases, column, isUpper))
+                .StoreUnsafe(ref symbols);
             marks[block] = ComputeValuesAndMarks(ref symbols, scaleBits, ref randomBytes, ref output);
             randomBytes = ref Unsafe.Add(ref randomBytes, 8 * GetWordsPerBlock(scaleBits));
             output = ref Unsafe.Add(ref output, Size);

@@ -50,7 +50,8 @@ internal static class EvaluatedWeights
         var others = control.Values.ToArray().Order();
         var haveSameAnswers = test.Values.Length == control.Values.Length
             && answers.Zip(others).All(pair => Math.Abs(pair.First - pair.Second) <= Slack);
-        if (haveSameAnswers && test.CustomMetricSums.Zip(control.CustomMetricSums).All(pair => pair.First.IsNear(pair.Second, Slack)))
+        if (haveSameAnswers
+            && test.CustomMetricSums.Zip(control.CustomMetricSums).All(pair => pair.First.IsNear(pair.Second, Slack)))
             return null;
         return new Fault(DataFaults.TrainerTestsAnotherModel,
             "The script tested the same weights twice, with different results. So its "

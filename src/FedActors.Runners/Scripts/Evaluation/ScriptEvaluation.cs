@@ -93,7 +93,8 @@ internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
             throw new FormatException($"The {content} are not of the type F64.");
         var numbers = new double[layout.Length];
         Safetensors.Read(file, layout, MemoryMarshal.AsBytes(numbers.AsSpan()));
-        return layout.Tensors.ToDictionary(tensor => tensor.Name, tensor => numbers[tensor.Offset..(tensor.Offset + tensor.Length)]);
+        return layout.Tensors.ToDictionary(
+            tensor => tensor.Name, tensor => numbers[tensor.Offset..(tensor.Offset + tensor.Length)]);
     }
 
     private MetricSums SumMetric(Metric metric, double[] values) =>
@@ -143,7 +144,8 @@ internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
         if (predicted.Any(prediction => prediction is < 0 or > 1))
             throw new FormatException(
                 "A prediction is not a probability between 0 and 1. Does the script need a sigmoid or a softmax?");
-        if (Outcome == OutcomeKind.Class && predicted.Chunk(_outputs).Any(row => Math.Abs(row.Sum() - 1) > ProbabilitySumTolerance))
+        if (Outcome == OutcomeKind.Class
+            && predicted.Chunk(_outputs).Any(row => Math.Abs(row.Sum() - 1) > ProbabilitySumTolerance))
             throw new FormatException("The probabilities of a row's classes do not add up to 1.");
         return predicted;
     }

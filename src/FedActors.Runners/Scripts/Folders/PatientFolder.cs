@@ -89,7 +89,8 @@ public sealed class PatientFolder
         var design = model.Design;
         if (TableRules.FindMissing(design.ListColumns(), _train.Table) is { } fault)
             throw new FaultException(fault);
-        return new PatientFolder(_train.KeepUsable(design), HeldOut.KeepUsable(design), _source, _validation.KeepUsable(design));
+        return new PatientFolder(
+            _train.KeepUsable(design), HeldOut.KeepUsable(design), _source, _validation.KeepUsable(design));
     }
 
     /// <summary>All rows of the table, also those that a job does not select.</summary>

@@ -48,7 +48,8 @@ internal static class WorkFolder
             return;
         string[] names =
         [
-            ScriptProcess.DataFolder, ScriptProcess.TestDataFolder, ScriptProcess.TasksFolder, ScriptProcess.ScratchFolder, ScriptProcess.ScriptFolder,
+            ScriptProcess.DataFolder, ScriptProcess.TestDataFolder, ScriptProcess.TasksFolder,
+            ScriptProcess.ScratchFolder, ScriptProcess.ScriptFolder,
         ];
         foreach (var name in names)
             await FileCleanup.DeleteAsync(Path.Combine(folder, name));

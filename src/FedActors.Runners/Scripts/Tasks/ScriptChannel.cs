@@ -73,7 +73,8 @@ internal sealed class ScriptChannel : IDisposable
     public bool IsConnected => Volatile.Read(ref _sendToScript) is not null;
 
     /// <summary>Waits until the script says something, or for a short time.</summary>
-    public Task WaitForChangeAsync(CancellationToken cancellationToken) => _changed.WaitAsync(MaxPollInterval, cancellationToken);
+    public Task WaitForChangeAsync(CancellationToken cancellationToken) =>
+        _changed.WaitAsync(MaxPollInterval, cancellationToken);
 
     /// <summary>Makes a task the current one. The script gets it at once, or when it says hello.</summary>
     public void Give(string id, object task)

@@ -144,7 +144,8 @@ internal sealed record TaskFiles(string Root, string Id)
         UntrustedFiles.Open(GetResultPath(suffix)) ?? throw new FormatException($"The result has no file ID{suffix}.");
 
     // Works in chunks that fit the cache, so that each number is read from memory only once.
-    private static bool SubtractAndCheckFinite<T>(ReadOnlySpan<T> model, Span<T> update) where T : IFloatingPointIeee754<T>
+    private static bool SubtractAndCheckFinite<T>(ReadOnlySpan<T> model, Span<T> update)
+        where T : IFloatingPointIeee754<T>
     {
         const int ChunkLength = 1 << 14;
         var isFinite = true;

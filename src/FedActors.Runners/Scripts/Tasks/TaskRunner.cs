@@ -33,7 +33,8 @@ internal sealed class TaskRunner : IAsyncDisposable
         _faults = faults;
         _session = new ScriptSession(workspace, faults);
         _tables = new PatientTables(workspace.Folder);
-        _idleTimer = workspace.Clock.CreateTimer(_ => _session.BeginStop("There is no further task."), null, Never, Never);
+        _idleTimer =
+            workspace.Clock.CreateTimer(_ => _session.BeginStop("There is no further task."), null, Never, Never);
         _retentionTimer = workspace.Clock.CreateTimer(_ => _ = RestAsync(), null, GetRemainingRetention(), Never);
     }
 

@@ -7,7 +7,8 @@ namespace FedActors.Statistics.Evaluation.BySubgroup;
 /// <summary>The <see cref="MetricSums"/> of a script's own metrics, once for each level of each subgroup.</summary>
 /// <param name="levels">For each variable: its levels without the small ones. Empty if it is left out.</param>
 internal sealed class CustomSubgroupQuestion(
-    ImmutableArray<Metric> metrics, EvaluationSubgroups subgroups, ImmutableArray<ImmutableArray<EvaluatedLevel>> levels)
+    ImmutableArray<Metric> metrics, EvaluationSubgroups subgroups,
+    ImmutableArray<ImmutableArray<EvaluatedLevel>> levels)
 {
     private int GroupLength => MetricSums.Length * metrics.Length;
 

@@ -54,7 +54,8 @@ public sealed class SubgroupEvaluationStage : IAnalysis
         : new AnalysisLimits(MaxRounds: 4) { Sums = ["the counts and errors of the test, for each subgroup"] };
 
     public MaxVectorLengths MaxVectorLengths =>
-        new(Math.Max(GetMaxPredictionVectorLength(), (long)_subgroups.Levels * MetricSums.Length * CustomMetrics.Length));
+        new(Math.Max(
+            GetMaxPredictionVectorLength(), (long)_subgroups.Levels * MetricSums.Length * CustomMetrics.Length));
 
     /// <inheritdoc cref="PredictionEvaluationStage.CountPatients"/>
     public Func<AnalysisState, long> CountPatients { get; init; } = _ => 0;
@@ -77,7 +78,8 @@ public sealed class SubgroupEvaluationStage : IAnalysis
     {
         Stage.Levels => Plan([.. sum.Totals]),
         Stage.Ranks => GetSums(state) with { Ranks = [.. sum.Totals] },
-        Stage.Measures => GetSums(state) with { Measures = CreateSubgroupQuestion(state).CreateSumVector().Read(sum.Totals.AsSpan()) },
+        Stage.Measures => GetSums(
+            state) with { Measures = CreateSubgroupQuestion(state).CreateSumVector().Read(sum.Totals.AsSpan()) },
         _ => GetSums(state) with { Own = [.. sum.Totals] },
     });
 
@@ -103,7 +105,9 @@ public sealed class SubgroupEvaluationStage : IAnalysis
         {
             if (hasPredictions && subgroupSums.Measures is { } measures)
                 table.Add(variable.Name, [.. CreateSubgroupQuestion(state).Read(k, subgroupSums.Ranks, measures)]);
-            var customSums = subgroupSums.Own is { } customTotals ? CreateCustomQuestion(state).Read(k, customTotals) : [];
+            var customSums = subgroupSums.Own is { } customTotals
+                ? CreateCustomQuestion(state).Read(k, customTotals)
+                : [];
             foreach (var (level, sums) in subgroupSums.Levels[k].Zip(customSums))
                 table.AddCustomMetrics(variable.Name, level.Name, sums);
             foreach (var level in subgroupSums.SmallLevels[k])
@@ -218,7 +222,8 @@ public sealed class SubgroupEvaluationStage : IAnalysis
         return new SubgroupQuestion(model, Evaluator.Create(model.Goal), _subgroups, GetSums(state).Levels, histogram);
     }
 
-    private CustomSubgroupQuestion CreateCustomQuestion(AnalysisState state) => new(CustomMetrics, _subgroups, GetSums(state).Levels);
+    private CustomSubgroupQuestion CreateCustomQuestion(AnalysisState state) =>
+        new(CustomMetrics, _subgroups, GetSums(state).Levels);
 
     private enum Stage { Levels, Ranks, Measures, Own, Done }
 

@@ -45,7 +45,8 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
         return ReadAccuracyAndLoss(vector) with
         {
             Auroc = auroc,
-            AurocInterval = Interval.ForConcordance(auroc, ReadAurocError(vector), CountSmallerGroup(vector, ThresholdsAt)),
+            AurocInterval =
+                Interval.ForConcordance(auroc, ReadAurocError(vector), CountSmallerGroup(vector, ThresholdsAt)),
             Sensitivity = sensitivity.Value,
             SensitivityInterval = sensitivity.GetWilsonInterval(),
             Specificity = specificity.Value,
@@ -169,7 +170,7 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
     {
         string[] reasons =
             ["the choice of this report", "more likely than not",
-                $"clears {100 * goal.Specificity:0.#} % of the others"];
+                $"for a specificity of {100 * goal.Specificity:0.#} %"];
         var rows = new List<ThresholdRow>();
         foreach (var (k, threshold) in ListThresholds(histogram).Index().DistinctBy(item => item.Item))
         {

@@ -61,9 +61,11 @@ internal sealed class LabelEvaluator(ImmutableArray<string> names) : RiskEvaluat
             return new LabelRow(name, double.NaN, double.NaN, double.NaN, double.NaN, double.NaN);
         var index = OfLabels + 3 * label;
         var influence = RatioSums.Read(vector, index);
-        var (low, high) = Interval.ForConcordance(ranks.Auroc, influence.Denominator * influence.StandardError, smallerGroup);
+        var (low, high) =
+            Interval.ForConcordance(ranks.Auroc, influence.Denominator * influence.StandardError, smallerGroup);
         return new LabelRow(
-            name, ranks.Auroc, low, high, RatioSums.Read(vector, index + 1).Value, RatioSums.Read(vector, index + 2).Value);
+            name, ranks.Auroc, low, high, RatioSums.Read(vector, index + 1).Value,
+            RatioSums.Read(vector, index + 2).Value);
     }
 
     private static double CountRarer(SumVector vector, int label) =>

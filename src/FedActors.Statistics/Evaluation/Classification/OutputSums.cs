@@ -8,13 +8,15 @@ namespace FedActors.Statistics.Evaluation.Classification;
 /// <param name="Sensitivity">The proportion of positive cases that the model predicts as positive.</param>
 /// <param name="Specificity">The proportion of negative cases that the model predicts as negative.</param>
 /// <param name="Risk">The mean predicted probability.</param>
-internal sealed record OutputSums(Ranks Ranks, RatioSums Influence, RatioSums Sensitivity, RatioSums Specificity, RatioSums Risk)
+internal sealed record OutputSums(
+    Ranks Ranks, RatioSums Influence, RatioSums Sensitivity, RatioSums Specificity, RatioSums Risk)
 {
     /// <summary>The ratios of one output in a <see cref="SumVector"/>.</summary>
     public const int Ratios = 4;
 
     public Interval AurocInterval => Interval.ForConcordance(
-        Ranks.Auroc, Influence.Denominator * Influence.StandardError, Math.Min(Sensitivity.Patients, Specificity.Patients));
+        Ranks.Auroc, Influence.Denominator * Influence.StandardError,
+        Math.Min(Sensitivity.Patients, Specificity.Patients));
 
     public double ObservedRisk => Sensitivity.Denominator / Risk.Denominator;
 

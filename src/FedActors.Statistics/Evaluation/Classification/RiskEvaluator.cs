@@ -68,7 +68,8 @@ internal abstract class RiskEvaluator(int outputs, int bins, double threshold = 
     protected abstract double Standardize(double probability);
 
     /// <summary>Adds two ratios: the sensitivity and the specificity of an output at a threshold.</summary>
-    protected static void AccumulateSensitivityAndSpecificity(Predictions rows, int output, double limit, SumVector vector, int first)
+    protected static void AccumulateSensitivityAndSpecificity(
+        Predictions rows, int output, double limit, SumVector vector, int first)
     {
         RatioSums.AddProportion(vector, first, rows, IsSaid, row => rows.IsPositive(row, output));
         RatioSums.AddProportion(vector, first + 1, rows, row => !IsSaid(row), row => !rows.IsPositive(row, output));

@@ -19,7 +19,8 @@ internal sealed class NumberEvaluator(EvaluationGoal goal) : Evaluator
 
     internal override int HistogramLength => Bins;
 
-    internal override SumVector CreateSumVector() => SumVector.Create(0, RatioSums.Length * (Calibration + 2 * MaxGroups));
+    internal override SumVector CreateSumVector() =>
+        SumVector.Create(0, RatioSums.Length * (Calibration + 2 * MaxGroups));
 
     internal override void CountScores(Predictions rows, double[] histogram)
     {

@@ -17,7 +17,8 @@ public sealed record MetricInfo(string Name, string Meaning, bool IsPercent = fa
             "How far the probabilities are from the truth, in nats per case. Lower is better."),
         [Metric.Sensitivity] = new("Sensitivity", "The share of the cases with the finding that the model found.",
             IsPercent: true),
-        [Metric.Specificity] = new("Specificity", "The share of the cases without the finding that the model cleared.",
+        [Metric.Specificity] =
+            new("Specificity", "The share of the cases without the finding that the model calls negative.",
             IsPercent: true),
         [Metric.MacroAuroc] = new("Macro AUROC",
             "The AUROC of each class against the others, averaged over the classes: 1 is perfect, 0.5 is a coin toss."),

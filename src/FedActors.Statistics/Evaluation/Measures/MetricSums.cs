@@ -67,7 +67,8 @@ public sealed record MetricSums(Metric Metric, long Tested)
     /// <summary>Writes one hospital's sums of several metrics for a secure sum.</summary>
     public static void Write(IEnumerable<MetricSums> metrics, Span<double> vector)
     {
-        var numbers = metrics.SelectMany(IEnumerable<Int128> (sums) => [sums.Tested, sums.Patients, sums.Sum, sums.Squares]);
+        var numbers =
+            metrics.SelectMany(IEnumerable<Int128> (sums) => [sums.Tested, sums.Patients, sums.Sum, sums.Squares]);
         numbers.SelectMany(ToDigits).ToArray().CopyTo(vector);
     }
 

@@ -77,13 +77,14 @@ public abstract class NoisyEvaluation
     protected static Interval ToShares(Interval interval) => new(ToShare(interval.Low), ToShare(interval.High));
 
     protected static JobResult WarnOfChance(JobResult result, string evidence) => WarnOfUselessModel(result,
-        $"As far as the test with noise can tell, the model may be no better than chance: {evidence}.");
+        $"As far as the test with differential privacy can tell, the model may be no better than chance: {evidence}.");
 
     /// <param name="others">The test patients who get another answer than the usual one.</param>
     /// <param name="noise">The standard deviation of that count.</param>
     protected static JobResult WarnOfOneClass(JobResult result, double others, double noise) => others > 2 * noise
         ? result
-        : WarnOfUselessModel(result, "The model predicts only one class, as far as the test with noise can tell.");
+        : WarnOfUselessModel(
+            result, "The model predicts only one class, as far as the test with differential privacy can tell.");
 
     private static JobResult WarnOfUselessModel(JobResult result, string what) => result.Warn(
         EvaluationFaults.ModelUseless,

@@ -106,7 +106,8 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
     // Minus the log partial likelihood.
     private static double MeasureLoss(Predictions rows) =>
         RiskSets.Split(rows.Truth, rows.Truth.RiskOrder.ToArray())
-            .Sum(stratum => stratum.ComputePartialLikelihood(Array.ConvertAll(stratum.Rows, row => rows.Values.Span[row])).Loss);
+            .Sum(stratum =>
+                stratum.ComputePartialLikelihood(Array.ConvertAll(stratum.Rows, row => rows.Values.Span[row])).Loss);
 
     // The curve ends where only a tenth of its patients are left. It falls by at least minimum-count events.
     private IEnumerable<RiskGroupPoint> TraceSurvival(double[] atRisk, double[] events, SmallCounts small)

@@ -42,7 +42,7 @@ public sealed class ReleaseCommandsTests : IDisposable
         Assert.That(exit, Is.Zero, error);
         Assert.That(
             output, Does.Contain("Study heparin, job fit").And.Contain("20 vectors (20 in step train), 160 bytes")
-            .And.Contain("epsilon 1.25 for the whole job").And.Contain("secure sums, without noise")
+            .And.Contain("epsilon 1.25 for the whole job").And.Contain("secure sums, without differential privacy")
             .And.Contain("@officer deleted snapshot").And.Contain("intact. It has 22 entries"));
         Assert.That(output.Split('\n'), Has.Length.LessThan(30));
     }

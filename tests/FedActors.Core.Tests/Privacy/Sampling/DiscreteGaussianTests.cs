@@ -126,7 +126,8 @@ public sealed class DiscreteGaussianTests
             Needs.SkipWithoutHardware(GaussianBlock.IsAccelerated, "AVX-512");
         const ulong Seed = 11;
         var table = OfSigma(60).Table;
-        var (bits, values) = (new byte[3 * 8 * GaussianBlock.GetWordsPerBlock(scaleBits)], new long[3 * GaussianBlock.Size]);
+        var (bits, values) =
+            (new byte[3 * 8 * GaussianBlock.GetWordsPerBlock(scaleBits)], new long[3 * GaussianBlock.Size]);
         var marks = new (ulong OfRest, ulong MinusZero)[3];
         var source = new SeededSource(Seed);
         for (var run = 0; run < 200; run++)
