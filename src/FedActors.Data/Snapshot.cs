@@ -56,7 +56,8 @@ public sealed class Snapshot
         var allRecords = rows.Divide(new KeyedHoldout(holdoutKey) { Share = 0 }).Hospitals[0].Train;
         var table =
             defaultSplit.Table
-                with { Columns = defaultSplit.Table.Columns.RemoveAll(column => !study.Covers(column.Name)) };
+                with
+            { Columns = defaultSplit.Table.Columns.RemoveAll(column => !study.Covers(column.Name)) };
         var source = rows.Source;
         var header = new Header(
             study.Name, rows.Dictionary.Entries, source.Query, source.Where, source.Folders,

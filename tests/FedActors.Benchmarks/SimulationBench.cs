@@ -74,10 +74,10 @@ public static class SimulationBench
 
         async Task<SimulationBenchResult> MeasureWithFloorAsync() =>
             await MeasureAsync(plan, sites, cancellationToken) with
-        {
-            FirstClientsPerCpuSecond = first.ClientsPerCpuSecond,
-            FloorClientsPerCpuSecond = MeasureFloor(plan, [.. sites.Select(site => site.Value)]),
-        };
+            {
+                FirstClientsPerCpuSecond = first.ClientsPerCpuSecond,
+                FloorClientsPerCpuSecond = MeasureFloor(plan, [.. sites.Select(site => site.Value)]),
+            };
     }
 
     private static double MeasureFloor(MadeUpTraining plan, PatientTable[] hospitals)

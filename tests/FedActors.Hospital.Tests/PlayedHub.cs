@@ -88,7 +88,8 @@ internal sealed class PlayedHub : IDisposable
         var keys = MemberKey.List(Authorization.Study.Plan, Study.Roster);
         book.Add(new StudyEvent.StudyReceived(default, Authorization.Study, Ids[hospital]) { Keys = keys });
         book.Add(new StudyEvent.StudyApproved(
-            default, Authorization.Study.Plan.Name, "", Authorization.Snapshot, 9) { Keys = keys });
+            default, Authorization.Study.Plan.Name, "", Authorization.Snapshot, 9)
+        { Keys = keys });
         book.Add(new StudyEvent.JobReceived(default, Next.Job, Authorization.Job));
         book.Add(new StudyEvent.JobDecided(default, Next.Job, "officer", IsApproved: true, ""));
         book.Add(new StudyEvent.ScopeRecorded(default, PrivacyScope.Identify(privacy.Ledger!.Ledger), "", ""));

@@ -207,7 +207,8 @@ public sealed class HandWrittenJobTests
 
     private static SmallJob Inheriting(string description) =>
         Open.StartingFrom(
-            "earlier") with { Start = new JobStart(Weights, WarmStartMetadata.Serialize(description, null)!, 0) };
+            "earlier") with
+        { Start = new JobStart(Weights, WarmStartMetadata.Serialize(description, null)!, 0) };
 
     private static string? Name(SmallJob job) => job.FindFaults().Select(Name).FirstOrDefault();
 

@@ -54,9 +54,9 @@ public sealed class OtherDriverTests
 
     private static Table Read(string query, bool hasLedger = false) =>
         PatientSqlQuery.Read(new PatientSource(query, "node.conf")
-    {
-        Database = "Microsoft.Data.Sqlite.SqliteFactory, Microsoft.Data.Sqlite",
-        Connection = "Data Source=:memory:",
-        KeepsPatientsApart = hasLedger,
-    }, PatientRoles.IsName);
+        {
+            Database = "Microsoft.Data.Sqlite.SqliteFactory, Microsoft.Data.Sqlite",
+            Connection = "Data Source=:memory:",
+            KeepsPatientsApart = hasLedger,
+        }, PatientRoles.IsName);
 }

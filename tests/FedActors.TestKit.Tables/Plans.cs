@@ -31,7 +31,8 @@ public static class Plans
         var design = signed.Model.Design;
         var unscaled = design.WithoutScaling();
         return signed.With(
-            design.Target.IsDecided ? unscaled with { Target = design.Target } : unscaled) with { Job = job };
+            design.Target.IsDecided ? unscaled with { Target = design.Target } : unscaled) with
+        { Job = job };
     }
 
     /// <summary>A logistic regression of y on x0, x1 and so on. No hospital evaluates.

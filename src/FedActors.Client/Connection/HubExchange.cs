@@ -293,14 +293,14 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
     // The exception's own message is for programmers. It may also quote the hub, or the proxy's password.
     private static string DescribeNetworkError(Exception failure) =>
         (failure as HttpRequestException)?.HttpRequestError switch
-    {
-        HttpRequestError.ProxyTunnelError => "the proxy does not connect to it",
-        HttpRequestError.NameResolutionError => "this machine finds no address for it, or for its proxy",
-        HttpRequestError.ConnectionError => "nobody accepts a connection at this address",
-        HttpRequestError.SecureConnectionError => "the TLS handshake has failed, or its certificate is not valid",
-        HttpRequestError.InvalidResponse => NotAnEndpoint,
-        _ => ClosedEarly,
-    };
+        {
+            HttpRequestError.ProxyTunnelError => "the proxy does not connect to it",
+            HttpRequestError.NameResolutionError => "this machine finds no address for it, or for its proxy",
+            HttpRequestError.ConnectionError => "nobody accepts a connection at this address",
+            HttpRequestError.SecureConnectionError => "the TLS handshake has failed, or its certificate is not valid",
+            HttpRequestError.InvalidResponse => NotAnEndpoint,
+            _ => ClosedEarly,
+        };
 
     /// <summary>Creates the fault for a response that cannot have come from a hub.</summary>
     public static FaultException CreateNotAHubFault(HubEndpoint hub) => CreateUnreachableFault(hub, NotAnEndpoint);

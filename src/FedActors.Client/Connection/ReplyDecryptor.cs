@@ -86,12 +86,12 @@ internal sealed class ReplyDecryptor(HubEndpoint hub)
 
     private static RoundExplanation CompleteExplanation(RoundExplanation explanation, DecryptedJob job) =>
         explanation with
-    {
-        Committed = explanation.Committed is { } round ? WithMetrics(round, job) : null,
-        FailedAttempts = [.. explanation.FailedAttempts.Select(job.Letters.Reveal)],
-        DecryptedReason = job.Result?.Outcome.Fault?.ToString(),
-        Warning = JoinWarnings(job),
-    };
+        {
+            Committed = explanation.Committed is { } round ? WithMetrics(round, job) : null,
+            FailedAttempts = [.. explanation.FailedAttempts.Select(job.Letters.Reveal)],
+            DecryptedReason = job.Result?.Outcome.Fault?.ToString(),
+            Warning = JoinWarnings(job),
+        };
 
     // Adds the warnings. If the job has failed, the decrypted reason replaces the hub's placeholder.
     private static JobStatus CompleteStatus(JobStatus status, DecryptedJob job)

@@ -145,7 +145,8 @@ public sealed class VerifiedStudy
         var absentHospitals = reply.Hospitals.Where(approval => approval.Away).Select(approval => approval.Hospital)
             .ToList();
         return StudyDetails.Describe(
-            reply.Signed, evidence, times, absentHospitals, reply.Jobs) with { New = reply.New };
+            reply.Signed, evidence, times, absentHospitals, reply.Jobs) with
+        { New = reply.New };
     }
 
     private static void CheckVersions(ImmutableArray<SignedStudy> versions, string name, MembersFile members)

@@ -172,7 +172,8 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
                     return null;
                 // If the officer has just renewed the snapshot, this ends the job.
                 return authorizer.CreateBegunEvent(
-                    job, task.Round.Run.Hash) with { Snapshot = task.Authorization.Snapshot };
+                    job, task.Round.Run.Hash) with
+                { Snapshot = task.Authorization.Snapshot };
             });
             return answer!.Verdict == Verdict.Approved ? null : answer;
         }

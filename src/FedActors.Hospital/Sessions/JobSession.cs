@@ -325,7 +325,8 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
     {
         if (answer is RoundProtocol.Upload upload)
             answer = LeaseUploadBuffer(
-                upload) with { Iteration = _replay.History!.NextStep!.Iteration, Stored = _replay.Stored };
+                upload) with
+            { Iteration = _replay.History!.NextStep!.Iteration, Stored = _replay.Stored };
         context.Reply(answer);
         if (answer is RoundProtocol.Upload && _replay.IsStorageDue)
             context.Tell(new SessionNotification.StorageDue());

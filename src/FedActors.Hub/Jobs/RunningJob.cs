@@ -95,8 +95,11 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
             return invitation;
         // Prefer a draw among the members of the key generation. Any non-null reason marks a hospital as absent.
         var members =
-            candidates with { Absence = hospital =>
-                ExplainAbsence(hospital) ?? (generation.Members.Contains(hospital) ? null : "") };
+            candidates with
+            {
+                Absence = hospital =>
+                ExplainAbsence(hospital) ?? (generation.Members.Contains(hospital) ? null : "")
+            };
         return members.Invite(Signed, draw, []) as Invitation.Complete ?? invitation;
     }
 

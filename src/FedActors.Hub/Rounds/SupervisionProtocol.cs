@@ -10,11 +10,11 @@ namespace FedActors.Hub.Rounds;
 /// <summary>
 /// Coordinator ↔ RoundSupervisor, one attempt:
 /// <code>
-///   coordinator                          supervisor
-///      │ ── OpenRound ───────────────────▶ │   the offer is durable
-///      │ ── AbortRound ──────────────────▶ │   if an operator ends the job
-///      │ ◀────────────── what hospitals ask │   SumsRequested, StartRequested, Reported
-///      │ ◀─ RoundEnded, RoundFailed, Agreed │   the supervisor's last message; it stops then
+///   coordinator                                  supervisor
+///      │ ── BeginRound ───────────────────────────▶ │   the offer is durable
+///      │ ── AbortRound ───────────────────────────▶ │   if an operator ends the job
+///      │ ◀──────────────────── what hospitals ask ─ │   SumsRequested, StartRequested, Reported
+///      │ ◀─ RoundClosed, RoundFailed or Agreed ──── │   the supervisor's last message; it stops then
 /// </code>
 /// </summary>
 internal static class SupervisionProtocol

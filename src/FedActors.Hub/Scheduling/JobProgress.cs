@@ -4,7 +4,7 @@ using FedActors.Protocol.Messages;
 namespace FedActors.Hub.Scheduling;
 
 /// <summary>How far a job has come.</summary>
-/// <param name="Committed">Number of committed rounds.</param>
+/// <param name="Committed">Number of committed training iterations.</param>
 /// <param name="Since">When the last round was committed, or when the job began or continued.</param>
 /// <param name="PerRound">Average time for a round. Newer rounds count more. Zero before the first round.</param>
 public sealed record JobProgress(int Committed, DateTimeOffset Since, TimeSpan PerRound)

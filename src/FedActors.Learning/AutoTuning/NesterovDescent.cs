@@ -23,29 +23,29 @@ internal sealed class NesterovDescent(TrainingJob job) : GradientDescent(job)
     private const double Momentum = 0.8;
 
     // Two gradients oppose each other if their product is this many standard deviations too low.
-    private const double Clear = 3;
+    private const double CriticalValue = 3;
 
     // Beyond this ratio of signal to noise for the root of the weights, the clip of classes grows, up to its double.
     private const double AmpleSignal = 60;
 
-    private static readonly StepSizeState OfRisks = new(Clip: 1 / 3.0, ScoreNoise: 1.2, LongestStep: 64);
-    private static readonly StepSizeState OfClasses = new(Clip: 0.47, ScoreNoise: 1.85, LongestStep: 32);
-    private static readonly StepSizeState OfNumbers = new(Clip: 1.25, ScoreNoise: 1.2, LongestStep: 4);
+    private static readonly Hyperparameters Logistic = new(Clip: 1 / 3.0, ScoreNoise: 1.2, LongestStep: 64);
+    private static readonly Hyperparameters Softmax = new(Clip: 0.47, ScoreNoise: 1.85, LongestStep: 32);
+    private static readonly Hyperparameters Linear = new(Clip: 1.25, ScoreNoise: 1.2, LongestStep: 4);
 
     protected override double Tail => 0.6;
 
-    private StepSizeState Constants => Job.Model.Kind switch
+    private Hyperparameters Settings => Job.Model.Kind switch
     {
-        ModelKind.LinearRegression => OfNumbers,
-        ModelKind.Softmax => OfClasses,
-        _ => OfRisks,
+        ModelKind.LinearRegression => Linear,
+        ModelKind.Softmax => Softmax,
+        _ => Logistic,
     };
 
     // For a mean gradient in units of the clip.
-    private double LongestStep => Constants.LongestStep * Constants.Clip;
+    private double LongestStep => Settings.LongestStep * Settings.Clip;
 
     protected override double CountUsefulSteps(AnalysisState state) =>
-        Constants.ScoreNoise * (1 - Momentum) * MeasureSignalToNoise(state) / LongestStep;
+        Settings.ScoreNoise * (1 - Momentum) * MeasureSignalToNoise(state) / LongestStep;
 
     protected override void Initialize(AnalysisState state, Span<double> weights)
     {
@@ -61,39 +61,39 @@ internal sealed class NesterovDescent(TrainingJob job) : GradientDescent(job)
     {
         var velocity = memory[..Weights];
         var last = memory[Weights..];
-        var brake = state.Find<Damping>()?.Factor ?? 1;
+        var damping = state.Find<Damping>()?.Factor ?? 1;
         if (Opposes(gradient, last))
         {
-            brake /= 2;
+            damping /= 2;
             velocity.Clear();
         }
         gradient.Values.CopyTo(last);
 
-        var allowedByNoise = Constants.ScoreNoise * (1 - Momentum) / (gradient.Noise * Math.Sqrt(CountSteps(state)));
-        var length = brake * Math.Min(LongestStep, allowedByNoise);
+        var allowedByNoise = Settings.ScoreNoise * (1 - Momentum) / (gradient.Noise * Math.Sqrt(CountSteps(state)));
+        var length = damping * Math.Min(LongestStep, allowedByNoise);
         var change = gradient.Values;
         ChoosePreconditioner(state).MapBack(change);
         TensorPrimitives.Multiply(velocity, Momentum, velocity);
         TensorPrimitives.MultiplyAdd(change, -length, velocity, velocity);
         TensorPrimitives.Add(weights, velocity, weights);
-        return state.With(new Damping(brake));
+        return state.With(new Damping(damping));
     }
 
     // Whether the last step has overshot: without their noise, the two gradients have a cosine below -1/2.
     private static bool Opposes(NoisyMeans gradient, ReadOnlySpan<double> last)
     {
-        var ofNoise = last.Length * gradient.Noise * gradient.Noise;
-        var now = Math.Max(0, DeterministicSum.Dot(gradient.Values, gradient.Values) - ofNoise);
-        var before = Math.Max(0, DeterministicSum.Dot(last, last) - ofNoise);
-        var error = gradient.Noise * Math.Sqrt(ofNoise + now + before);
-        return DeterministicSum.Dot(gradient.Values, last) < -Math.Sqrt(now * before) / 2 - Clear * error;
+        var noiseVariance = last.Length * gradient.Noise * gradient.Noise;
+        var now = Math.Max(0, DeterministicSum.Dot(gradient.Values, gradient.Values) - noiseVariance);
+        var before = Math.Max(0, DeterministicSum.Dot(last, last) - noiseVariance);
+        var error = gradient.Noise * Math.Sqrt(noiseVariance + now + before);
+        return DeterministicSum.Dot(gradient.Values, last) < -Math.Sqrt(now * before) / 2 - CriticalValue * error;
     }
 
     private double ChooseClip(AnalysisState state)
     {
         if (Job.Model.Kind != ModelKind.Softmax)
-            return Constants.Clip;
-        return Constants.Clip * Math.Clamp(MeasureSignalToNoise(state) / Math.Sqrt(Weights) / AmpleSignal, 1, 2);
+            return Settings.Clip;
+        return Settings.Clip * Math.Clamp(MeasureSignalToNoise(state) / Math.Sqrt(Weights) / AmpleSignal, 1, 2);
     }
 
     // Nesterov's method takes the gradient where the momentum leads.
@@ -111,7 +111,7 @@ internal sealed class NesterovDescent(TrainingJob job) : GradientDescent(job)
     /// <param name="Clip">The longest preconditioned gradient of a patient.</param>
     /// <param name="ScoreNoise">The deviation that all steps together add to a typical score, at most.</param>
     /// <param name="LongestStep">The limit if there is little noise.</param>
-    private sealed record StepSizeState(double Clip, double ScoreNoise, double LongestStep);
+    private sealed record Hyperparameters(double Clip, double ScoreNoise, double LongestStep);
 
     /// <param name="Factor">Shortens the steps. It halves whenever a step has overshot.</param>
     [StatePart("brake")]

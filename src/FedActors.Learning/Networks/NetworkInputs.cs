@@ -29,7 +29,8 @@ public static class NetworkInputs
         var inputs = others.Count == 0 ? [] : (listed with { Inputs = [.. others] }).Declare(dictionary);
         design = design with { Inputs = [.. inputs.Select(column => column.Name)], Files = [.. files] };
         return DataIndependentDefaults.WithMissingIndicators(
-            design.WithDeclarations(dictionary), dictionary) with { HasFixedTerms = true };
+            design.WithDeclarations(dictionary), dictionary) with
+        { HasFixedTerms = true };
     }
 
     /// <summary>Checks that a network was exported for the columns, the terms and the target of its design.</summary>

@@ -58,11 +58,11 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
         var tests = design.Tabulate(tested, where);
         var training =
             hospitals.Select((hospitalRecords, h) => new HospitalData(hospitalRecords.Hospital, trains[h], tests[h])
-        {
-            TrainRecords = hospitalRecords.Train,
-            TestRecords = hospitalRecords.Test,
-            ValidationRecords = hospitalRecords.Validation,
-        }).Where(data => data.Train.Rows > 0).ToImmutableArray();
+            {
+                TrainRecords = hospitalRecords.Train,
+                TestRecords = hospitalRecords.Test,
+                ValidationRecords = hospitalRecords.Validation,
+            }).Where(data => data.Train.Rows > 0).ToImmutableArray();
         if (training.IsEmpty)
             throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "No patient is left to train on.", where,
                 "The target, or an input that may not be missing, is missing for all patients."));

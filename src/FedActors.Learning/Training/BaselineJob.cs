@@ -71,9 +71,9 @@ public sealed class BaselineJob
             return new TabularTrainer(
                 new HospitalRecords(
                     hospital.Hospital, hospital.TrainRecords!, PatientRecords.All(federation.TestRecords))
-            {
-                Validation = hospital.ValidationRecords!,
-            });
+                {
+                    Validation = hospital.ValidationRecords!,
+                });
         if (!StandardizesInputs)
             return new TabularTrainer(hospital.Train, federation.Test);
         var (centres, scales) = ComputeColumnScales(sample);

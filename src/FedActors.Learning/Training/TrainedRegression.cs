@@ -97,7 +97,8 @@ internal sealed class TrainedRegression : IAnalysis
             FitStage.Moments => completedJob.CreateSumStep("moments", question) with { IsAboutFit = true },
             FitStage.Search =>
                 completedJob.CreateSumStep(
-                    "fit", question) with { Iteration = fit.Search!.Sums + 1, Model = completedJob },
+                    "fit", question) with
+                { Iteration = fit.Search!.Sums + 1, Model = completedJob },
             _ => completedJob.CreateSumStep(state.Sums == 0 ? "check" : "errors", question) with { IsAboutFit = true },
         };
     }

@@ -158,7 +158,8 @@ internal static class TrainingBinder
         // ones.
         if (job.IsDpAuto && !job.Model.IsNetwork)
             earlier = earlier
-                with { Features = [.. earlier.Features.Select(feature => feature with { Fill = feature.Centre })] };
+                with
+            { Features = [.. earlier.Features.Select(feature => feature with { Fill = feature.Centre })] };
         return job with { Model = job.Model.With(earlier) };
     }
 

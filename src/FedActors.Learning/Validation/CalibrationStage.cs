@@ -92,7 +92,8 @@ internal sealed class CalibrationStage
                 ["intercept", "slope"], [.. linearPredictors.SelectMany(
                     linearPredictor => (double[])[1, linearPredictor])], outcomes, patients);
         return new PatientTable(
-            ["intercept"], [.. linearPredictors.Select(_ => 1.0)], outcomes, patients) { Offsets = linearPredictors };
+            ["intercept"], [.. linearPredictors.Select(_ => 1.0)], outcomes, patients)
+        { Offsets = linearPredictors };
     }
 
     private double Unscale(double value) => (_target.Centre ?? 0) + (_target.Scale ?? 1) * value;

@@ -154,10 +154,10 @@ internal sealed class HubRole : INodeRole
     {
         var services =
             new PortServices(Operators.Requests!, _userRoutes.AddServices, app => _userRoutes.AddTo(app, Operators))
-        {
-            Cluster = _hub.Cluster,
-            Hub = Operators,
-        };
+            {
+                Cluster = _hub.Cluster,
+                Hub = Operators,
+            };
         var listen = _hub.GetListenAddress(address);
         var published = _identity.Members.List.Hubs.Select(hub => hub.Host);
         var tls = TlsVersion.Choose(_options.HasTls13Server, [listen, address.Host, .. published]);

@@ -12,7 +12,8 @@ public sealed record Dropout(HospitalId Hospital, RoundPhase Phase, DropReason R
 
     public static Dropout Of(RoundProtocol.Declined declined, RoundPhase phase) =>
         new(declined.Hospital, phase, declined.Reason,
-            UntrustedText.Safe(declined.Detail)) { Number = declined.Number };
+            UntrustedText.Safe(declined.Detail))
+        { Number = declined.Number };
 
     /// <param name="why">The reason, such as "suspended". Null means away.</param>
     public static Dropout NotAsked(HospitalId hospital, RoundPhase phase, string? why) =>

@@ -45,7 +45,8 @@ public static class Figures
         {
             var forestRow = CreateRow(result, row.Label, row.Effect ?? JobResult.Term.Hide(""));
             return forestRow
-                with { Cells = [.. row.Arms, row.Effect is null ? "" : forestRow.Cells[0], row.Interaction] };
+                with
+            { Cells = [.. row.Arms, row.Effect is null ? "" : forestRow.Cells[0], row.Interaction] };
         }).ToList();
         if (rows.Count == 0)
             return null;

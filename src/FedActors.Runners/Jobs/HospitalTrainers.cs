@@ -44,7 +44,8 @@ public sealed class HospitalTrainers : IAsyncDisposable
         var findings = datasets.Select(options => HospitalDatasets.Check(options, holdoutKey, notes))
             .ToImmutableArray();
         return new LoadedTrainer(
-            data, findings) { Notes = [.. notes, .. runnerOptions.Environments.SelectMany(Describe)] };
+            data, findings)
+        { Notes = [.. notes, .. runnerOptions.Environments.SelectMany(Describe)] };
     }
 
     /// <inheritdoc />
@@ -62,10 +63,10 @@ public sealed class HospitalTrainers : IAsyncDisposable
         var folder = Path.Combine(_settings.Folder, environment.Name, WorkFolder.Name(run.Hash));
         var workspace =
             new ScriptWorkspace(folder, environment, file => _settings.ReadFile(run.Job.Terms.Study, file), Log)
-        {
-            HasDryRun = true,
-            Gpus = Gpus,
-        };
+            {
+                HasDryRun = true,
+                Gpus = Gpus,
+            };
         return new JobScript(new ScriptTrainer(workspace, patients), _running);
 
         void Log(string text) => _settings.Log($"Job {run.Job.Name}: {text}");

@@ -63,20 +63,20 @@ public sealed class PostgresDatabase : StateDatabase
 
     private static FaultException TranslateServerError(PostgresOptions options, PostgresException e) =>
         e.SqlState switch
-    {
-        PostgresErrorCodes.InvalidPassword or PostgresErrorCodes.InvalidAuthorizationSpecification =>
-            CreateLoginException(options, e.MessageText),
-        PostgresErrorCodes.InvalidCatalogName => CreateException(options, RuntimeFaults.DatabaseMissing,
-            $"The server has no database '{options.Database}'.", "database",
-            $"Create the database with 'createdb --owner={options.User} {options.Database}', or correct the name."),
-        PostgresErrorCodes.InsufficientPrivilege => CreateException(options, RuntimeFaults.DatabaseRightsMissing,
-            $"User '{options.User}' may not create or write tables in the database: {e.MessageText}.", "user",
-            $"Make the user the owner of the database: ALTER DATABASE {options.Database} OWNER TO {options.User}."),
-        PostgresErrorCodes.CannotConnectNow => CreateUnreachableException(options, e.MessageText),
-        _ => CreateException(options, RuntimeFaults.DatabaseFailed,
-            $"The database reported an error: {e.MessageText} ({e.SqlState}).", "host",
-            "Read the server's log. The node needs a database that it may write."),
-    };
+        {
+            PostgresErrorCodes.InvalidPassword or PostgresErrorCodes.InvalidAuthorizationSpecification =>
+                CreateLoginException(options, e.MessageText),
+            PostgresErrorCodes.InvalidCatalogName => CreateException(options, RuntimeFaults.DatabaseMissing,
+                $"The server has no database '{options.Database}'.", "database",
+                $"Create the database with 'createdb --owner={options.User} {options.Database}', or correct the name."),
+            PostgresErrorCodes.InsufficientPrivilege => CreateException(options, RuntimeFaults.DatabaseRightsMissing,
+                $"User '{options.User}' may not create or write tables in the database: {e.MessageText}.", "user",
+                $"Make the user the owner of the database: ALTER DATABASE {options.Database} OWNER TO {options.User}."),
+            PostgresErrorCodes.CannotConnectNow => CreateUnreachableException(options, e.MessageText),
+            _ => CreateException(options, RuntimeFaults.DatabaseFailed,
+                $"The database reported an error: {e.MessageText} ({e.SqlState}).", "host",
+                "Read the server's log. The node needs a database that it may write."),
+        };
 
     private static FaultException TranslateConnectionError(PostgresOptions options, NpgsqlException e)
     {

@@ -53,7 +53,8 @@ internal sealed record TestPredictions(Predictions All, Func<int, Predictions> A
             pictures.AddRange(shown.Select(picture => new DrawnPicture(name, picture.Caption, picture.Image)));
         }
         return new TestPredictions(
-            Predictions.Concat([.. parts.Values]), site => parts[site]) { Pictures = [.. pictures] };
+            Predictions.Concat([.. parts.Values]), site => parts[site])
+        { Pictures = [.. pictures] };
 
         Predictions Predict(PatientTable patients) => job.Model.Predict(weights.Parameters, patients);
     }

@@ -160,7 +160,8 @@ internal sealed class InProcessFederation : IAsyncDisposable
             var studyLog =
                 _study.CreateApprovedStudyLog(hospital, security.Roster, site.Privacy, TimeProvider.System.GetUtcNow());
             site = site
-                with { Studies = new HospitalStudies(studyLog, _reader, TimeProvider.System), Releases = _hospitals };
+                with
+            { Studies = new HospitalStudies(studyLog, _reader, TimeProvider.System), Releases = _hospitals };
         }
         else
         {

@@ -132,6 +132,7 @@ internal sealed class SimulatedPrivacy : IDisposable
             ledger = PrivacyLedgerFile.Create(
                 path, policy.Scope, policy.Rule, isFlushed: false, clock.GetUtcNow(), policy.Lifetime);
         return new HospitalPrivacyOptions(
-            policy, ledger, refusal, SecureRandomSource.Instance, clock) { AllowsRepeats = true };
+            policy, ledger, refusal, SecureRandomSource.Instance, clock)
+        { AllowsRepeats = true };
     }
 }

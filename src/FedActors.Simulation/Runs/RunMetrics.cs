@@ -54,7 +54,8 @@ internal static class RunMetrics
             baselines.Ensemble,
             model.Result.SecureAggregation!,
             SummarisePrivacy(
-                job, model.Result, hospitals, privacy) with { Caveat = string.Join(' ', ListCaveats(job)) },
+                job, model.Result, hospitals, privacy) with
+            { Caveat = string.Join(' ', ListCaveats(job)) },
             new TrafficSummary(records.Sum(record => record.BytesUp), records.Sum(record => record.BytesDown)),
             SummariseParticipation(hospitals, records),
             $"{model.Weights.Hash}",

@@ -37,10 +37,10 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
     public AnalysisLimits Limits { get; } =
         new(1 + plan.Settings.Maxit * plan.ListPredictors(FormulaModel.ListAllLevels)
         .Take(plan.Targets.Length).Sum(predictor => predictor.Classes.IsEmpty ? 1 : MaxCategoricalIterations))
-    {
-        Sums = [FitQuestion.Sums],
-        Work = [$"imputes missing values {plan.Settings.M} times, and these values stay at the hospital"],
-    };
+        {
+            Sums = [FitQuestion.Sums],
+            Work = [$"imputes missing values {plan.Settings.M} times, and these values stay at the hospital"],
+        };
 
     public MaxVectorLengths MaxVectorLengths
     {

@@ -30,8 +30,11 @@ public sealed class RepeatedSum(Func<AnalysisLimits> limits, Func<AnalysisState,
     /// <param name="plan">Gives null if the job skips the sums.</param>
     public RepeatedSum(NoisyCohort cohort, string name, string phrase, Func<AnalysisState, PrivateQuestion?> plan)
         : this(
-        () => new(Repeats) { Sums = [$"{phrase}, with differential privacy"],
-            Noise = [cohort.PlanNoise(PartsOfRepeat, Repeats)] },
+        () => new(Repeats)
+        {
+            Sums = [$"{phrase}, with differential privacy"],
+            Noise = [cohort.PlanNoise(PartsOfRepeat, Repeats)]
+        },
         state => plan(state) is { } question ? cohort.CreateSumStep(name, PartsOfRepeat, question) : null)
     {
     }

@@ -4,7 +4,7 @@ using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Regression;
 
-/// <summary>A finished Cox model with its rows, whether a regression or a training has fitted it.</summary>
+/// <summary>A fitted Cox model and its data. A regression or a training job has fitted it.</summary>
 /// <param name="Coefficients">One for each column of the input's rows.</param>
 /// <param name="Centre">A typical linear predictor.</param>
 public sealed record CoxFit(FitInput Input, Fit Fit, double[] Coefficients, double Centre)

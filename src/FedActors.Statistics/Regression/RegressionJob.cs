@@ -119,7 +119,8 @@ internal sealed class RegressionJob
     {
         var limits =
             Plan.DescribeLimits(
-                _coefficientSums.MaxCells) with { PatientsPerCoefficient = Settings.PatientsPerCoefficient };
+                _coefficientSums.MaxCells) with
+            { PatientsPerCoefficient = Settings.PatientsPerCoefficient };
         if (HasLostAllTerms)
             return new CountedJob(Cohort, [new PublicationStage(limits, (_, result) => WarnOfEmptyModel(result))]);
         return new CountedJob(Cohort,

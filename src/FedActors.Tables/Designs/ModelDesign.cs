@@ -156,8 +156,11 @@ public sealed record ModelDesign(TargetPlan Target)
             keptTerms.Contains(column.Term!.Name) ? feature : feature with { IsLeftOut = true, Share = null });
         var withSmallLevels = ListCategories(fitted, Matrix.ListLevels).Where(levels => !levels.Small.IsEmpty);
         return this
-            with { Features = [.. features],
-                Categories = [.. withSmallLevels.UnionBy(Categories, levels => levels.Name)] };
+            with
+        {
+            Features = [.. features],
+            Categories = [.. withSmallLevels.UnionBy(Categories, levels => levels.Name)]
+        };
     }
 
     /// <summary>A decided design whose features are the columns of the design matrix, as they are.</summary>
@@ -210,8 +213,8 @@ public sealed record ModelDesign(TargetPlan Target)
         Formula fitted, Func<Variable, ImmutableArray<int>> getLevels) =>
         fitted.Variables.Where(variable => variable.Value.Kind == ValueKind.Category)
             .Select(variable => new CategoryLevels(variable.Name)
-        {
-            Levels = [.. getLevels(variable).Select(level => variable.Value.Levels[level])],
-            Small = [.. fitted.Changes.ListLeftOut(LeftOutLevels.WholeJob, variable.Name)],
-        });
+            {
+                Levels = [.. getLevels(variable).Select(level => variable.Value.Levels[level])],
+                Small = [.. fitted.Changes.ListLeftOut(LeftOutLevels.WholeJob, variable.Name)],
+            });
 }

@@ -44,8 +44,11 @@ public sealed record SurvivalOutcome(Expression? Start, Expression Time, Express
 
     // 5.3 - 5.2 and 0.1 are one time, although their last bits differ. R merges such times too ("timefix").
     private static Expression MergeTies(Expression time) =>
-        time with { CreateReader = Expression.Combine(ValueKind.Number, values => KeepTenDigits(values[0]), time)
-            .CreateReader };
+        time with
+        {
+            CreateReader = Expression.Combine(ValueKind.Number, values => KeepTenDigits(values[0]), time)
+            .CreateReader
+        };
 
     /// <summary>The time that stands for all that differ from it only by rounding.</summary>
     public static double KeepTenDigits(double time) => double.IsInteger(time)

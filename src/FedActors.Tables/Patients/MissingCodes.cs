@@ -6,7 +6,8 @@ public static class MissingCodes
     /// <summary>Finds the rows that are empty, or have one of these codes.</summary>
     public static Func<int, bool> FindMissingValues(Column column, IReadOnlyList<string> codes)
     {
-        var numbers = codes.Select(Column.ParseNumber).Where(double.IsFinite).ToHashSet();
+        Func<string, double> read = column.IsText ? ReadCode : Column.ParseNumber;
+        var numbers = codes.Select(read).Where(double.IsFinite).ToHashSet();
         if (!column.IsText)
             return row => column.IsMissing(row) || numbers.Contains(column.Number(row));
         bool[] isCode =

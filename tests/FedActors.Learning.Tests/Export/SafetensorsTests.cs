@@ -14,7 +14,8 @@ public sealed class SafetensorsTests
         from sizes in Gen.Int[1, 5].Array[2, 4]
         from isSmall in Gen.Bool
         let layout = ModelLayout.Dense(
-            [.. sizes], OutcomeKind.Binary) with { Element = isSmall ? ElementType.Float32 : ElementType.Float64 }
+            [.. sizes], OutcomeKind.Binary) with
+        { Element = isSmall ? ElementType.Float32 : ElementType.Float64 }
         from numbers in Gen.Byte.Array[layout.Length * layout.Element.Size()]
         select (layout, numbers);
 

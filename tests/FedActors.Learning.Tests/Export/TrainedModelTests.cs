@@ -73,8 +73,13 @@ public class TrainedModelTests
             var outcome = ModelTraits.Of(kind).Outcomes[0];
             var design = PlainForm.Create(
                 [PlainInput.Number("age", 60, 10)],
-                new TargetPlan { Column = "stage", Kind = outcome, Classes = outcome == OutcomeKind.Class
-                    ? ["early", "late"] : [] });
+                new TargetPlan
+                {
+                    Column = "stage",
+                    Kind = outcome,
+                    Classes = outcome == OutcomeKind.Class
+                    ? ["early", "late"] : []
+                });
             var plan = new ModelPlan(kind, []).With(design);
             var model =
                 new TrainedModel("small", plan, GlobalModel.Of(plan.Layout.CreateInitialParameters(1).AsSpan()), "");

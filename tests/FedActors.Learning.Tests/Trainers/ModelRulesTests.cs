@@ -57,7 +57,10 @@ public class ModelRulesTests
             _ => new TargetPlan { Column = "y" },
         };
         var model = new ModelPlan(kind, []) { Run = "chest.py", Tensors = ["weight 1"] };
-        return Job with { Job = Plans.Small().ForScript("chest", "weight 1").Bind().Job,
-            Model = model.With(Job.Model.Design with { Target = target with { Kind = outcome } }) };
+        return Job with
+        {
+            Job = Plans.Small().ForScript("chest", "weight 1").Bind().Job,
+            Model = model.With(Job.Model.Design with { Target = target with { Kind = outcome } })
+        };
     }
 }

@@ -44,7 +44,8 @@ public class OneTableFitTests
             {
                 var method =
                     new FitMethod(
-                        weights.Likelihood) { L2 = l2, Scaled = ColumnScales.Identity(4), MaxIterations = 100 };
+                        weights.Likelihood)
+                    { L2 = l2, Scaled = ColumnScales.Identity(4), MaxIterations = 100 };
                 return method.FitLocally(weights.Tabulate(patients)).Search!;
             }
         }

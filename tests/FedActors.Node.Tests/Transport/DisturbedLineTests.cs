@@ -58,7 +58,8 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
             var security = consortium.SecurityOf(site.Hospital);
             var own =
                 new HospitalSite(
-                    site.Hospital, site.ToData(), security, Plans.OnlyTraining) { FixedAuthorization = permit };
+                    site.Hospital, site.ToData(), security, Plans.OnlyTraining)
+                { FixedAuthorization = permit };
             stores.Add(own.Store);
             var agent = Sys.ActorOf(HospitalAgent.Props(own));
             var line = new LocalHub(gateway, files, site.Hospital).Disturb((ulong)(10 * seed + index), disturbed);

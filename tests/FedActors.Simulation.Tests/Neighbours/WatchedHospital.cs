@@ -48,9 +48,9 @@ internal sealed class WatchedHospital : IHospitalData
         {
             OpenNetwork = (job, _, records) =>
                 new(new MadeUpNetwork(job.Facts.Network!, drift: 0.3f), job.Facts, records)
-            {
-                Draw = MadeUpNetwork.DrawByContent,
-            },
+                {
+                    Draw = MadeUpNetwork.DrawByContent,
+                },
         };
         var policy = SimulatedPrivacy.PolicyOf(id, NeighbouringTables.NominalPatients) with
         {

@@ -72,7 +72,8 @@ public class ModelEvaluationTests
     {
         var dice = new Metric("dice", 0, 1, true);
         var rows = new Predictions(
-            default, Outcomes.None(0)) { CustomMetricSums = [MetricSums.FromValues(dice, [0.5, 0.75, 1])] };
+            default, Outcomes.None(0))
+        { CustomMetricSums = [MetricSums.FromValues(dice, [0.5, 0.75, 1])] };
 
         var test = LocalEvaluation.Measure("weights", rows, isHeldOut: true);
 

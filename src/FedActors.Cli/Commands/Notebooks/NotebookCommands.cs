@@ -132,11 +132,11 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
                     .ToDictionary(outcome => outcome.Job, outcome => ToDocument(new(outcome.Result!, outcome.Folder))),
                 Failures = outcomes.Where(outcome => outcome.Fault is not null)
                     .ToDictionary(outcome => outcome.Job, outcome => new
-                {
-                    ExitCode = (int)outcome.Fault!.Number.ExitCode,
-                    Faults = new[] { new { outcome.Fault.Code, outcome.Fault.What, outcome.Fault.Where,
+                    {
+                        ExitCode = (int)outcome.Fault!.Number.ExitCode,
+                        Faults = new[] { new { outcome.Fault.Code, outcome.Fault.What, outcome.Fault.Where,
                         outcome.Fault.Fix } },
-                }),
+                    }),
             };
         });
     }

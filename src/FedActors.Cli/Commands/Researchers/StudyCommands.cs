@@ -113,7 +113,8 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
     {
         var faults = outcomes.Where(outcome => outcome.Fault is not null)
             .Select(outcome => outcome.Fault!
-                with { Where = $"job {outcome.Job}: {outcome.Fault!.Where}".TrimEnd(':', ' ') }).ToList();
+                with
+            { Where = $"job {outcome.Job}: {outcome.Fault!.Where}".TrimEnd(':', ' ') }).ToList();
         if (faults.Count > 0)
             throw new FaultException(faults);
     }
