@@ -53,14 +53,14 @@ public sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId 
     });
 
     public Task SendAsync(
-        Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken cancellationToken) =>
+        Digest name, long total, Func<long, ByteString> getChunkAt, CancellationToken cancellationToken) =>
         CountAsync(async () =>
         {
             for (var from = 0L; ;)
             {
                 using var body = new MemoryStream();
                 while (from + body.Length < total)
-                    body.Write(pieceAt(from + body.Length).Span);
+                    body.Write(getChunkAt(from + body.Length).Span);
                 body.Position = 0;
                 if (await files.ReceiveUploadAsync(
                     hospital, name, from, body, cancellationToken) is not (>= 0 and var next))

@@ -36,8 +36,8 @@ public sealed class ClusterHubClient(HubClient https, ActorSystem system, Action
         https.FetchAsync(file, cancellationToken);
 
     public Task SendAsync(
-        Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken cancellationToken) =>
-        https.SendAsync(name, total, pieceAt, cancellationToken);
+        Digest name, long total, Func<long, ByteString> getChunkAt, CancellationToken cancellationToken) =>
+        https.SendAsync(name, total, getChunkAt, cancellationToken);
 
     public void Dispose() => https.Dispose();
 

@@ -18,8 +18,8 @@ public interface IHubClient : IDisposable
 
     /// <summary>Sends a file to the hub, which has requested it. After an interruption, continues with the first byte
     /// that the hub misses.</summary>
-    /// <param name="pieceAt">Returns the bytes from an offset on, at least one.</param>
-    Task SendAsync(Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken cancellationToken);
+    /// <param name="getChunkAt">Returns the bytes from an offset on, at least one.</param>
+    Task SendAsync(Digest name, long total, Func<long, ByteString> getChunkAt, CancellationToken cancellationToken);
 }
 
 /// <summary>Why the hub cannot be reached, or refuses a request.</summary>

@@ -165,19 +165,20 @@ public sealed class PrivacyLedgerFile : IStoredLedger
     /// ledger. If it does not match, the answer is a refusal, and the caller must not charge. Otherwise the charges
     /// would raise the ledger's number above that of the head, and hide a restore.</para>
     /// </summary>
-    /// <param name="own">The hospital's own public key.</param>
-    public LedgerDecision Witness(SignedLedgerHead held, SigningPublicKey own, DateTimeOffset now) => Append(ledger =>
-    {
-        if (held.Scope != ledger.Scope)
-            return new LedgerDecision.Allowed([], ledger);
-        var sequence = held.Head.Sequence;
-        var hash = sequence == ledger.Head.Sequence ? ledger.Head.Hash : ReplayUpTo(sequence)?.Head.Hash;
-        var decision = ledger.Witness(held.Head, hash, now);
-        var isContradicted = decision is LedgerDecision.Allowed { Records.IsEmpty: false };
-        if (isContradicted && !held.IsSignedBy(own))
-            return new LedgerDecision.Denied(new PrivacyRefusal.LedgerDisputed(held.Head));
-        return decision;
-    });
+    /// <param name="localKey">The hospital's own public key.</param>
+    public LedgerDecision Witness(SignedLedgerHead witnessed, SigningPublicKey localKey, DateTimeOffset now) =>
+        Append(ledger =>
+        {
+            if (witnessed.Scope != ledger.Scope)
+                return new LedgerDecision.Allowed([], ledger);
+            var sequence = witnessed.Head.Sequence;
+            var hash = sequence == ledger.Head.Sequence ? ledger.Head.Hash : ReplayUpTo(sequence)?.Head.Hash;
+            var decision = ledger.Witness(witnessed.Head, hash, now);
+            var isContradicted = decision is LedgerDecision.Allowed { Records.IsEmpty: false };
+            if (isContradicted && !witnessed.IsSignedBy(localKey))
+                return new LedgerDecision.Denied(new PrivacyRefusal.LedgerDisputed(witnessed.Head));
+            return decision;
+        });
 
     /// <summary>
     /// Records an operator's correction for missing charges. See <see cref="PrivacyLedger.Reconcile"/>.

@@ -104,12 +104,12 @@ public abstract record Likelihood(int Columns, InterceptKind Intercept)
     public virtual double[] SumDiagnostics(PatientTable rows, PatientTable prepared, Fit fit) => [];
 
     /// <summary>The penalty of the parameters.</summary>
-    /// <param name="ofColumns">That of a model with one parameter for each column.</param>
-    public virtual Ridge Penalise(Ridge ofColumns) => ofColumns;
+    /// <param name="perColumn">That of a model with one parameter for each column.</param>
+    public virtual Ridge Penalise(Ridge perColumn) => perColumn;
 
     /// <summary>Turns the parameters into the coefficients.</summary>
-    /// <param name="ofColumns">Those of a model with one parameter for each column.</param>
-    public virtual Contrast[] ListTerms(Contrast[] ofColumns, ColumnMoments moments) => ofColumns;
+    /// <param name="perColumn">Those of a model with one parameter for each column.</param>
+    public virtual Contrast[] ListTerms(Contrast[] perColumn, ColumnMoments moments) => perColumn;
 
     /// <summary>The factor of the covariance.</summary>
     public virtual double EstimateDispersion(FinalSums final, double residualDf) => 1;

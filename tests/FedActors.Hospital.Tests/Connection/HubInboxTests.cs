@@ -176,7 +176,7 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
             throw new NotSupportedException();
 
         public Task SendAsync(
-            Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken cancellationToken) =>
+            Digest name, long total, Func<long, ByteString> getChunkAt, CancellationToken cancellationToken) =>
             throw new NotSupportedException();
 
         public void Dispose() { }
