@@ -153,7 +153,7 @@ public sealed class ReportTests
     public void The_page_explains_in_plain_words_whether_the_updates_were_masked()
     {
         Assert.That(PageText.Read(Page),
-            Does.Contain("over at least 4 hospitals").And.Contain("the help of up to 3 hospitals").And.Contain(
+            Does.Contain("over at least 4 hospitals").And.Contain("colludes with up to 3 hospitals").And.Contain(
                 "can lose up to 1 hospital "));
         var off = MadeUpRun.Result with { SecureAggregation = new SecureAggregationSummary(false, 0, 32, 0, 0) };
         var text = PageText.Read(Render(off));

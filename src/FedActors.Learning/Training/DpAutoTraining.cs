@@ -6,7 +6,7 @@ using FedActors.Learning.Trainers;
 
 namespace FedActors.Learning.Training;
 
-/// <summary>The last part of dp-auto. It asks nothing, and publishes the model. See TuningFree/DpAuto.md.</summary>
+/// <summary>The last part of dp-auto. It asks nothing, and publishes the model. See AutoTuning/DpAuto.md.</summary>
 internal sealed class DpAutoTraining(TrainingJob job, GradientDescent descent) : IAnalysis
 {
     public AnalysisLimits Limits => field ??= job.Disclose(maxRounds: 0);

@@ -35,8 +35,7 @@ public sealed class RecordCodec
         _fields = [.. line.Names.Select((name, index) => CreateField(Type, name, index + 1, partOf))];
         _constructor = line.ReadAs.GetConstructors().MaxBy(constructor => constructor.GetParameters().Length)!;
         _arguments = [.. _constructor.GetParameters().Select(parameter => FindField(parameter.Name!))];
-        // A property that overrides a base property and is not a parameter follows from the other properties, such as
-        // the session of a RoundOpen.
+        // A property that overrides a base property and is not a parameter follows from the other properties.
         var stored = Type.GetProperties()
             .Where(property => property.CanWrite && property.GetMethod!.GetBaseDefinition() == property.GetMethod);
         _otherFields = [.. stored.Select(property => FindField(property.Name)).Except(_arguments)];
