@@ -30,8 +30,8 @@ fedactors = fedactors._bundled:run_client
 fedactors-node = fedactors._bundled:run_node
 """
 PLATFORM_TAGS = {
-    "linux-x64": "manylinux_2_28_x86_64",
-    "linux-arm64": "manylinux_2_28_aarch64",
+    "linux-x64": "manylinux_2_34_x86_64",
+    "linux-arm64": "manylinux_2_34_aarch64",
     "osx-arm64": "macosx_14_0_arm64",
     "osx-x64": "macosx_14_0_x86_64",
     "win-x64": "win_amd64",

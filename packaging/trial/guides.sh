@@ -113,7 +113,7 @@ wait_until_ready() {
   wait_until "$1 is ready" on "$1" curl --fail "http://127.0.0.1:$port/readyz"
 }
 
-# operator.md, steps 1 to 6: found_federation PACKAGES
+# setup.md, steps 1 to 6: found_federation PACKAGES
 found_federation() {
   local machine
   say "Install $(version_in "$1")"
@@ -178,13 +178,13 @@ node.hospital.datasets.stroke {
 }
 node.hospital.management.port = 7075
 END
-  # data-officer.md, step 2
+  # approval.md, step 2
   sed --in-place --regexp-extended 's/(nominal-patients *= *)[0-9]+/\1300/' "$folder/policy.conf"
   at_node "$machine" data check --config /var/lib/fedactors/node.conf
   start_node "$machine"
 }
 
-# researcher.md, step 2: write_job NAME SETTINGS
+# studies.md, step 2: write_job NAME SETTINGS
 write_job() {
   write researcher "$1.conf" <<END
 job {
@@ -198,7 +198,7 @@ END
 
 write_regression() { write_job "$1" 'analysis = regression, family = binomial, formula = "died ~ arm + age + sex"'; }
 
-# researcher.md, steps 3 and 4: propose_study JOB...
+# studies.md, steps 3 and 4: propose_study JOB...
 propose_study() {
   say "Propose a study"
   as_researcher fedactors datasets show stroke --write stroke.dictionary.conf
@@ -218,7 +218,7 @@ END
   as_researcher fedactors study propose study.conf
 }
 
-# data-officer.md, steps 3 and 4: approve_study NAME [VERSION]
+# approval.md, steps 3 and 4: approve_study NAME [VERSION]
 approve_study() {
   local machine
   say "Approve $1"
@@ -228,7 +228,7 @@ approve_study() {
   done
 }
 
-# researcher.md, step 5. The verification fails unless each hospital has signed.
+# studies.md, step 5. The verification fails unless each hospital has signed.
 run_and_verify() {
   say "Run $1"
   as_researcher timeout 900 fedactors job run "$1.conf" --study heparin --out "$1"
