@@ -48,7 +48,7 @@ public sealed class SteeredFitOnNodesTests
         var findings = await new Doctor(TimeProvider.System, HospitalTrainers.Load).ExamineAsync(honest[0]);
         Assert.That(findings.Select(finding => finding.Code), Does.Contain(HospitalFaults.FitSteered.Code()));
         var (_, listed, _) = Fedactors.RunHere(["incidents", "list", "--config", honest[0]]);
-        Assert.That(listed, Does.Contain("steered a fit").And.Not.Contain("jobs with differential privacy"));
+        Assert.That(listed, Does.Contain("manipulated a fit").And.Not.Contain("jobs with differential privacy"));
         Assert.That(OpenOffice(honest[0]).Acknowledge(1, "Paris has invented patients.").Open, Is.Empty);
 
         async Task<string> StartAsync(string hospital, string query)
