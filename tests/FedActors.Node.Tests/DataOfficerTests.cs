@@ -478,7 +478,7 @@ public sealed class DataOfficerTests : IDisposable
         var page = PageSection.Clean(ShowJob("trained", ""));
 
         Assert.That(page, Does.Match("^Study trained, version 1: refused Access level: trusted These people and .* "
-            + "TRAINING WITHOUT NOISE This model can contain your patients' rows.* Warnings FA-8132"));
+            + "TRAINING WITHOUT DP This model can contain your patients' rows.* Warnings FA-8132"));
         Assert.That(page, Does.Not.Contain("study approve"));
         Assert.That(() => Officer.Decisions.Approve("trained"),
             Throws.TypeOf<FaultException>().With.Message.Contain("FA-8132"));

@@ -26,7 +26,7 @@ public sealed class NetworkApprovalTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [TestCase(Private, "private", "NETWORK, START WEIGHTS")]
-    [TestCase("", "trusted", "TRAINING WITHOUT NOISE")]
+    [TestCase("", "trusted", "TRAINING WITHOUT DP")]
     public void The_page_describes_a_planned_network_with_its_files_and_risks(string keys, string level, string risks)
     {
         var node = WriteNode("");

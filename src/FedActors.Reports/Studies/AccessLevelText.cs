@@ -42,7 +42,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     private bool MayShowHospitals => ExploresHospitals || jobs.Any(job => job.Limits.ShowsHospitals);
 
     private string CollusionClause =>
-        colluders == 1 ? "at most 1 hospital helps" : $"at most {colluders} hospitals help";
+        colluders == 1 ? "at most 1 hospital colludes" : $"at most {colluders} hospitals collude";
 
     /// <summary>The level, what it means, and each special risk.</summary>
     /// <param name="before">What the officer has approved so far; null if there is nothing to compare.</param>
@@ -76,7 +76,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
                 + "small ones."
             : "The nodes of the study's hospitals. Each total has noise."),
         new("The hub", "It reads the jobs, with any files or score that they bring. Totals and results are encrypted "
-            + $"against it, unless one of the {plan.Hospitals.Length} hospitals runs it or helps it."),
+            + $"against it, unless one of the {plan.Hospitals.Length} hospitals runs it or colludes with it."),
         new("One hospital's sums", DescribeLocalSumReaders()),
     ]);
 
@@ -101,7 +101,8 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     {
         if (plan.Budget is { } budget)
             yield return new("Differential privacy",
-                $"All jobs with differential privacy together stay within {budget}, if {CollusionClause} the hub.");
+                $"All jobs with differential privacy together stay within {budget}, if {CollusionClause} with the "
+                    + "hub.");
         if (HasExactSums)
             yield return new("Small counts", plan.MinimumCount > 1
                 ? $"{new SmallCounts(plan.MinimumCount).Explanation} Estimates are exact, so that is no guarantee."
@@ -115,7 +116,8 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
 
     private string DescribeLevel() => Access.Level switch
     {
-        AccessLevel.Private => $"Epsilon bounds what this study reveals about a patient, if {CollusionClause} the hub.",
+        AccessLevel.Private =>
+            $"Epsilon bounds what this study reveals about a patient, if {CollusionClause} with the hub.",
         AccessLevel.Planned => "Estimates are exact, and have no mathematical guarantee. Readers can derive small "
             + "counts, and partner hospitals see event times. Both can learn about single patients, even whole rows.",
         _ => "These people and hospitals can reconstruct all rows of the listed columns, and nobody sees their "
@@ -125,10 +127,9 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     private Fact? DescribeRequirement(AccessRequirement requirement) => requirement.Feature switch
     {
         AccessFeature.Exploring => CreateRisk("EXPLORING", requirement.Jobs, DescribeExploring()),
-        AccessFeature.TrainingWithoutNoise => CreateRisk("TRAINING WITHOUT NOISE", requirement.Jobs,
+        AccessFeature.TrainingWithoutNoise => CreateRisk("TRAINING WITHOUT DP", requirement.Jobs,
             $"{AnalysisLimits.RowsWarning} It is trained by gradient steps without differential privacy, so its "
-                + "readers may "
-                + "recover every row."),
+                + "readers may recover every row."),
         AccessFeature.Script => CreateRisk("SCRIPT", requirement.Jobs,
             "The researchers' own code reads the patients, and decides what goes into the sums. It can put whole rows "
                 + "or images there. Let somebody who knows Python read its source, which the hospital's page shows."),
