@@ -185,8 +185,7 @@ public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings> where TSe
 
         public override JobResult Finish(AnalysisState state, JobResult result) => base.Finish(state, result.Explain(
             $"Each patient's vector was clipped to a norm of {NumberText.Of(MaxNorm, 4)}. The noise in each total had "
-                + "a "
-            + $"standard deviation of at most {NumberText.Above(MaxNorm * Read(state).Noise, 3)}."));
+            + $"a standard deviation of at most {NumberText.Above(MaxNorm * Read(state).Noise, 3)}."));
 
         protected override SumStep Ask(Func<IPatientQuery> createQuery)
         {

@@ -43,8 +43,7 @@ public static class DictionaryDraft
         if (column.DistinctValues.Length > MaxLevels
             || nonMissing >= MinRowsForCardinalityCheck && 2 * column.DistinctValues.Length > nonMissing)
             return $"'{column.Name}' has {column.DistinctValues.Length:#,0} different words, as names, ids or numbers "
-                + "with a "
-                + "unit have. Convert or group them in the query, or declare the column in a dictionary.";
+                + "with a unit have. Convert or group them in the query, or declare the column in a dictionary.";
         return null;
     }
 

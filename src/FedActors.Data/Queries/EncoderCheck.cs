@@ -46,8 +46,8 @@ public sealed partial class EncoderCheck(Table table)
         var encoded = table.Columns.Where(column => dictionary.Find(column.Name) is { Encoder: not null });
         return _provenanceColumns.Except(encoded.Select(FindProvenanceColumn)).Select(provenance =>
             $"The table has the column '{provenance!.Name}', but the dictionary declares no encoder. "
-            + "So nothing notices "
-            + "numbers of another encoder. Add encoder = \"...\" to their entries, with the text of that column.");
+            + "So nothing notices numbers of another encoder. Add encoder = \"...\" to their entries, with the text of "
+            + "that column.");
     }
 
     // The name of an embedding feature: f1, f512, xray_f7.
@@ -75,9 +75,8 @@ public sealed partial class EncoderCheck(Table table)
                     + "came from.",
                 source.Where,
                 $"Keep the column '{EncodedColumns.MarkerColumnName}' that 'fedactors-images encode' writes, or encode "
-                    + "the images "
-                    + "again. If you are sure of the encoder and its options, name it in the query: "
-                    + $"SELECT *, {Sql.Text(UntrustedText.Safe(encoder))} AS {EncodedColumns.MarkerColumnName}.");
+                    + "the images again. If you are sure of the encoder and its options, name it in the query: SELECT "
+                    + $"*, {Sql.Text(UntrustedText.Safe(encoder))} AS {EncodedColumns.MarkerColumnName}.");
         var what =
             $"{requirement} But '{provenance.Name}' does not name it in {rows.Count:#,0} of {table.Rows:#,0} rows.";
         if (source.MayQuote)

@@ -25,8 +25,8 @@ public sealed record Incident(int Number, ImmutableList<StudyEvent.ReadingFailed
         + "hospital stopped. A job can be written to learn about a patient in this way. So read the study's earlier "
         + "jobs too: many similar ones can be a search for her value. If you cannot explain the failure, refuse the "
         + "job or withdraw from its study before you let jobs with differential privacy continue. Also refuse the job "
-        + "if its script "
-        + "is the cause: a running job keeps the old version, and would fail again. Tell its researchers why.";
+        + "if its script is the cause: a running job keeps the old version, and would fail again. Tell its researchers "
+        + "why.";
 
     /// <summary>Null while the incident waits for the officer.</summary>
     public StudyEvent.IncidentAcknowledged? Acknowledgement { get; init; }

@@ -183,8 +183,7 @@ public sealed record SnapshotCandidate(
         var differing = study.Hospitals.Except(other.Hospitals).Concat(other.Hospitals.Except(study.Hospitals)).Order();
         return differing.Any()
             ? $"Study {other.Name} has the same dataset, but other hospitals. Two results without differential privacy "
-                + "can reveal the "
-                + $"totals of {string.Join(", ", differing)}."
+                + $"can reveal the totals of {string.Join(", ", differing)}."
             : null;
     }
 }

@@ -165,8 +165,7 @@ public sealed record StudyReview(
         if (ClockMonitor.Read(Node.Data).IsWrong)
             return $"{ended} But this clock differs from the hub's. The snapshot stays until both agree.";
         return $"{ended} Its snapshot stays until the hub confirms the date, or for {ClockRecord.ProbationPeriod.Days} "
-            + "days "
-            + $"of running time. You can confirm the date in the console, or with 'study close {Plan.Name}'.";
+            + $"days of running time. You can confirm the date in the console, or with 'study close {Plan.Name}'.";
     }
 
     /// <summary>The person's name and institution, as the federation's office has recorded them.</summary>

@@ -135,8 +135,7 @@ internal sealed record SchedulerState
             && existing.Fault?.Number != SumFaults.EndedBySum)
             return Decision<SchedulerEvent>.Reject(
                 $"The hospitals have released a model of job '{job}'. Without differential privacy, only a new job "
-                    + "with start-from "
-                + "can go on from it.");
+                + "with start-from can go on from it.");
         // The hospitals know the job under its first author.
         return existing.Signed.Author == signed.Author
             ? Decision<SchedulerEvent>.Accept(submitted)

@@ -43,8 +43,7 @@ internal sealed record ImageFacts(string Size, int Bits, bool HasFrames, bool Ha
         if (files.Where(file => file.Facts.Sha256.Length > 0 && !seenHashes.Add(file.Facts.Sha256))
             .Select(file => file.Name).ToList() is [_, ..] copies)
             yield return $"Exact copies of another file: {FormatCountAndNames(copies)}. Remove them, or give them the "
-                + "same "
-                + "patient. Otherwise an image can both train and test.";
+                + "same patient. Otherwise an image can both train and test.";
         yield return "Text that is burnt into an image can identify a patient. FedActors does not remove it.";
     }
 

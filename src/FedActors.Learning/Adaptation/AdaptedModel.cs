@@ -38,8 +38,8 @@ public sealed record AdaptationSummary(
     /// <summary>Each fitted model carries this warning.</summary>
     public const string HoldsPatients =
         "The adapted model holds this hospital's patients without differential privacy, and so does the own model. No "
-            + "epsilon covers "
-        + "them, even if the federated model has one. Their weights can reveal patients: keep them at this hospital.";
+        + "epsilon covers them, even if the federated model has one. Their weights can reveal patients: keep them at "
+        + "this hospital.";
 
     public string Warning { get; } = HoldsPatients;
 }

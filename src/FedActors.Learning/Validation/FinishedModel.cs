@@ -18,8 +18,7 @@ public sealed class FinishedModel
 {
     private const string WhatPredicts = "Name a training, or a gaussian, binomial, multinomial, count or Cox "
         + "regression that shows all its coefficients. Strata, a random intercept and the effects of a job with "
-        + "differential privacy "
-        + "give no prediction.";
+        + "differential privacy give no prediction.";
 
     private readonly Score? _score;
     private readonly string? _description;

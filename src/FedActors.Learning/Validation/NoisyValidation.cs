@@ -81,8 +81,8 @@ internal sealed class NoisyValidation : IAnalysis
             return test.Publish(totals.Values, totals.Noise, result);
         return result.Warn(AnalysisFaults.NotEvaluated, "The prediction is not tested. With this noise, a test needs "
             + $"about {test.Needed:#,0} {test.NameOfPatients}, "
-            + "but the noisy count is "
-            + $"{Math.Max(0, test.Patients):#,0}. Include more patients, or raise privacy.epsilon.");
+            + $"but the noisy count is {Math.Max(0, test.Patients):#,0}. Include more patients, or raise "
+            + "privacy.epsilon.");
     }
 
     private RequiredSampleSize MeasureNeed(double noise)

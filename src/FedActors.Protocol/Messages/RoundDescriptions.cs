@@ -31,8 +31,8 @@ public static class RoundDescriptions
         DropReason.Silent => ("It did not answer in time, or the hub could not reach it.",
             "See 'hospitals list'. If the hospital is suspended, run 'hospitals resume'. If it is away, check its "
                 + "process and its connection. If it is attached, its training takes longer than "
-                + "job.participation.deadline, "
-                + "or it makes no progress for longer than job.secure-aggregation.phase-deadline."),
+                + "job.participation.deadline, or it makes no progress for longer than "
+                + "job.secure-aggregation.phase-deadline."),
         DropReason.Refused => ("Its own rules or its data do not fit this job.",
             "The detail begins with an error number. Look it up in docs/reference/errors.md to see what to change. "
                 + RetryAdvice),

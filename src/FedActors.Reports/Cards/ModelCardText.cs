@@ -81,8 +81,7 @@ internal sealed class ModelCardText(ModelCardView card)
             yield return limitation;
         if (Model.Outcome == OutcomeKind.Class)
             yield return $"The model knows only {FormatClasses()}. It names one of them for every patient, also for "
-                + "one "
-                + "who belongs to none.";
+                + "one who belongs to none.";
         if (Model.Outcome is not (OutcomeKind.Real or OutcomeKind.Nothing))
             yield return "The predictions reflect how frequent the outcome was in the training. Check their "
                 + "calibration before you use them in another population.";

@@ -201,8 +201,7 @@ public sealed record PrivacySummary(
         yield return "Insiders at a hospital, faulty or malicious training, and the duration of a step.";
         if (shares > 1)
             yield return "Too many hospitals that collude with the hub: the hospitals share the noise, and the bound "
-                + "holds "
-                + $"only if each sum includes {shares} honest hospitals.";
+                + $"holds only if each sum includes {shares} honest hospitals.";
         yield return "The choice of settings: epsilon does not include a search for settings on patient data.";
     }
 

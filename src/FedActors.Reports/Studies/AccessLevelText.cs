@@ -84,10 +84,9 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     {
         if (HasExactSums)
             yield return "Without differential privacy, a crafted job or a hospital that manipulates a sum can reveal "
-                + "a patient. So can "
-                + "the difference between two results: between two populations, or through missing values. A reader "
-                + "can derive a small count from an exact estimate, and partner hospitals see event times. No minimum "
-                + "count prevents this.";
+                + "a patient. So can the difference between two results: between two populations, or through missing "
+                + "values. A reader can derive a small count from an exact estimate, and partner hospitals see event "
+                + "times. No minimum count prevents this.";
         if (plan.Budget is null)
             yield break;
         yield return "An epsilon up to 1 is strong protection, up to 4 moderate, up to 8 weak, and above 8 hardly "
@@ -135,8 +134,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
                 + "or images there. Let somebody who knows Python read its source, which the hospital's page shows."),
         AccessFeature.MissingHospitals => CreateRisk("MISSING HOSPITALS", requirement.Jobs,
             "A sum without differential privacy may lack a hospital, also from the start. The hub and one hospital can "
-                + "then subtract "
-                + "two sums, and so read each hospital's own."),
+                + "then subtract two sums, and so read each hospital's own."),
         _ => null,
     };
 
@@ -164,8 +162,8 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
         if (ListJobNames(job => !job.HasNoise && job.Limits.MaxCells > RiskyResultSize) is [_, ..] largeJobs)
             yield return CreateRisk("MANY FIGURES", largeJobs,
                 $"A result can have more than {RiskyResultSize:#,0} exact figures. Hundreds of coefficients, or a "
-                    + "curve "
-                    + "with hundreds of times, can reveal whole rows. Check that the study's purpose needs them.");
+                    + "curve with hundreds of times, can reveal whole rows. Check that the study's purpose needs "
+                    + "them.");
         if (ListJobNames(job => job.HasNoise && job.Limits.RunsNetwork) is [_, ..] networks)
             yield return CreateRisk("NETWORK", networks,
                 "A crafted network can be slower if one patient has a certain value, so its duration can reveal that "

@@ -143,9 +143,8 @@ internal sealed class Subgroups
         return result.Add(SubgroupRow.Table.Write(rows)).Explain(
             $"For each subgroup, we added it and its interaction with {Labels.Quote(_treatment.Variable.Value)} "
             + "to the model. Each such model used the analysed patients who have a value in its subgroup. "
-            + "The interactions have "
-            + $"{(hasReducedFits ? "likelihood-ratio" : "Wald")} tests, without a correction for their "
-            + "number.");
+            + $"The interactions have {(hasReducedFits ? "likelihood-ratio" : "Wald")} tests, without a correction for "
+            + "their number.");
 
         JobResult.Term Estimate(Estimates fit, int column, string name)
         {

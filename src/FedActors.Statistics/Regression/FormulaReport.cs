@@ -106,8 +106,7 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
             return $"Its intervals and p-values have {degreesOfFreedom} degrees of freedom.";
         var widening = Significance.Describe("", 0, 1, degreesOfFreedom).High!.Value / Interval.Z975;
         return $"Wald's intervals assume many hospitals. Student's t with {degreesOfFreedom} degrees of freedom would "
-            + "make them "
-            + $"{NumberText.Of(widening, 3)} times as wide.";
+            + $"make them {NumberText.Of(widening, 3)} times as wide.";
     }
 
     private JobResult WarnOfRows(JobResult result)

@@ -122,8 +122,7 @@ public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Form
     public Formula RequireFixed() => HasRandomIntercept
         ? throw Refuse($"This formula cannot have {RandomIntercept}.",
             "Write strata(hospital), or with differential privacy the term hospital. A random intercept needs family = "
-                + "gaussian, "
-            + "binomial or poisson, and no noise.")
+            + "gaussian, binomial or poisson, and no noise.")
         : this;
 
     /// <summary>FA-1070 for a formula that does not suit its analysis.</summary>

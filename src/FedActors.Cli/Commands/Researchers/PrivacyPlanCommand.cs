@@ -110,8 +110,7 @@ internal static class PrivacyPlanCommand
                 + $"at a sampling rate of {Format(GetMainNoise(plan).Privacy.SamplingRate)}");
         PrintLine("epsilon",
             $"{ResultText.PrivacyBound(forecast.Enforced.Epsilon)} at delta {NumberText.Of(forecast.Enforced.Delta)} "
-                + "is "
-                + "charged to each hospital");
+                + "is charged to each hospital");
         foreach (var (rounds, epsilon) in forecast.Course)
             PrintLine($"  after {Plural(rounds, "round")}", ResultText.PrivacyBound(epsilon));
         if (size is { } knownSize && forecast.SignalToNoise is { } ratio)
