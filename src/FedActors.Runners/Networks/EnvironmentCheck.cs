@@ -2,7 +2,6 @@ using System.ComponentModel;
 using FedActors.Learning.Networks;
 using FedActors.Protocol.Faults;
 using FedActors.Runners.Processes;
-using FedActors.Runners.Scripts;
 
 namespace FedActors.Runners.Networks;
 

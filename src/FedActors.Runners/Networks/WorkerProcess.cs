@@ -7,7 +7,6 @@ using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using FedActors.Runners.Processes;
-using FedActors.Runners.Scripts;
 
 namespace FedActors.Runners.Networks;
 

@@ -1,7 +1,6 @@
 using FedActors.Learning.Networks;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
-using FedActors.Runners.Scripts;
 
 namespace FedActors.Runners.Processes;
 

@@ -9,7 +9,6 @@
 using System.Globalization;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Runners.Scripts;
 
 namespace FedActors.Runners.Processes;
 

@@ -1,6 +1,7 @@
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
+using FedActors.Runners.Processes;
 using FedActors.Runners.Scripts.Folders;
 using FedActors.Runners.Scripts.Tasks;
 using FedActors.Tables.Faults;

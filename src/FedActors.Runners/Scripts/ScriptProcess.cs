@@ -27,6 +27,8 @@ internal sealed class ScriptProcess
     public const string LogFile = "log.txt";
 
     private const string FolderVariable = "FEDACTORS_TRAINER";
+    private const string FolderInSandbox = "/trainer";
+    private const string FilterFile = "system-calls.bpf";
     private const string PidFile = "process";
     private const long MaxLogLength = 10_000_000;                                 // bytes
     private static readonly TimeSpan LogCheckInterval = TimeSpan.FromSeconds(2);
@@ -104,7 +106,7 @@ internal sealed class ScriptProcess
     private static ScriptProcess Start(ScriptJob job, PythonEnvironment environment, string folder, GpuLock? gpus)
     {
         var commandLine = Sandbox.IsAvailable
-            ? Sandbox.WrapCommand(environment, job, folder)
+            ? WrapInSandbox(environment, job, folder)
             : [environment.Python, job.Script.Run];
         if (!OperatingSystem.IsWindows())
             commandLine = ["sh", "-c", LaunchScript, folder, .. commandLine];
@@ -235,6 +237,24 @@ internal sealed class ScriptProcess
         variables["HOME"] = variables["TMPDIR"] = Sandbox.IsAvailable
             ? Sandbox.Scratch
             : Path.Combine(folder, ScratchFolder);
-        variables[FolderVariable] = Sandbox.IsAvailable ? Sandbox.Folder : folder;
+        variables[FolderVariable] = Sandbox.IsAvailable ? FolderInSandbox : folder;
+    }
+
+    private static string[] WrapInSandbox(PythonEnvironment environment, ScriptJob job, string folder)
+    {
+        string[] mounts =
+        [
+            "--bind", Path.Combine(folder, ScratchFolder), Sandbox.Scratch,
+            "--ro-bind", folder, FolderInSandbox,
+            .. WritableFolders.SelectMany(name =>
+                new[] { "--bind", Path.Combine(folder, name), $"{FolderInSandbox}/{name}" }),
+            // An empty folder hides the folders of the other jobs.
+            "--tmpfs", $"{FolderInSandbox}/{JobFolders.Jobs}",
+            "--bind", Path.Combine(folder, job.Folder), $"{FolderInSandbox}/{job.Folder}",
+            "--remount-ro", $"{FolderInSandbox}/{JobFolders.Jobs}",
+            "--chdir", $"{FolderInSandbox}/{ScriptFolder}",
+        ];
+        string[] command = [environment.Python, job.Script.Run];
+        return Sandbox.Around(environment, command, mounts, Path.Combine(folder, FilterFile));
     }
 }

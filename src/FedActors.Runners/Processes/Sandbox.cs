@@ -8,22 +8,16 @@
 
 using System.ComponentModel;
 using System.Diagnostics;
-using FedActors.Runners.Processes;
-using FedActors.Runners.Scripts.Folders;
 
-namespace FedActors.Runners.Scripts;
+namespace FedActors.Runners.Processes;
 
 /// <summary>Builds the bubblewrap command line that runs a command in a sandbox.</summary>
 internal static class Sandbox
 {
-    /// <summary>The trainer's folder, as the program sees it.</summary>
-    public const string Folder = "/trainer";
-
     /// <summary>The scratch folder, as the program sees it.</summary>
     public const string Scratch = "/tmp";
 
     private const string SharedMemory = "/dev/shm";
-    private const string FilterFile = "system-calls.bpf";
 
     private static readonly string[] RootSymlinks = ["bin", "sbin", "lib", "lib32", "lib64"];
 
@@ -59,12 +53,6 @@ internal static class Sandbox
         return CanDisableNamespaces.Value ? gap : $"{gap} A script can also create user namespaces.";
     }
 
-    /// <summary>The command line that runs a script in a sandbox.</summary>
-    /// <param name="folder">The trainer's folder.</param>
-    public static string[] WrapCommand(PythonEnvironment environment, ScriptJob job, string folder) => Around(
-        environment, [environment.Python, job.Script.Run], ListMountArguments(folder, job),
-        Path.Combine(folder, FilterFile));
-
     /// <summary>The command line that runs a command in a sandbox.</summary>
     /// <param name="folders">Options of bubblewrap that add what the command sees beside its environment.</param>
     /// <param name="filterFile">Is overwritten. The sandbox reads it at its start.</param>
@@ -89,19 +77,6 @@ internal static class Sandbox
             ? WithSeccompFilter(commandLine, limitedCommand, filterFile)
             : [.. commandLine, "--", .. limitedCommand];
     }
-
-    private static IEnumerable<string> ListMountArguments(string folder, ScriptJob job) =>
-    [
-        "--bind", Path.Combine(folder, ScriptProcess.ScratchFolder), Scratch,
-        "--ro-bind", folder, Folder,
-        .. ScriptProcess.WritableFolders.SelectMany(name =>
-            new[] { "--bind", Path.Combine(folder, name), $"{Folder}/{name}" }),
-        // An empty folder hides the folders of the other jobs.
-        "--tmpfs", $"{Folder}/{JobFolders.Jobs}",
-        "--bind", Path.Combine(folder, job.Folder), $"{Folder}/{job.Folder}",
-        "--remount-ro", $"{Folder}/{JobFolders.Jobs}",
-        "--chdir", $"{Folder}/{ScriptProcess.ScriptFolder}",
-    ];
 
     // Bubblewrap reads its filter from an open file. A shell opens the file, and then becomes bubblewrap.
     private static string[] WithSeccompFilter(IEnumerable<string> sandbox, string[] command, string file)
@@ -160,7 +135,7 @@ internal static class Sandbox
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return false;                                                       // DescribeGap tells the hospital
+            return false;                                                       // the hospital gets a warning
         }
     }
 
