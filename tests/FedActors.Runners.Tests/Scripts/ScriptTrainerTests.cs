@@ -379,12 +379,12 @@ public sealed class ScriptTrainerTests
         public void Report(StepProgress value) => _reached.TrySetResult();
     }
 
-    // A node that crashes loses its timers and its line, but leaves its program alone.
+    // A node that crashes loses its timers and its channel, but leaves its program alone.
     private static void Crash(ScriptTrainer trainer)
     {
-        Read<ITimer>(trainer.Tasks, "_idle").Dispose();
-        Read<ITimer>(trainer.Tasks, "_unused").Dispose();
-        Read<ScriptChannel>(Read<ScriptSession>(trainer.Tasks, "_session"), "_line").Dispose();
+        Read<ITimer>(trainer.Tasks, "_idleTimer").Dispose();
+        Read<ITimer>(trainer.Tasks, "_retentionTimer").Dispose();
+        Read<ScriptChannel>(Read<ScriptSession>(trainer.Tasks, "_session"), "_channel").Dispose();
 
         static T Read<T>(object owner, string field) =>
             (T)owner.GetType().GetField(field, BindingFlags.Instance | BindingFlags.NonPublic)!.GetValue(owner)!;
