@@ -1,6 +1,7 @@
 using FedActors.Learning.Models;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Formulas;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Learning.Export;
 
@@ -14,7 +15,7 @@ internal sealed class OnnxDesign(OnnxGraph graph, ModelDesign design)
     /// NaN.</summary>
     public string AddFeatures()
     {
-        var columns = graph.Join([.. _matrix.Design.Columns.Select(AddColumn)]);
+        var columns = graph.Join(Broadcast([.. _matrix.Design.Columns.Select(AddColumn)]));
         var complete = design.FillsMissing ? ImputeMissing(columns) : MaskUnknownLevels(columns);
         var centred = graph.Add("Sub", complete, AddFeatureConstants(feature => feature.Centre));
         return graph.Add("Div", centred, AddFeatureConstants(feature => feature.Scale));
@@ -27,6 +28,13 @@ internal sealed class OnnxDesign(OnnxGraph graph, ModelDesign design)
         foreach (var factor in column.Factors.Skip(1))
             product = graph.Add("Mul", product, AddFactor(factor));
         return product;
+    }
+
+    // A constant column, such as offset(2), has one row. Concat needs a row for each patient, and does not broadcast.
+    private string[] Broadcast(string[] columns)
+    {
+        var rows = graph.Add("IsNaN", graph.Add("Sum", columns));
+        return Array.ConvertAll(columns, column => graph.Add("Where", rows, column, column));
     }
 
     private string ImputeMissing(string columns) =>
@@ -49,7 +57,7 @@ internal sealed class OnnxDesign(OnnxGraph graph, ModelDesign design)
         var variable = factor.Variable;
         // A model without terms has no input that gives the number of patients, so it returns a single prediction.
         if (variable.Value.Columns.IsEmpty)
-            return graph.Constant([variable.Value.Range.Low], 1, 1);
+            return graph.Constant([variable.Value.Bind(new Table([], 1))(0)], 1, 1);
         // In a design that imputes, every term is a plain column, except for the generated indicators is.na(input).
         if (design.FillsMissing && variable.Value.Column is null)
             return AddMissingIndicator(variable);

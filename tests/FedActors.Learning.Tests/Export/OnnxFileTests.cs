@@ -30,6 +30,7 @@ public class OnnxFileTests
 
     [TestCase("age * ward + smokes:log(crp)")]
     [TestCase("0 + ward + offset(log2(crp))")]
+    [TestCase("age + offset(log(2))")]
     [TestCase("ward * ns(age, knots = c(50, 62), Boundary.knots = c(45, 80))")]
     [TestCase("I(ns(age, knots = 60, Boundary.knots = c(45, 80))[, 2]) + curve")]
     [TestCase("I(-age^2 / 1e4) + sqrt(crp) + I(1 / crp) + abs(age - 60) + exp(smokes) + log10(+crp)")]
