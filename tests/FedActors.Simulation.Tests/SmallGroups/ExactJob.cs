@@ -87,6 +87,8 @@ internal sealed partial record ExactJob(string Analysis, string? Outcome, string
         Fit("gaussian", "score ~ arm * sex + ecog"),
         Fit("poisson", "visits ~ arm", "effects = arm, subgroups = [sex, diabetes]"),
         Fit("poisson", "visits ~ arm + ecog", "by-hospital = on"),
+        new("train", "died",
+            "model.kind = cox, inputs = [score], target { time = days, event = died }, evaluation.subgroups = [arm]"),
     ];
 
     /// <summary>The columns that it names. Every job has hospitals.</summary>
