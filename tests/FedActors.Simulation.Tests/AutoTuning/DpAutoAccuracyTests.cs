@@ -32,9 +32,9 @@ public sealed class DpAutoAccuracyTests
         Assert.That(Tell(runs, run => run.Metrics.Accuracy!.Value), Is.AtLeast(min));
     }
 
-    [TestCase(1, 0.755)]
+    [TestCase(1, 0.755, Category = "ManyRuns")]
     [TestCase(3, 0.76)]
-    [TestCase(8, 0.765)]
+    [TestCase(8, 0.765, Category = "ManyRuns")]
     [Category(Needs.SharedData)]
     public async Task The_strokes_reach_their_AUROC_and_keep_their_mean_risk(double epsilon, double min)
     {

@@ -14,8 +14,6 @@ namespace FedActors.Simulation.Tests.FaultSimulator;
 /// find.</summary>
 public sealed class FaultSimulatorTests
 {
-    private const int FixedSeeds = 150;
-    private const int RestlessSeeds = 150;
     private const int OldDiskSeeds = 8;
 
     // A change of the machines changes each seed's run. In about one run of seven, only a peer reveals the copy.
@@ -26,31 +24,34 @@ public sealed class FaultSimulatorTests
     [Test]
     public void A_few_seeds_break_no_invariant([Range(1, 10)] int seed) => Run((ulong)seed);
 
-    [Test, Category("Slow")]
-    public void The_fixed_seeds_break_no_invariant()
+    [TestCase(1, 35, Category = "Slow")]
+    [TestCase(36, 150, Category = "ManyRuns")]
+    public void The_fixed_seeds_break_no_invariant(int first, int last)
     {
         // The search for a seeded fault begins where it has succeeded before.
-        if (ulong.TryParse(Environment.GetEnvironmentVariable("FEDACTORS_FAULTS_SEED"), out var first))
-            Run(first);
-        for (var seed = 1UL; seed <= FixedSeeds; seed++)
-            Run(seed);
+        if (ulong.TryParse(Environment.GetEnvironmentVariable("FEDACTORS_FAULTS_SEED"), out var known))
+            Run(known);
+        for (var seed = first; seed <= last; seed++)
+            Run((ulong)seed);
     }
 
     [Test]
     public void Amendments_and_reviews_break_no_invariant([Range(1, 3)] int seed) => RunAmended((ulong)seed);
 
-    [Test, Category("Slow")]
-    public void Amendments_and_reviews_break_no_invariant_with_more_seeds()
+    [TestCase(4, 10, Category = "Slow")]
+    [TestCase(11, 25, Category = "ManyRuns")]
+    public void Amendments_and_reviews_break_no_invariant_with_more_seeds(int first, int last)
     {
-        for (var seed = 4; seed <= 25; seed++)
+        for (var seed = first; seed <= last; seed++)
             RunAmended((ulong)seed);
     }
 
-    [Test, Category("Slow")]
-    public void Leaders_and_connections_that_keep_changing_break_no_invariant()
+    [TestCase(1, 40, Category = "Slow")]
+    [TestCase(41, 150, Category = "ManyRuns")]
+    public void Leaders_and_connections_that_keep_changing_break_no_invariant(int first, int last)
     {
-        for (var seed = 1UL; seed <= RestlessSeeds; seed++)
-            Run(seed, Scenario.Restless());
+        for (var seed = first; seed <= last; seed++)
+            Run((ulong)seed, Scenario.Restless());
     }
 
     [Test, Category("Slow")]

@@ -16,6 +16,7 @@ namespace FedActors.Simulation.Tests.Samples;
 public class PerceptronTests
 {
     [Test]
+    [Category("ManyRuns")]
     public void On_stroke_the_federated_perceptron_matches_the_pooled_one_and_beats_training_alone()
     {
         var (data, job) = Stroke(1);
@@ -69,6 +70,7 @@ public class PerceptronTests
     /// three standard deviations of our results for twenty seeds.
     /// </summary>
     [Test]
+    [Category("ManyRuns")]
     public void On_heart_disease_the_reference_figures_lie_within_the_spread_of_our_seeds()
     {
         // The reference lists predictions for the first ten test patients in the files.
