@@ -5,7 +5,7 @@ namespace FedActors.Client.Faults;
 /// <summary>The faults of job files, of the folders of results, and of the way to a hub.</summary>
 public static class ClientFaults
 {
-    /// <summary>The job file named on the command line does not exist or cannot be opened.</summary>
+    /// <summary>The job file or study file named on the command line does not exist or cannot be read.</summary>
     /// <remedy>Check the path. A relative path starts at the current folder.</remedy>
     public static readonly FaultNumber JobFileMissing = new(1001, ExitCode.BadInput);
 

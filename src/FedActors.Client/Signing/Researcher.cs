@@ -42,7 +42,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {
-            throw new FaultException(new Fault(ClientFaults.StudyGoesBack,
+            throw new FaultException(new Fault(ClientFaults.JobFileMissing,
                 "The file is missing, or holds no signed version of a study.", file,
                 "Give the file that FA-8216 has named. Each machine that has seen the version has a copy."));
         }
