@@ -54,10 +54,8 @@ public sealed class Snapshot
     {
         var defaultSplit = rows.Divide(new KeyedHoldout(holdoutKey) { Share = KeyedHoldout.DefaultShare });
         var allRecords = rows.Divide(new KeyedHoldout(holdoutKey) { Share = 0 }).Hospitals[0].Train;
-        var table =
-            defaultSplit.Table
-                with
-            { Columns = defaultSplit.Table.Columns.RemoveAll(column => !study.Covers(column.Name)) };
+        var studyColumns = defaultSplit.Table.Columns.RemoveAll(column => !study.Covers(column.Name));
+        var table = defaultSplit.Table with { Columns = studyColumns };
         var source = rows.Source;
         var header = new Header(
             study.Name, rows.Dictionary.Entries, source.Query, source.Where, source.Folders,

@@ -205,10 +205,10 @@ public sealed class HandWrittenJobTests
             .Description;
     }
 
-    private static SmallJob Inheriting(string description) =>
-        Open.StartingFrom(
-            "earlier") with
-        { Start = new JobStart(Weights, WarmStartMetadata.Serialize(description, null)!, 0) };
+    private static SmallJob Inheriting(string description) => Open.StartingFrom("earlier") with
+    {
+        Start = new JobStart(Weights, WarmStartMetadata.Serialize(description, null)!, 0),
+    };
 
     private static string? Name(SmallJob job) => job.FindFaults().Select(Name).FirstOrDefault();
 

@@ -30,9 +30,9 @@ public static class Plans
             return TrainKind.Bind(job);
         var design = signed.Model.Design;
         var unscaled = design.WithoutScaling();
-        return signed.With(
-            design.Target.IsDecided ? unscaled with { Target = design.Target } : unscaled) with
-        { Job = job };
+        if (design.Target.IsDecided)
+            unscaled = unscaled with { Target = design.Target };
+        return signed.With(unscaled) with { Job = job };
     }
 
     /// <summary>A logistic regression of y on x0, x1 and so on. No hospital evaluates.

@@ -144,9 +144,8 @@ public sealed class VerifiedStudy
         var times = reply.Versions.Select(version => version.ProposedAt).ToList();
         var absentHospitals = reply.Hospitals.Where(approval => approval.Away).Select(approval => approval.Hospital)
             .ToList();
-        return StudyDetails.Describe(
-            reply.Signed, evidence, times, absentHospitals, reply.Jobs) with
-        { New = reply.New };
+        var details = StudyDetails.Describe(reply.Signed, evidence, times, absentHospitals, reply.Jobs);
+        return details with { New = reply.New };
     }
 
     private static void CheckVersions(ImmutableArray<SignedStudy> versions, string name, MembersFile members)

@@ -42,10 +42,9 @@ public sealed record JobSettings
     [Caption(CaptionAttribute.Elsewhere)]
     public ImmutableArray<NamedExpression> Variables { get; init; } = [];
 
-    [Setting(
-        "Training patients at all hospitals together; in a job without differential privacy, their records. The "
-        + "hospitals agree to share this number. It scales the l2 penalty of a local step. 0: not given; a secure sum "
-        + "counts them. "
+    [Setting("Training patients at all hospitals together; in a job without differential privacy, their records. "
+        + "The hospitals agree to share this number. It scales the l2 penalty of a local step. "
+        + "0: not given; a secure sum counts them. "
         + "With differential privacy, a hub adds the nominal-patients of the hospitals' policies.", Maximum = 1L << 40)]
     [Caption("Stated number of patients")]
     public long Patients { get; init; }

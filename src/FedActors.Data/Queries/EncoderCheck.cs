@@ -71,12 +71,13 @@ public sealed partial class EncoderCheck(Table table)
         var requirement = $"The numbers in {names} must come from the encoder \"{UntrustedText.Safe(encoder)}\".";
         if (provenance is null)
             return new Fault(AnalysisFaults.EncoderDiffers,
-                $"{requirement} But the table has no column '{EncodedColumns.MarkerColumnName}', which says where they "
-                    + "came from.",
+                $"{requirement} But the table has no column '{EncodedColumns.MarkerColumnName}', "
+                    + "which says where they came from.",
                 source.Where,
-                $"Keep the column '{EncodedColumns.MarkerColumnName}' that 'fedactors-images encode' writes, or encode "
-                    + "the images again. If you are sure of the encoder and its options, name it in the query: SELECT "
-                    + $"*, {Sql.Text(UntrustedText.Safe(encoder))} AS {EncodedColumns.MarkerColumnName}.");
+                $"Keep the column '{EncodedColumns.MarkerColumnName}' that 'fedactors-images encode' writes, "
+                    + "or encode the images again. "
+                    + "If you are sure of the encoder and its options, name it in the query: "
+                    + $"SELECT *, {Sql.Text(UntrustedText.Safe(encoder))} AS {EncodedColumns.MarkerColumnName}.");
         var what =
             $"{requirement} But '{provenance.Name}' does not name it in {rows.Count:#,0} of {table.Rows:#,0} rows.";
         if (source.MayQuote)

@@ -170,10 +170,9 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
                     return null;
                 if (studyLog.FindJob(task.Offer.Id.Job) is not { Begun: null } job)
                     return null;
+                var begun = authorizer.CreateBegunEvent(job, task.Round.Run.Hash);
                 // If the officer has just renewed the snapshot, this ends the job.
-                return authorizer.CreateBegunEvent(
-                    job, task.Round.Run.Hash) with
-                { Snapshot = task.Authorization.Snapshot };
+                return begun with { Snapshot = task.Authorization.Snapshot };
             });
             return answer!.Verdict == Verdict.Approved ? null : answer;
         }

@@ -324,9 +324,10 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
     private IRoundAnswer Send(IRoundAnswer answer, SessionContext context)
     {
         if (answer is RoundProtocol.Upload upload)
-            answer = LeaseUploadBuffer(
-                upload) with
-            { Iteration = _replay.History!.NextStep!.Iteration, Stored = _replay.Stored };
+        {
+            var leased = LeaseUploadBuffer(upload);
+            answer = leased with { Iteration = _replay.History!.NextStep!.Iteration, Stored = _replay.Stored };
+        }
         context.Reply(answer);
         if (answer is RoundProtocol.Upload && _replay.IsStorageDue)
             context.Tell(new SessionNotification.StorageDue());

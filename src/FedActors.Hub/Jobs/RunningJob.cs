@@ -93,14 +93,12 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
         var invitation = candidates.Invite(Signed, draw, ListFixedHospitals(state));
         if (draw == 0 || generation is null || invitation is Invitation.Blocked)
             return invitation;
-        // Prefer a draw among the members of the key generation. Any non-null reason marks a hospital as absent.
-        var members =
-            candidates with
-            {
-                Absence = hospital =>
-                ExplainAbsence(hospital) ?? (generation.Members.Contains(hospital) ? null : "")
-            };
+        // A draw among the members of the key generation needs no new key agreement.
+        var members = candidates with { Absence = hospital => ExplainAbsence(hospital) ?? ExplainMissingKey(hospital) };
         return members.Invite(Signed, draw, []) as Invitation.Complete ?? invitation;
+
+        string? ExplainMissingKey(HospitalId hospital) =>
+            generation.Members.Contains(hospital) ? null : "lacks the job's current key";
     }
 
     /// <summary>The next offer. It may invite too few hospitals.</summary>

@@ -25,7 +25,8 @@ internal sealed class NesterovDescent(TrainingJob job) : GradientDescent(job)
     // Two gradients oppose each other if their product is this many standard deviations too low.
     private const double CriticalValue = 3;
 
-    // Beyond this ratio of signal to noise for the root of the weights, the clip of classes grows, up to its double.
+    // A softmax model with much signal can afford a larger clipping norm. The norm grows once the signal-to-noise
+    // ratio exceeds this number times the square root of the number of weights. It doubles at most.
     private const double AmpleSignal = 60;
 
     private static readonly Hyperparameters Logistic = new(Clip: 1 / 3.0, ScoreNoise: 1.2, LongestStep: 64);

@@ -95,10 +95,11 @@ internal sealed class TrainedRegression : IAnalysis
         return fit.Stage switch
         {
             FitStage.Moments => completedJob.CreateSumStep("moments", question) with { IsAboutFit = true },
-            FitStage.Search =>
-                completedJob.CreateSumStep(
-                    "fit", question) with
-                { Iteration = fit.Search!.Sums + 1, Model = completedJob },
+            FitStage.Search => completedJob.CreateSumStep("fit", question) with
+            {
+                Iteration = fit.Search!.Sums + 1,
+                Model = completedJob,
+            },
             _ => completedJob.CreateSumStep(state.Sums == 0 ? "check" : "errors", question) with { IsAboutFit = true },
         };
     }

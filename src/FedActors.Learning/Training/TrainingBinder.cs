@@ -157,9 +157,10 @@ internal static class TrainingBinder
         // dp-auto estimates the imputation values again, starting from the centres. Only a network keeps the earlier
         // ones.
         if (job.IsDpAuto && !job.Model.IsNetwork)
-            earlier = earlier
-                with
-            { Features = [.. earlier.Features.Select(feature => feature with { Fill = feature.Centre })] };
+        {
+            var features = earlier.Features.Select(feature => feature with { Fill = feature.Centre });
+            earlier = earlier with { Features = [.. features] };
+        }
         return job with { Model = job.Model.With(earlier) };
     }
 

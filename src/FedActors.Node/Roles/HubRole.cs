@@ -27,7 +27,7 @@ internal sealed class HubRole : INodeRole
     private readonly MemberIdentity _identity;
     private readonly TimeProvider _clock;
     private readonly IUserRoutes _userRoutes;
-    private HospitalPort? _port;
+    private HubPort? _port;
 
     /// <exception cref="FaultException">The ports or the storage cannot be used.</exception>
     public HubRole(
@@ -163,7 +163,7 @@ internal sealed class HubRole : INodeRole
         var tls = TlsVersion.Choose(_options.HasTls13Server, [listen, address.Host, .. published]);
         try
         {
-            _port = await HospitalPort.OpenAsync(
+            _port = await HubPort.OpenAsync(
                 listen, address.Port, _identity, gateway, files, _clock, system.Log, services, tls);
         }
         catch (Exception e) when (PortDiagnosis.FindCause(e) is { } cause)

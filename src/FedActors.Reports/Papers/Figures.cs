@@ -44,9 +44,8 @@ public static class Figures
         var rows = effects.ListSubgroups().Select(row =>
         {
             var forestRow = CreateRow(result, row.Label, row.Effect ?? JobResult.Term.Hide(""));
-            return forestRow
-                with
-            { Cells = [.. row.Arms, row.Effect is null ? "" : forestRow.Cells[0], row.Interaction] };
+            var estimate = row.Effect is null ? "" : forestRow.Cells[0];
+            return forestRow with { Cells = [.. row.Arms, estimate, row.Interaction] };
         }).ToList();
         if (rows.Count == 0)
             return null;

@@ -54,9 +54,8 @@ internal sealed class DescriptionTable
             AddColumn(column.Key, column.First().Statistic);
         var groups = TableOneRows.NameGroups(_result, _patients).Zip(GroupSizes, _rows.NameGroup);
         string[] tests = HasTests ? ["p", "Test", "SMD"] : [];
-        return _rows.ToTable(
-            "table-1", TableOneRows.NameTable(_result), [.. groups, .. tests]) with
-        { Note = BuildNote() };
+        var table = _rows.ToTable("table-1", TableOneRows.NameTable(_result), [.. groups, .. tests]);
+        return table with { Note = BuildNote() };
     }
 
     private string BuildNote()

@@ -89,14 +89,16 @@ public sealed class SiteFiles(string folder)
 
           # CHECK: the highest access level that your data officer can approve.
           # private: only jobs with differential privacy.
-          # planned: also jobs without differential privacy that the officer has seen. Their readers can learn about single patients.
+          # planned: also jobs without differential privacy that the officer has seen.
+          #          Their readers can learn about single patients.
           # trusted: the researchers and the other hospitals can reconstruct your patients' rows.
           maximum-access = {{MaximumAccess}}
           # The lowest minimum-count that a study may ask for. With 1, your data officer can approve exact counts.
           minimum-count = 1
 
-          # CHECK: studies with differential privacy are possible. Set nominal-patients to a public, rounded number of your patients,
-          # and check the budget. Above 10000, also set delta-lifetime to at most 0.1 / nominal-patients.
+          # CHECK: studies with differential privacy are possible. Set nominal-patients to a public, rounded number
+          # of your patients, and check the budget.
+          # Above 10000 patients, also set delta-lifetime to at most 0.1 / nominal-patients.
           modes = [patient-local, patient-distributed]
           nominal-patients = 1000
           epsilon-lifetime = 4

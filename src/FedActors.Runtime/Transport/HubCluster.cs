@@ -137,7 +137,10 @@ public static class HubCluster
                 }
               }
             }
-            """).WithFallback(RefusingSerializersConfig).WithFallback(FastHeartbeatConfig).WithFallback(ClusterSingleton.DefaultConfig());
+            """)
+            .WithFallback(RefusingSerializersConfig)
+            .WithFallback(FastHeartbeatConfig)
+            .WithFallback(ClusterSingleton.DefaultConfig());
         akka.AddHocon(config, HoconAddMode.Prepend);
         akka.AddSetup(CreateTlsSetup(new PeerAuthorization(identity, IsAllowedPeer, clock)));
 

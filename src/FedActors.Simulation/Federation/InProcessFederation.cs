@@ -159,9 +159,8 @@ internal sealed class InProcessFederation : IAsyncDisposable
         {
             var studyLog =
                 _study.CreateApprovedStudyLog(hospital, security.Roster, site.Privacy, TimeProvider.System.GetUtcNow());
-            site = site
-                with
-            { Studies = new HospitalStudies(studyLog, _reader, TimeProvider.System), Releases = _hospitals };
+            var studies = new HospitalStudies(studyLog, _reader, TimeProvider.System);
+            site = site with { Studies = studies, Releases = _hospitals };
         }
         else
         {

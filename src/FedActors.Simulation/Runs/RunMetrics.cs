@@ -53,9 +53,10 @@ internal static class RunMetrics
             baselines.Alone,
             baselines.Ensemble,
             model.Result.SecureAggregation!,
-            SummarisePrivacy(
-                job, model.Result, hospitals, privacy) with
-            { Caveat = string.Join(' ', ListCaveats(job)) },
+            SummarisePrivacy(job, model.Result, hospitals, privacy) with
+            {
+                Caveat = string.Join(' ', ListCaveats(job)),
+            },
             new TrafficSummary(records.Sum(record => record.BytesUp), records.Sum(record => record.BytesDown)),
             SummariseParticipation(hospitals, records),
             $"{model.Weights.Hash}",

@@ -154,9 +154,8 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         var layout = CreateLayout(state);
         var sum = new LocalSum(layout, likelihood, point, method.Prepare(observed, fit, point));
         // Skip the manipulation check: the observed rows have passed it, and counterfactual rows have no outcomes.
-        var scaling = method
-            with
-        { ChecksForManipulation = false, Likelihood = likelihood with { Intercept = InterceptKind.None } };
+        var withoutIntercept = likelihood with { Intercept = InterceptKind.None };
+        var scaling = method with { ChecksForManipulation = false, Likelihood = withoutIntercept };
         var hasHospitalIntercepts = likelihood.Intercept == InterceptKind.EachHospital;
         var hospitalIntercept = hasHospitalIntercepts
             ? HospitalIntercept.Find(likelihood, scaling.Prepare(observed, fit, point), point)

@@ -163,8 +163,11 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
             var totalCurvatureDerivative = deviation * deviation * atMode.CurvatureDerivatives.Sum();
             byMode = byMode / total + byCurvature * deviation * totalCurvatureDerivative;
             for (var row = 0; row < linearPredictors.Length; row++)
-                slopes[row] += deviation
-                    * (byCurvature * deviation * atMode.CurvatureDerivatives[row] - byMode * atMode.Curvatures[row] / curvature);
+            {
+                var throughCurvature = byCurvature * deviation * atMode.CurvatureDerivatives[row];
+                var throughMode = byMode * atMode.Curvatures[row] / curvature;
+                slopes[row] += deviation * (throughCurvature - throughMode);
+            }
             slopes[^1] += byCurvature * (2 * deviation * information + mode * totalCurvatureDerivative)
                 - byMode * (atMode.Residuals.Sum() + deviation * mode * information) / curvature;
             return new Integral(atMode.Value - Math.Log(width * total), slopes);

@@ -117,10 +117,10 @@ internal sealed class RegressionJob
 
     public CountedJob CreateAnalysis()
     {
-        var limits =
-            Plan.DescribeLimits(
-                _coefficientSums.MaxCells) with
-            { PatientsPerCoefficient = Settings.PatientsPerCoefficient };
+        var limits = Plan.DescribeLimits(_coefficientSums.MaxCells) with
+        {
+            PatientsPerCoefficient = Settings.PatientsPerCoefficient,
+        };
         if (HasLostAllTerms)
             return new CountedJob(Cohort, [new PublicationStage(limits, (_, result) => WarnOfEmptyModel(result))]);
         return new CountedJob(Cohort,

@@ -155,11 +155,10 @@ public sealed record ModelDesign(TargetPlan Target)
         var features = Features.Zip(Matrix.Design.Columns, (feature, column) =>
             keptTerms.Contains(column.Term!.Name) ? feature : feature with { IsLeftOut = true, Share = null });
         var withSmallLevels = ListCategories(fitted, Matrix.ListLevels).Where(levels => !levels.Small.IsEmpty);
-        return this
-            with
+        return this with
         {
             Features = [.. features],
-            Categories = [.. withSmallLevels.UnionBy(Categories, levels => levels.Name)]
+            Categories = [.. withSmallLevels.UnionBy(Categories, levels => levels.Name)],
         };
     }
 

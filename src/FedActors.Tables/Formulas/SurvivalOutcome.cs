@@ -43,12 +43,11 @@ public sealed record SurvivalOutcome(Expression? Start, Expression Time, Express
         : string.Join(", or ", status.Levels.Take(4).Select(level => $"{status.Name} == {quote}{level}{quote}"));
 
     // 5.3 - 5.2 and 0.1 are one time, although their last bits differ. R merges such times too ("timefix").
-    private static Expression MergeTies(Expression time) =>
-        time with
-        {
-            CreateReader = Expression.Combine(ValueKind.Number, values => KeepTenDigits(values[0]), time)
-            .CreateReader
-        };
+    private static Expression MergeTies(Expression time)
+    {
+        var rounded = Expression.Combine(ValueKind.Number, values => KeepTenDigits(values[0]), time);
+        return time with { CreateReader = rounded.CreateReader };
+    }
 
     /// <summary>The time that stands for all that differ from it only by rounding.</summary>
     public static double KeepTenDigits(double time) => double.IsInteger(time)

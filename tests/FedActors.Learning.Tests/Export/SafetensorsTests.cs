@@ -13,9 +13,8 @@ public sealed class SafetensorsTests
     private static readonly Gen<(ModelLayout Layout, byte[] Numbers)> Models =
         from sizes in Gen.Int[1, 5].Array[2, 4]
         from isSmall in Gen.Bool
-        let layout = ModelLayout.Dense(
-            [.. sizes], OutcomeKind.Binary) with
-        { Element = isSmall ? ElementType.Float32 : ElementType.Float64 }
+        let element = isSmall ? ElementType.Float32 : ElementType.Float64
+        let layout = ModelLayout.Dense([.. sizes], OutcomeKind.Binary) with { Element = element }
         from numbers in Gen.Byte.Array[layout.Length * layout.Element.Size()]
         select (layout, numbers);
 

@@ -26,7 +26,7 @@ public sealed class FileTransferTests : ActorTest
     private readonly HospitalFiles _files = new(Path.GetTempPath());
     private readonly List<IDisposable> _open = [];
     private readonly CountingClock _clock = new();
-    private HospitalPort? _port;
+    private HubPort? _port;
 
     [TearDown]
     public async Task Close()
@@ -107,7 +107,7 @@ public sealed class FileTransferTests : ActorTest
         _open.Add(identity);
         _files.Open();
         _files.AllowUploads(Round.Job, Bytes);
-        _port = await HospitalPort.OpenAsync(Link.Behind, _office.Port, identity,
+        _port = await HubPort.OpenAsync(Link.Behind, _office.Port, identity,
             ActorRefs.Nobody, _files, TimeProvider.System, Sys.Log);
         return link;
     }

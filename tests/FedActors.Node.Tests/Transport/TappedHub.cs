@@ -20,7 +20,7 @@ internal sealed class TappedHub : IAsyncDisposable
 {
     private readonly MemberIdentity _identity;
     private readonly int _port = FreePorts.Reserve();
-    private HospitalPort? _login;
+    private HubPort? _login;
 
     private TappedHub(MemberIdentity identity) => _identity = identity;
 
@@ -44,7 +44,7 @@ internal sealed class TappedHub : IAsyncDisposable
         var gateway = await hub.System.ActorSelection("/user/hospitals").ResolveOne(TimeSpan.FromMinutes(1));
         var relay = hub.System.ActorOf(Props.Create<Relay>(tap, gateway));
         var files = hub.Services.GetRequiredService<HubRole>().Files!;
-        tap._login = await HospitalPort.OpenAsync(
+        tap._login = await HubPort.OpenAsync(
             "127.0.0.1", tap._port, tap._identity, relay, files, TimeProvider.System, hub.System.Log);
         return tap;
     }

@@ -112,11 +112,13 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
     private static void ThrowIfAnyFailed(List<PlannedOutcome> outcomes)
     {
         var faults = outcomes.Where(outcome => outcome.Fault is not null)
-            .Select(outcome => outcome.Fault!
-                with
-            { Where = $"job {outcome.Job}: {outcome.Fault!.Where}".TrimEnd(':', ' ') }).ToList();
+            .Select(outcome => AddJobName(outcome.Fault!, outcome.Job))
+            .ToList();
         if (faults.Count > 0)
             throw new FaultException(faults);
+
+        static Fault AddJobName(Fault fault, string job) =>
+            fault with { Where = $"job {job}: {fault.Where}".TrimEnd(':', ' ') };
     }
 
     private CommandWithExample WithSignAndSendAction(

@@ -78,9 +78,10 @@ public sealed class SubgroupEvaluationStage : IAnalysis
     {
         Stage.Levels => Plan([.. sum.Totals]),
         Stage.Ranks => GetSums(state) with { Ranks = [.. sum.Totals] },
-        Stage.Measures => GetSums(
-            state) with
-        { Measures = CreateSubgroupQuestion(state).CreateSumVector().Read(sum.Totals.AsSpan()) },
+        Stage.Measures => GetSums(state) with
+        {
+            Measures = CreateSubgroupQuestion(state).CreateSumVector().Read(sum.Totals.AsSpan()),
+        },
         _ => GetSums(state) with { Own = [.. sum.Totals] },
     });
 

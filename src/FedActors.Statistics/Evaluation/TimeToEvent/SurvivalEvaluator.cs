@@ -96,10 +96,11 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
     internal override EvaluatedMetrics WithCounts(EvaluatedMetrics metrics, SumVector vector) =>
         metrics with { Events = RatioSums.Read(vector, Events).Denominator };
 
-    internal override Metrics ReadRound(SumVector vector, Ranks[] ranks) =>
-        WithCounts(
-            ReadMetrics(vector, ranks), vector).ToPlain() with
-        { PartialLogLoss = RatioSums.Read(vector, Loss).Value };
+    internal override Metrics ReadRound(SumVector vector, Ranks[] ranks)
+    {
+        var metrics = WithCounts(ReadMetrics(vector, ranks), vector).ToPlain();
+        return metrics with { PartialLogLoss = RatioSums.Read(vector, Loss).Value };
+    }
 
     private int FindHazardBin(double score) => FindBin(score - (goal.Logits?.Mean ?? 0));
 

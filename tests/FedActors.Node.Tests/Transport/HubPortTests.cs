@@ -25,19 +25,19 @@ namespace FedActors.Node.Tests.Transport;
 
 /// <summary>Strangers, slow clients and revoked hospitals at the hub's port.</summary>
 [Category("Slow")]
-public sealed class HospitalPortTests : ActorTest
+public sealed class HubPortTests : ActorTest
 {
     private readonly Office _office = new("berlin", "paris");
     private readonly HospitalFiles _files = new(Path.GetTempPath());
     private readonly FakeTimeProvider _clock = new(DateTimeOffset.UtcNow);
     private MemberIdentity _identity = null!;
-    private HospitalPort _port = null!;
+    private HubPort _port = null!;
 
     [SetUp]
     public async Task Open()
     {
         _identity = _office.Open("hub");
-        _port = await HospitalPort.OpenAsync(
+        _port = await HubPort.OpenAsync(
             "127.0.0.1", _office.Port, _identity, TestActor, _files, _clock, Sys.Log);
         _files.Open();
     }
@@ -55,7 +55,7 @@ public sealed class HospitalPortTests : ActorTest
     {
         await using var berlin = await Connect("berlin");
         await AssertServed(berlin);
-        var silent = Enumerable.Range(0, HospitalPort.MaxUnauthenticatedConnections + 10)
+        var silent = Enumerable.Range(0, HubPort.MaxUnauthenticatedConnections + 10)
             .Select(_ => new TcpClient("127.0.0.1", _port.Port)).ToList();
 
         await using var paris = await Connect("paris");
@@ -70,7 +70,7 @@ public sealed class HospitalPortTests : ActorTest
     {
         await using var paris = await Connect("paris");
         var flood = new List<SslStream>();
-        while (flood.Count <= HospitalPort.MaxConnectionsPerHospital)
+        while (flood.Count <= HubPort.MaxConnectionsPerHospital)
         {
             flood.Add(await Connect("berlin"));
             await AssertServed(flood[^1]);

@@ -45,7 +45,7 @@ namespace FedActors.Hub.Gateway;
 /// A node that does not lead the hub answers 421, or says so in its answer to a question.
 /// Strangers, slow clients and floods cannot disturb the hospitals: each has its own limits.
 /// </summary>
-public sealed class HospitalPort : IAsyncDisposable
+public sealed class HubPort : IAsyncDisposable
 {
     /// <summary>The most connections that have not shown a valid certificate yet. A thousand hospitals behind one proxy
     /// can connect at the same moment.</summary>
@@ -84,7 +84,7 @@ public sealed class HospitalPort : IAsyncDisposable
     private readonly SslProtocols _tls;
     private long _refusalLogged;
 
-    private HospitalPort(
+    private HubPort(
         IPEndPoint listen, MemberIdentity identity, IActorRef gateway, HospitalFiles files, TimeProvider clock,
         ILoggingAdapter log, PortServices? services, SslProtocols tls)
     {
@@ -130,7 +130,7 @@ public sealed class HospitalPort : IAsyncDisposable
     /// <param name="port">0: the system chooses a port.</param>
     /// <exception cref="IOException">Another program uses the port, or the address does not belong to this
     /// machine.</exception>
-    public static async Task<HospitalPort> OpenAsync(
+    public static async Task<HubPort> OpenAsync(
         string host, int port, MemberIdentity identity, IActorRef gateway, HospitalFiles files, TimeProvider clock,
         ILoggingAdapter log, PortServices? services = null, SslProtocols tls = SslProtocols.Tls13)
     {
@@ -141,22 +141,22 @@ public sealed class HospitalPort : IAsyncDisposable
         if (parsedAddress is null && IPAddress.IsLoopback(address)
             && !host.Contains("localhost", StringComparison.OrdinalIgnoreCase))
             address = IPAddress.Any;
-        var hospitalPort = new HospitalPort(
+        var hubPort = new HubPort(
             new IPEndPoint(address, port), identity, gateway, files, clock, log, services, tls);
         try
         {
-            await hospitalPort._web.StartAsync();
+            await hubPort._web.StartAsync();
         }
         catch
         {
-            await hospitalPort._web.DisposeAsync();
+            await hubPort._web.DisposeAsync();
             throw;
         }
-        hospitalPort.Port = new Uri(hospitalPort._web.Urls.Single()).Port;
-        log.Info("The hub listens for hospitals on {Address}", new IPEndPoint(address, hospitalPort.Port));
+        hubPort.Port = new Uri(hubPort._web.Urls.Single()).Port;
+        log.Info("The hub listens for hospitals on {Address}", new IPEndPoint(address, hubPort.Port));
         if (tls != SslProtocols.Tls13)
             log.Info("The hub uses TLS 1.2 on loopback, because this system has no TLS 1.3 server");
-        return hospitalPort;
+        return hubPort;
     }
 
     public async ValueTask DisposeAsync()
