@@ -43,6 +43,11 @@ internal static partial class SmallCountFuzzer
         {
             result = JobResult.Parse(await job.RunAsync(table, Minimum));
         }
+        catch (FaultException e) when (e.Faults[0].Number == AnalysisFaults.OneClassOnly)
+        {
+            // A filter can exclude every patient with the outcome. Such a job must also fail without the rules.
+            return await FailsWithoutRulesAsync(job, table, AnalysisFaults.OneClassOnly) ? null : e.Message;
+        }
         catch (FaultException e)
         {
             var hasSmallClass = job.Outcome is { } outcome && table.HasRareValue(outcome, Minimum);
@@ -57,6 +62,19 @@ internal static partial class SmallCountFuzzer
         var wrong = shown.Where(one => !IsRight(one.Key, one.Value, exact, result.Patients!.Used))
             .Select(one => $"{one.Key} is {one.Value}, and {exact.GetValueOrDefault(one.Key, double.NaN)} exactly");
         return wrong.Concat(lost.Select(name => $"{name} is lost")).Concat(ListWrittenCounts(result)).FirstOrDefault();
+    }
+
+    private static async Task<bool> FailsWithoutRulesAsync(ExactJob job, PlantedTable table, FaultNumber number)
+    {
+        try
+        {
+            await job.RunAsync(table, minimum: 1);
+            return false;
+        }
+        catch (FaultException e)
+        {
+            return e.Faults[0].Number == number;
+        }
     }
 
     // Makes the changes that the result names, in the table and in the job.
