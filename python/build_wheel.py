@@ -13,7 +13,8 @@ import zipfile
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-VERSION = runpy.run_path(str(HERE / "fedactors" / "_version.py"))["VERSION"]
+# A wheel needs the normal form of PEP 440, in which a preview is a release candidate.
+VERSION = runpy.run_path(str(HERE / "fedactors" / "_version.py"))["VERSION"].replace("-preview", "rc0")
 METADATA = f"""\
 Metadata-Version: 2.1
 Name: fedactors
