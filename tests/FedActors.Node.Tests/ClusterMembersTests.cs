@@ -8,9 +8,6 @@ using FedActors.Node.Configuration;
 using FedActors.Node.Diagnostics;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
-using FedActors.Protocol.Messages;
-using FedActors.Protocol.SecureSum;
 using FedActors.Runners.Jobs;
 using FedActors.Runtime.Commands;
 using FedActors.Runtime.Hocon;
@@ -188,51 +185,6 @@ public sealed class ClusterMembersTests : IAsyncDisposable
 
         await ClusterMember.IsUp(await _federation.StartHospital("berlin", Member()));
         Assert.That(CoordinatedShutdown.Get(hub.System).ShutdownReason, Is.Null);
-    }
-
-    /// <summary>
-    /// A cluster member talks directly to the hub's actor system, which does not use Akka's untrusted mode. So the hub
-    /// must not deserialize messages that the member may not send.
-    /// </summary>
-    [Test]
-    public async Task A_hospital_in_the_cluster_cannot_control_the_hubs_actors_or_impersonate_another_hospital()
-    {
-        var job = _federation.WriteJob();
-        var hub = await StartHub("hospitals = [berlin]");
-        var identity = _federation.Office.Open("berlin");
-        _federation.Brake.HoldAt(1);
-        await _federation.StartHospitals();
-        await _federation.Brake.WhenHeldAsync();
-        var training = hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Timeout);
-        var madrid = new HospitalId("madrid");
-        var round = "/user/hub/scheduler/scheduler/coordinator-study.small-1/round-supervisor-1-1-1";
-        await using (var attacker = new Attacker(
-            identity, new HostPort("127.0.0.1", int.Parse(_hub.Split(':')[1]))))
-        {
-            do
-            {
-                foreach (var path in (string[])["/user/hub", "/user/turn", "/user/hospitals", round, "/user",
-                    "/system"])
-                    foreach (var message in (object[])
-                    [
-                        PoisonPill.Instance, Kill.Instance, new Identify(1), "text", new byte[] { 1 },
-                    new RoundProtocol.Declined(new RoundId("study.small", 1, 1), madrid, DropReason.Refused, "forged"),
-                    new RoundProtocol.Ready(new RoundId("study.small", 1, 1), madrid),
-                ])
-                    {
-                        attacker.At(path).Tell(message);
-                        new ActorSelection(attacker.At("/"), path).Tell(message);
-                    }
-                await attacker.WhenRead(madrid);
-                _federation.Brake.Release();
-            }
-            while (!training.IsCompleted);
-        }
-
-        await EndsWithTheModelOf(job, hub);
-        var rounds = await Ask(hub, new OperatorRequest.ListRounds());
-        Assert.That(rounds["failedAttempts"]!.AsArray(), Is.Empty);
-        Assert.That(rounds["rounds"]!.AsArray().Select(one => one!["dropped"]!.AsArray().Count), Is.All.Zero);
     }
 
     [Test]

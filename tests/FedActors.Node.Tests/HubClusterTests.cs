@@ -152,8 +152,8 @@ public sealed class HubClusterTests : IAsyncDisposable
             Is.EquivalentTo(hub.Links.Select((link, index) => $"{link.Address} up {index == 0}")));
     }
 
-    // Starts three nodes with links that can be cut, and holds a job in its third round. The first node leads. The
-    // other nodes connect to it, never the reverse, so all its traffic with them uses its own link.
+    // Starts three nodes with links that can be cut, and holds a job in its third round. The first node leads. Each
+    // link carries the messages to its node.
     private async Task<LinkedHub> Begin(Postgres server, string cluster)
     {
         server.CreateDatabase("hub");

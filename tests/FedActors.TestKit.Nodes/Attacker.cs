@@ -54,7 +54,7 @@ public sealed class Attacker : IAsyncDisposable
             """);
         var tls = new DotNettySslSetup(identity.Certificate.CopyWithPrivateKey(_key), suppressValidation: true);
         var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config), tls);
-        System = ActorSystem.Create("attacker", setup);
+        System = ActorSystem.Create(HubCluster.Name, setup);
         System.EventStream.Subscribe(System.ActorOf(Props.Create<Watch>(_cut)), typeof(DisassociatedEvent));
     }
 

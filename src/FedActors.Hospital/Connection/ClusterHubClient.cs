@@ -45,6 +45,7 @@ public sealed class ClusterHubClient(HubClient https, ActorSystem system, Action
     {
         if (call.Status.ParseCluster() is not { } node)
             throw new HubException(ExplainUnlisted(question.Hospital, call.Address));
+        ClusterAdmission.Of(system).AllowHospitals(call.Status.ClusterHospitals ?? []);
         if (!Interlocked.Exchange(ref _hasJoined, true))
             join();
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Collections.Immutable;
 using System.Data.Common;
 using System.Net;
 using System.Net.Security;
@@ -374,7 +375,10 @@ public sealed class HubPort : IAsyncDisposable
     {
         var status = await _gateway.Ask<NodeStatus>(new GatewayMachine.StatusRequested(), context.RequestAborted);
         if (_cluster?.Hospitals.Contains(peer.Hospital) == true)
-            status = status with { Cluster = $"{_cluster.Self}" };
+        {
+            ImmutableArray<string> listed = [.. _cluster.Hospitals.Select(hospital => $"{hospital}")];
+            status = status with { Cluster = $"{_cluster.Self}", ClusterHospitals = listed };
+        }
         await context.Response.WriteAsJsonAsync(status, JsonSerializerOptions.Web, context.RequestAborted);
         return StatusCodes.Status200OK;
     }

@@ -1,5 +1,4 @@
 using System.Net;
-using FedActors.Hub.Gateway;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
 using FedActors.Node.Roles;

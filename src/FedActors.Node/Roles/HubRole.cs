@@ -193,7 +193,7 @@ internal sealed class HubRole : INodeRole
         var singleton =
             ClusterSingletonManager.Props(
                 LeaderSingleton.Props(leader), new LeaderProtocol.Resign(), singletonSettings);
-        system.ActorOf(singleton, "turn");
+        system.ActorOf(singleton, HubCluster.SingletonName);
     }
 
     // Another node that can aggregate, because this node leads the round. If there are several, always the same one.

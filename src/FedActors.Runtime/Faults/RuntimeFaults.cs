@@ -156,6 +156,18 @@ public static class RuntimeFaults
     /// was wrong, the office sets it, and signs a new members file.</remedy>
     public static readonly FaultNumber CertificateNotYetValid = new(7043, ExitCode.NotReady);
 
+    /// <summary>A node refused a connection in the cluster. The peer's certificate is not valid, the hub does not list
+    /// that hospital, or the peer claimed an address that belongs to another node. The node keeps running.</summary>
+    /// <remedy>If the peer should be a member, add it to <c>node.hub.cluster.hospitals</c> on every hub node, and give
+    /// it a <c>cluster.self</c> of its own. Otherwise, block its address in the firewall.</remedy>
+    public static readonly FaultNumber ClusterPeerRefused = new(7044, ExitCode.Failed);
+
+    /// <summary>A member of the cluster sent a frame that FedActors never sends, so the node discarded it unread and
+    /// closed the connection. The node keeps running.</summary>
+    /// <remedy>Check that both nodes run the same version. If they do, treat the frame as an attack: remove the sender
+    /// from <c>node.hub.cluster.hospitals</c>, and ask the office to revoke its key.</remedy>
+    public static readonly FaultNumber ClusterFrameRefused = new(7045, ExitCode.Failed);
+
     /// <summary><c>fedactors doctor</c> found less than 2 GiB of free disk space for the data folder. Below 200 MiB the
     /// node is not ready. <c>job list</c> and <c>rounds explain</c> also show this number if a job waits because the
     /// disk of the hub's database is full. So does the path <c>/readyz</c> of the management endpoint.</summary>

@@ -6,6 +6,9 @@ namespace FedActors.Runtime.Hocon;
 /// <summary>A node's address: a DNS name or an IPv4 address, and a port.</summary>
 public sealed record HostPort(string Host, int Port)
 {
+    // The longest name that DNS allows.
+    private const int MaxHostLength = 253;
+
     /// <summary>
     /// Reads <c>host:port</c>. For any other text, reports a fault at <paramref name="key"/> and returns null.
     /// </summary>
@@ -22,7 +25,7 @@ public sealed record HostPort(string Host, int Port)
     public static HostPort? TryParse(string text)
     {
         var index = text.LastIndexOf(':');
-        if (index > 0
+        if (index is > 0 and <= MaxHostLength
             && int.TryParse(text.AsSpan(index + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
             && port is > 0 and <= 65535 && text[..index].All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-'))
             return new HostPort(text[..index], port);

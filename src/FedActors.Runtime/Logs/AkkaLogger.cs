@@ -5,6 +5,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Hosting.Logging;
 using FedActors.Protocol.Machines;
+using FedActors.Runtime.Transport;
 using Microsoft.Extensions.Logging;
 using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 
@@ -13,7 +14,7 @@ namespace FedActors.Runtime.Logs;
 /// <summary>
 /// Akka.Hosting's bridge to <see cref="ILogger"/>, without the prefix and the stack trace that it adds to a message.
 /// Strangers can provoke lines of Akka.Remote. So these are cut to their first line, and only their first, tenth,
-/// hundredth (and so on) repetition is logged.
+/// hundredth (and so on) repetition is logged. All lines about the cluster are subject to a <see cref="LogQuota"/>.
 /// </summary>
 public sealed partial class AkkaLogger : LoggerFactoryLogger
 {
@@ -23,7 +24,8 @@ public sealed partial class AkkaLogger : LoggerFactoryLogger
     private const string QuotaKey = "fedactors.log-quota";
 
     private readonly Dictionary<string, int> _repetitions = [];
-    private readonly LogQuota? _quota = Context.System.Settings.Config.GetBoolean(QuotaKey) ? new LogQuota() : null;
+    private readonly LogQuota _quota = new();
+    private readonly bool _limitsAllLines = Context.System.Settings.Config.GetBoolean(QuotaKey);
     private readonly ILogger _log =
         Context.System.Settings.Setup.Get<LoggerFactorySetup>().Value.LoggerFactory.CreateLogger<ActorSystem>();
 
@@ -70,7 +72,8 @@ public sealed partial class AkkaLogger : LoggerFactoryLogger
     private void Write(LogRecord line, LogEvent log)
     {
         var template = (log.Message as LogMessage)?.Format ?? log.LogClass.Name;
-        var admitted = _quota is null ? line : _quota.Admit(line, template);
+        var isLimited = _limitsAllLines || IsFromAkkaNetworking(log) || log.LogClass == typeof(ClusterTransport);
+        var admitted = isLimited ? _quota.Admit(line, template) : line;
         if (admitted is not null)
             _log.Log(line.Level, default, admitted, null, (state, _) => state.Message);
     }

@@ -2,9 +2,7 @@ using Akka.Actor;
 using Akka.Cluster;
 using Akka.Cluster.Tools.Singleton;
 using Akka.Configuration;
-using Akka.Event;
 using Akka.Hosting;
-using Akka.Remote.Transport.DotNetty;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
@@ -13,8 +11,8 @@ using Member = Akka.Cluster.Member;
 namespace FedActors.Runtime.Transport;
 
 /// <summary>
-/// The Akka cluster of a hub: its nodes, and the hospitals that are members. It reads only FedActors' own messages,
-/// uses TLS with certificates on both sides, and allows no remote deployment, no selections and no control messages.
+/// The Akka cluster of a hub: its nodes, and the hospitals that are members. They talk through
+/// <see cref="ClusterTransport"/>, which authenticates both ends and checks each frame.
 /// </summary>
 public static class HubCluster
 {
@@ -23,30 +21,18 @@ public static class HubCluster
 
     public const string GatewayName = "hospitals";
     public const string AggregatorsName = "aggregators";
+    public const string SingletonName = "turn";
 
     // A role that tells the other nodes where this node accepts hospitals.
     private const string HospitalsAtRolePrefix = "hospitals-at-";
-
-    // Only FedActors' own messages are read, from any sender. RefusingSerializer explains why.
-    private const string RefusingSerializersConfig = """
-        akka.actor.serializers {
-          proto = "FedActors.Runtime.Transport.RefusingProtobuf, FedActors.Runtime"
-          akka-misc = "FedActors.Runtime.Transport.RefusingControl, FedActors.Runtime"
-          primitive = "FedActors.Runtime.Transport.RefusingPrimitives, FedActors.Runtime"
-          akka-system-msg = "FedActors.Runtime.Transport.RefusingSystemMessages, FedActors.Runtime"
-        }
-        """;
-
-    // With TLS, the receiver may not read a connection's first bytes until more arrive. With Akka's default of 4 s
-    // between heartbeats, this delayed every third connection by 3 s.
-    private const string FastHeartbeatConfig = "akka.remote.transport-failure-detector.heartbeat-interval = 500ms";
 
     /// <summary>The hospital gateway of a node, for a hospital that is a member.</summary>
     public static IActorRef ResolveGateway(HostPort node, ActorSystem site) =>
         ((ExtendedActorSystem)site).Provider.ResolveActorRef($"{GetAddress(node)}/user/{GatewayName}");
 
     /// <summary>Akka's address of the node with this <c>cluster.self</c>.</summary>
-    public static Address GetAddress(HostPort node) => Address.Parse($"akka.ssl.tcp://{Name}@{node}");
+    public static Address GetAddress(HostPort node) =>
+        new($"akka.{ClusterTransport.Scheme}", Name, node.Host, node.Port);
 
     /// <summary>The node that leads the hub: the oldest one that is up and may lead. Null if there is none.</summary>
     public static Member? FindLeader(ClusterEvent.CurrentClusterState cluster) => cluster.Members
@@ -83,7 +69,7 @@ public static class HubCluster
     }
 
     /// <summary>
-    /// Joins the cluster. Nodes with the hub's key can join, and the hospitals that <paramref name="options"/> names.
+    /// Joins the cluster. Nodes with the hub's key can join, and so can the hospitals that the hub lists.
     /// </summary>
     /// <param name="hospitalsAt">Where this node accepts hospitals; null if it does not.</param>
     public static void Join(
@@ -97,20 +83,18 @@ public static class HubCluster
             .Concat(hospitalsAt is null ? [] : [$"{HospitalsAtRolePrefix}{hospitalsAt}"])
             .Select(role => $"\"{role}\""));
         var config = ConfigurationFactory.ParseString($$"""
+            fedactors.cluster-transport {
+              transport-class = "{{typeof(ClusterTransport).FullName}}, FedActors.Runtime"
+              applied-adapters = []
+            }
             akka {
               actor.provider = cluster
               remote {
                 log-remote-lifecycle-events = off
-                dot-netty.tcp {
-                  transport-class = "{{typeof(ClusterTransport).FullName}}, FedActors.Runtime"
-                  hostname = "{{(options.Listen.Length > 0 ? options.Listen : options.Self.Host)}}"
-                  public-hostname = "{{options.Self.Host}}"
-                  port = {{options.Self.Port}}
-                  enable-ssl = on
-                  connection-timeout = 5s
-                  # Otherwise two nodes could listen at one port, and each would get some of the connections.
-                  tcp-reuse-addr = off
-                }
+                enabled-transports = ["fedactors.cluster-transport"]
+                handshake-timeout = 5s
+                # A caller only claims its address. So send each message over a connection that this node has made.
+                use-passive-connections = off
               }
               cluster {
                 # List all nodes. Otherwise the first node would start a second cluster after a restart.
@@ -138,30 +122,8 @@ public static class HubCluster
               }
             }
             """)
-            .WithFallback(RefusingSerializersConfig)
-            .WithFallback(FastHeartbeatConfig)
             .WithFallback(ClusterSingleton.DefaultConfig());
         akka.AddHocon(config, HoconAddMode.Prepend);
-        akka.AddSetup(CreateTlsSetup(new PeerAuthorization(identity, IsAllowedPeer, clock)));
-
-        // A hospital does not know which hospitals the hub admits. So it accepts all hospitals of the federation.
-        bool IsAllowedPeer(Membership.Member peer)
-        {
-            if (peer.Role != Role.Hospital)
-                return peer.Role == Role.Hub;
-            return identity.Role != Role.Hub || options.Hospitals.Contains(new HospitalId(peer.Name));
-        }
+        akka.AddSetup(new ClusterAdmission(options, identity, clock));
     }
-
-    // Akka keeps the certificate of the node's start. The other nodes accept it while the members file lists its key.
-    private static DotNettySslSetup CreateTlsSetup(PeerAuthorization admission) => new(
-        Certificates.PrepareForTls(admission.Identity.Certificate, admission.Identity.TlsKey),
-        suppressValidation: false, requireMutualAuthentication: true, validateCertificateHostname: false,
-        (certificate, _, peer, _, log) =>
-        {
-            var refusal = admission.RefusalOf(certificate);
-            if (refusal is not null)
-                log.Warning("{0} is not let in: {1}", peer, refusal);
-            return refusal is null;
-        });
 }

@@ -1,18 +1,22 @@
+using System.Collections.Immutable;
 using System.Text.Json;
 using FedActors.Runtime.Hocon;
 
 namespace FedActors.Runtime.Transport;
 
 /// <summary>
-/// What a hub's node tells a member about itself, as JSON at <c>GET /v1/status</c>. It only decides which node the
-/// member calls, so it needs no signature beyond TLS.
+/// What a hub's node tells a member about itself, as JSON at <c>GET /v1/status</c>. It only decides which nodes the
+/// member talks to, so it needs no signature beyond TLS.
 /// </summary>
 /// <param name="Term">Grows with each change of the leader. Null if this node does not lead.</param>
 /// <param name="Cluster">The node's <c>cluster.self</c>, if the caller is a hospital that may join the cluster. Else
 /// null.</param>
 public sealed record NodeStatus(long? Term, string? Cluster)
 {
-    private const int MaxBytes = 4096;
+    private const int MaxBytes = 1 << 20;
+
+    /// <summary>The hospitals that may join the cluster, if the caller is one of them. Otherwise null.</summary>
+    public ImmutableArray<string>? ClusterHospitals { get; init; }
 
     /// <summary>The node's address in the cluster; null if the caller may not join.</summary>
     public HostPort? ParseCluster() => HostPort.TryParse(Cluster ?? "");

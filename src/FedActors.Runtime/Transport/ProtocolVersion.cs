@@ -11,7 +11,7 @@ public static class ProtocolVersion
 {
     /// <summary>Raise this number if an older node would misread a message, or compute another hash. A new optional
     /// field needs no new number, and a changed analysis has its own revision.</summary>
-    public const int Current = 13;
+    public const int Current = 14;
 
     // The version of a peer that names none.
     private const int Unnamed = 1;

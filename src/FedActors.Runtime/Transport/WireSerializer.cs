@@ -1,4 +1,3 @@
-using System.Collections.Frozen;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Runtime.Serialization;
@@ -13,26 +12,21 @@ namespace FedActors.Runtime.Transport;
 /// <summary>
 /// Serializes the messages between a federation's nodes as Protobuf. Handles only the records in
 /// <see cref="WireSchema"/>. Refuses a message that does not fit a frame: Akka would drop it with a log line at the
-/// sender, and the receiver would wait. Only messages of the session protocol are read from the network. All others
-/// travel in signed envelopes, so a peer can only talk to the actor at the end of its session.
+/// sender, and the receiver would wait. <see cref="FrameAllowlist"/> lets only the session protocol's messages through.
+/// All others travel in signed envelopes, so a peer can only talk to the actor at the end of its session.
 /// </summary>
 public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
+    /// <summary>This serializer's number in Akka's frames.</summary>
+    public const int Id = 4103;
+
     /// <summary>The largest message that is sent in a single frame, in bytes.</summary>
     public const int FrameBytes = 120_000;
-
-    private static readonly FrozenSet<Type> Bare =
-    [
-        typeof(SessionProtocol.SessionHello), typeof(SessionProtocol.Challenge), typeof(SessionProtocol.Posted),
-        typeof(SessionProtocol.Acknowledged), typeof(SessionProtocol.VersionRefused),
-        typeof(SessionProtocol.MailRequested), typeof(SessionProtocol.Mail), typeof(SessionProtocol.Broken),
-        typeof(SessionProtocol.NotLeading), typeof(SessionProtocol.Envelope), typeof(SessionProtocol.Heartbeat),
-    ];
 
     // The hub sends the same long lists of keys and signatures to all hospitals. It encodes and stores them once.
     private static readonly ConditionalWeakTable<IWireMessage, byte[]> Encoded = [];
 
-    public override int Identifier => 4103;
+    public override int Identifier => Id;
 
     public override string Manifest(object o) => ManifestOf(o);
 
@@ -45,10 +39,7 @@ public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithS
                 $"{obj.GetType().Name} has {bytes.Length} bytes, too many for one frame. Send it in pieces.");
     }
 
-    public override object FromBinary(byte[] bytes, string manifest) =>
-        WireSchema.Records.Find(manifest) is { } codec && Bare.Contains(codec.Type)
-            ? Read(manifest, bytes)
-            : throw new SerializationException($"'{manifest}' is not accepted outside an envelope.");
+    public override object FromBinary(byte[] bytes, string manifest) => Read(manifest, bytes);
 
     /// <exception cref="SerializationException">The schema does not list the message.</exception>
     public static string ManifestOf(object message) => WireSchema.Records.Of(message).Manifest;

@@ -103,7 +103,7 @@ public sealed class RedTeamTests : IAsyncDisposable
             foreach (var (what, send) in ControlMessages().Concat(InAnothersName(line)))
             {
                 send(attacker);
-                var read = attacker.WhenRead(Madrid);
+                var read = attacker.WhenRead(Berlin);
                 await line.ProveAlive(what);
                 await Task.WhenAny(read, attacker.Cut).WaitAsync(TimeSpan.FromSeconds(20));
                 await line.ProveAlive(what);
@@ -123,24 +123,9 @@ public sealed class RedTeamTests : IAsyncDisposable
             await line.ProveAlive("hostile Hyperion in signed messages");
         }
 
-        // Repeat all attacks in a loop while the federation trains.
-        _federation.Brake.HoldAt(2);
         await _federation.StartHospitals();
-        await _federation.Brake.WhenHeldAsync();
-        var training = hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(),
+        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(),
             TimeSpan.FromSeconds(90));
-        await using (var inside = Attack())
-        {
-            do
-            {
-                foreach (var (_, send) in ControlMessages().Where(attack => attack.What != "remote deployment"))
-                    send(inside);
-                await inside.WhenRead(Madrid);
-                _federation.Brake.Release();
-            }
-            while (!training.IsCompleted);
-        }
-        var ended = await training;
         await Task.WhenAll(attackers);
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);

@@ -15,14 +15,6 @@ namespace FedActors.Runtime.Tests.Transport;
 
 public sealed class WireSerializerTests : ActorTest
 {
-    // All other messages travel in an envelope, whose signature is checked before the message is read.
-    private static readonly string[] Bare =
-    [
-        "hello/1", "challenge/1", "posted/1", "heard/1", "mail-wanted/1", "mail/1", "broken/1", "not-leading/1",
-            "envelope/1", "pulse/1",
-        "version-refused/1",
-    ];
-
     private static readonly Type[] Messages =
     [
         .. typeof(IWireMessage).Assembly.GetTypes().Concat(typeof(SessionProtocol).Assembly.GetTypes())
@@ -65,8 +57,6 @@ public sealed class WireSerializerTests : ActorTest
                     Assert.That(system.Serialization.FindSerializerForType(type), Is.TypeOf<WireSerializer>(),
                         type.Name);
                 Assert.That(system.Serialization.FindSerializerForType(typeof(Version)), Is.TypeOf<RefusingJson>());
-                Assert.That(() => system.Serialization.Deserialize([1, 2, 3], 3, ""),
-                    Throws.InstanceOf<SerializationException>());
                 Assert.That(() => system.Serialization.Deserialize([1, 2, 3], 1, "System.Version"),
                     Throws.InstanceOf<SerializationException>());
             });
@@ -112,22 +102,6 @@ public sealed class WireSerializerTests : ActorTest
                 // Refused.
             }
         }, iter: 5_000, print: sample => $"{sample.Item1.GetType().Name}, byte {sample.Item2} = {sample.Item3}");
-
-    [Test]
-    public void Only_session_messages_and_envelopes_are_read_from_the_network() =>
-        Assert.Multiple(() =>
-        {
-            var serializer = new WireSerializer((ExtendedActorSystem)Sys);
-            foreach (var (manifest, type) in WireSchema.Records.Manifests)
-            {
-                var bytes = WireSerializer.Write(Samples.Of(type).Single());
-                if (Bare.Contains(manifest))
-                    Assert.That(serializer.FromBinary(bytes, manifest), Is.TypeOf(type));
-                else
-                    Assert.That(() => serializer.FromBinary(bytes, manifest),
-                        Throws.InstanceOf<SerializationException>(), manifest);
-            }
-        });
 
     /// <summary>A false length or extreme nesting must cost no more than the payload's real size.</summary>
     [Test]

@@ -1,4 +1,4 @@
-namespace FedActors.Hub.Gateway;
+namespace FedActors.Runtime.Transport;
 
 /// <summary>
 /// Limits open connections. A new connection always gets a place. If there is none, the peer with the most connections

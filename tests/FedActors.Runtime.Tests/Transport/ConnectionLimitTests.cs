@@ -1,6 +1,6 @@
-using FedActors.Hub.Gateway;
+using FedActors.Runtime.Transport;
 
-namespace FedActors.Hub.Tests.Gateway;
+namespace FedActors.Runtime.Tests.Transport;
 
 public sealed class ConnectionLimitTests
 {
