@@ -12,7 +12,7 @@ from typing import Any, Callable, Mapping, Optional, Tuple
 import numpy as np
 
 from . import _lines, safetensors
-from ._lines import FileLine, Line, Message, SocketLine
+from ._lines import Line, Message
 from ._task import Result, Task
 from ._version import VERSION
 
@@ -46,10 +46,9 @@ class Node:
 
         self._steps: Tuple[Optional[int], Optional[int]] = (None, None)
         self._reported_steps: Tuple[Optional[int], Optional[int]] = (None, None)
-        self._reported = self._greeted = -BEAT
+        self._reported = -BEAT
 
-        self._files = FileLine(folder)
-        self._line: Line = self._files
+        self._line: Optional[Line] = None
         self._speaking = threading.Lock()  # two threads speak on the line
         self._closed = threading.Event()
         self._thread = threading.Thread(target=self._keep_line, name="fedactors", daemon=True)
@@ -67,8 +66,8 @@ class Node:
                 self._next, self._is_open, self._steps = None, True, (None, None)
             folder = self._folder / task["folder"]
             try:
-                # Windows, which needs the line of files, cannot delete a mapped file.
-                weights = safetensors.read(folder / "weights.safetensors", mapped=self._line is not self._files)
+                # Windows cannot delete a mapped file.
+                weights = safetensors.read(folder / "weights.safetensors", mapped=os.name != "nt")
             except FileNotFoundError:
                 _log.warning("Round %s ended before the script began it. Waiting for the next task.", task["round"])
                 self._is_open = False
@@ -136,38 +135,31 @@ class Node:
         seen = time.monotonic()
         while not self._closed.is_set():
             try:
-                if self._line is self._files:
-                    self._greet()
+                line = self._line or self._greet()
                 self._report()
-                for message in self._line.receive():
+                for message in line.receive():
                     self._take(message)
-                is_there = self._line.is_read
-            except (OSError, ValueError):
-                is_there = False  # also if the trainer's folder has been deleted
-                self._line.close()
-                self._line, self._greeted = self._files, -BEAT  # the first hello never waits
-                self._closed.wait(_lines.TURN)
-            if is_there:
                 seen = time.monotonic()
-            elif time.monotonic() - seen > PATIENCE:
-                _log.error("The hospital's node has been away for %.0f s. This program ends.", PATIENCE)
-                os._exit(1)
-        self._line.close()
+            except (OSError, ValueError):  # also if the trainer's folder has been deleted
+                self._hang_up()
+                self._closed.wait(_lines.TURN)
+                if time.monotonic() - seen > PATIENCE:
+                    _log.error("The hospital's node has been away for %.0f s. This program ends.", PATIENCE)
+                    os._exit(1)
+        self._hang_up()
 
-    def _greet(self) -> None:
-        """Changes to the node's socket if there is one. Else it says hello in a file, again and again: files do
-        not tell a side that the other has restarted."""
-        try:
-            line = SocketLine(self._folder)
-        except OSError:
-            if self._files.is_read and time.monotonic() - self._greeted >= BEAT:
-                self._say(self._hello())
-                self._greeted = time.monotonic()
-            return
+    def _greet(self) -> Line:
+        line = Line(self._folder)
         with self._speaking:  # hello is the first message on each line
-            self._files.close()
             self._line = line
             line.send(self._hello())
+        return line
+
+    def _hang_up(self) -> None:
+        with self._speaking:
+            if self._line is not None:
+                self._line.close()
+            self._line = None
 
     def _hello(self) -> Message:
         task = self._task["task"] if self._task is not None and self._is_in_hand(self._task) else None
@@ -182,7 +174,7 @@ class Node:
 
     def _report(self) -> None:
         pause = BEAT if self._steps == self._reported_steps else _lines.TURN
-        if self._task is None or not self._is_open or not self._line.is_read:
+        if self._task is None or not self._is_open:
             return
         if time.monotonic() - self._reported < pause:
             return
@@ -203,7 +195,8 @@ class Node:
 
     def _say(self, message: Message) -> None:
         with self._speaking:
-            self._line.send(message)
+            if self._line is not None:
+                self._line.send(message)
 
 
 def _encode_pictures(pictures: Mapping[str, bytes]) -> bytes:

@@ -1,18 +1,15 @@
-"""A hospital's node for tests: the protocol of docs/research/scripts.md. It has no thread, so nothing happens by chance."""
+"""A hospital's node for tests: the protocol of docs/reference/trainer-protocol.md. It has no thread, so nothing happens by chance."""
 
 from __future__ import annotations
 
 import json
-import os
 import socket
-import struct
-import time
 from pathlib import Path
-from typing import Any, Dict, List, Mapping, Optional, Tuple
+from typing import Any, Dict, Mapping, Optional
 
 import numpy as np
 
-from fedactors import safetensors
+from fedactors import _lines, safetensors
 
 LIMIT = 60.0  # seconds until a test gives up
 
@@ -22,10 +19,12 @@ class FakeNode:
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
-        (folder / "socket").unlink(missing_ok=True)
-        self._listener = socket.socket(socket.AF_UNIX)
-        self._listener.bind(str(folder / "socket"))
-        self._listener.listen()
+        if _lines.USES_UNIX_SOCKET:
+            (folder / "socket").unlink(missing_ok=True)
+            self._listener = socket.create_server(str(folder / "socket"), family=socket.AF_UNIX)
+        else:
+            self._listener = socket.create_server(("127.0.0.1", 0))
+            (folder / "port").write_text(str(self._listener.getsockname()[1]))
         self._listener.settimeout(LIMIT)
         self._line: Optional[socket.socket] = None
 
@@ -77,33 +76,3 @@ class FakeNode:
         if self._line is not None:
             self._lines.close()
             self._line.close()
-
-
-class FakeDistantNode(FakeNode):
-    """Speaks through files."""
-
-    def __init__(self, folder: Path) -> None:
-        self.folder = folder
-        self._said = 0
-
-    def accept(self) -> Dict[str, Any]:
-        return self.read()
-
-    def read(self) -> Dict[str, Any]:
-        end = time.monotonic() + LIMIT
-        while time.monotonic() < end:
-            files = self.folder.glob("lines/*.to-node.*.json")
-            for file in sorted(files, key=lambda file: int(file.name.split(".")[2])):
-                self._session = file.name.split(".")[0]
-                message = json.loads(file.read_text())
-                file.unlink()
-                return message
-        raise AssertionError("The program wrote no message.")
-
-    def say(self, **message: Any) -> None:
-        self._said += 1
-        with safetensors.replaced(self.folder / "lines" / f"{self._session}.to-program.{self._said}.json") as file:
-            file.write(json.dumps(message).encode())
-
-    def close(self) -> None:
-        pass

@@ -23,7 +23,7 @@ import torch
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
 import fedactors as fa
-from fake_node import LIMIT, FakeDistantNode, FakeNode
+from fake_node import LIMIT, FakeNode
 from fedactors import _lines, _node, safetensors
 
 MODEL = {
@@ -133,8 +133,8 @@ class NodeTests(ScriptTest):
         super().setUp()
         os.environ["FEDACTORS_TRAINER"] = str(self.folder)
 
-    def node(self, kind=FakeNode) -> FakeNode:
-        node = kind(self.folder)
+    def node(self) -> FakeNode:
+        node = FakeNode(self.folder)
         self.addCleanup(node.close)
         return node
 
@@ -169,9 +169,9 @@ class NodeTests(ScriptTest):
         fa.send(MODEL, 0, metrics={"dice": [0.5]})
 
     def test_a_task_goes_to_the_script_and_its_result_to_the_node(self) -> None:
-        for kind in (FakeNode, FakeDistantNode):
-            with self.subTest(kind.__name__):
-                node = self.node(kind)
+        for unix in {_lines.USES_UNIX_SOCKET, False}:
+            with self.subTest(unix=unix), mock.patch.object(_lines, "USES_UNIX_SOCKET", unix):
+                node = self.node()
                 fa.init(MODEL)
                 self.assertIsNone(node.accept()["task"])
                 folder = node.give("a", {name: tensor + 1 for name, tensor in FLOATS.items()}, np.float64)
@@ -205,10 +205,18 @@ class NodeTests(ScriptTest):
                     fa.receive()
                 self.end_script()
                 node.close()
-                self.assertEqual(list(self.folder.glob("lines/*")), [], "messages of a session that has ended")
                 shutil.rmtree(self.folder / "tasks")
                 shutil.rmtree(results)
-                (self.folder / "socket").unlink(missing_ok=True)
+
+    def test_a_script_connects_from_a_folder_whose_path_is_too_long_for_a_socket(self) -> None:
+        deep = self.folder / ("long" * 50)
+        deep.mkdir()
+        (self.folder / "short").symlink_to(deep)
+        node = FakeNode(self.folder / "short")
+        self.addCleanup(node.close)
+        os.environ["FEDACTORS_TRAINER"] = str(deep)
+        fa.init(MODEL)
+        self.assertEqual(node.accept()["type"], "hello")
 
     def test_steps_reach_the_node(self) -> None:
         node = self.node()
@@ -240,7 +248,6 @@ class NodeTests(ScriptTest):
         self.assertTrue(done.exists(), "while no node is there")
         third = self.node()
         self.assertEqual(third.accept()["task"], "a")
-        self.assertEqual(list(self.folder.glob("lines/*")), [], "messages in files for a node that has a socket")
         done.unlink()
         third.close()
         self.assertIsNone(self.node().accept()["task"], "the node has taken the result away")

@@ -73,8 +73,10 @@ public static class DataFaults
     /// rate.</remedy>
     public static readonly FaultNumber TrainerResultUnfit = new(4054, ExitCode.Failed);
 
-    /// <summary>The node cannot write to a script's folder, or cannot read a file of the job.</summary>
-    /// <remedy>Check the space on the disk, and that the node's user may write to the folder.</remedy>
+    /// <summary>The node cannot write to a script's folder, create its socket there, or read a file of the job.
+    /// </summary>
+    /// <remedy>Check that the disk has space and that the node's user may write to the folder. On Linux, the file
+    /// system must also support Unix sockets, which some network and shared folders do not.</remedy>
     public static readonly FaultNumber TrainerFolderUnusable = new(4055, ExitCode.Failed);
 
     /// <summary>A script used more memory, or more processes and threads, than its environment allows. The node ended

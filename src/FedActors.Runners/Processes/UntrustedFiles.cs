@@ -31,7 +31,8 @@ internal static class UntrustedFiles
         return null;
     }
 
-    private static SafeFileHandle? OpenHandle(string path)
+    /// <summary>Opens an entry without following a link; null if that fails. No child process inherits it.</summary>
+    internal static SafeFileHandle? OpenHandle(string path)
     {
         if (!OperatingSystem.IsWindows())
             return OpenFile(path, ChooseFlags()) is >= 0 and var number ? new(number, ownsHandle: true) : null;

@@ -12,7 +12,7 @@ namespace FedActors.Runners.Scripts;
 /// <summary>Finds out whether a script starts at this hospital.</summary>
 internal static class DryRun
 {
-    /// <summary>The folder of the dry run, in the trainer's folder. The path of its socket must stay short.</summary>
+    /// <summary>The folder of the dry run, in the trainer's folder.</summary>
     public const string Folder = "dry";
 
     private const string PassedFile = "dry-run-passed";

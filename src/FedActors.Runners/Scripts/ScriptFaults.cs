@@ -44,7 +44,7 @@ internal sealed class ScriptFaults(ScriptWorkspace workspace, bool mayQuote)
 
     public Fault DescribeUnusableFolder(Exception cause) => new(DataFaults.TrainerFolderUnusable,
         $"The folder of the script cannot be used: {cause.Message}", workspace.Folder,
-        "Check the space on the disk and the rights of the node's user.");
+        "Check the space on the disk and the rights of the node's user. The file system must support Unix sockets.");
 
     public Fault DescribeUnfitResult(Exception cause)
     {

@@ -20,9 +20,6 @@ internal sealed class ScriptProcess
     ScratchFolder = "scratch";
     public const string TestDataFolder = "test-data";
 
-    /// <summary>The folder for messages as files.</summary>
-    public const string MessagesFolder = "lines";
-
     /// <summary>The script's output.</summary>
     public const string LogFile = "log.txt";
 
@@ -51,7 +48,7 @@ internal sealed class ScriptProcess
     }
 
     /// <summary>The folders of the trainer's folder that the script of each job can write to.</summary>
-    public static string[] WritableFolders { get; } = [ScriptFolder, ResultsFolder, MessagesFolder];
+    public static string[] WritableFolders { get; } = [ScriptFolder, ResultsFolder];
 
     public bool HasExited => _process.HasExited;
 

@@ -33,7 +33,8 @@ public sealed class ScriptIsolationTests : IDisposable
     private readonly List<string> _log = [];
     private int _round;
 
-    private string Folder => Path.Combine(_disk.Folder, "trainer");
+    // The path is too long for the address of a socket.
+    private string Folder => Path.Combine(_disk.Folder, new string('a', 120), "trainer");
 
     [SetUp]
     public void RequirePrograms()
@@ -90,6 +91,36 @@ public sealed class ScriptIsolationTests : IDisposable
             """));
 
         Assert.That(await RunAsync(trainer, Job, cancellationToken), Is.EqualTo(3));
+    }
+
+    [Test]
+    public async Task A_script_has_a_socket_at_any_path_length_and_can_write_only_to_its_own_folders(
+        CancellationToken cancellationToken)
+    {
+        await using var trainer = Open(Write("""
+            assert Path("/trainer/socket").is_socket()
+            writable = {Path(folder) for folder, _, _ in os.walk("/trainer") if os.access(folder, os.W_OK)}
+            assert writable == {Path("/trainer/script"), Path("/trainer/results"), task.folder}, writable
+            for name in [*writable, "/trainer/socket", "/trainer/log.txt", "/trainer/process", "/tmp"]:
+                assert subprocess.run(["mv", name, f"{name}-moved"]).returncode != 0, name
+            assert not any(os.path.isdir(f"/proc/self/fd/{number}") for number in range(1000))
+            return 1
+            """), isAtNode: true);
+
+        Assert.That(await RunAsync(trainer, Job, cancellationToken), Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task No_script_starts_if_the_node_cannot_create_its_socket(CancellationToken cancellationToken)
+    {
+        Directory.CreateDirectory(Path.Combine(Folder, "socket"));
+        await using var trainer = Open(Write("return 1"));
+
+        var failure = Assert.ThrowsAsync<HospitalFailedException>(() => RunAsync(trainer, Job, cancellationToken))!;
+
+        Assert.That(failure.Faults[0].Number, Is.EqualTo(DataFaults.TrainerFolderUnusable));
+        Assert.That(failure.Faults[0].What, Does.Contain("socket"));
+        Assert.That(Path.Combine(Folder, ScriptProcess.LogFile), Does.Not.Exist);
     }
 
     [TestCase("memory", "kept = b'x' * (200 << 20)")]

@@ -124,23 +124,6 @@ public sealed class ScriptTrainerTests
         Assert.That(result.Patients, Is.EqualTo(3));
     }
 
-    // A link in place of a message would let a program read and delete files of the node.
-    [Test]
-    public async Task The_node_follows_no_link_of_a_script(CancellationToken cancellationToken)
-    {
-        // No socket can have such a long path.
-        var shared = Directory.CreateDirectory(Path.Combine(_disk.Folder, new string('a', 120))).FullName;
-        _disk.Write("kept.json", """{"type":"hello","version":1,"task":null}""");
-        using var line = new ScriptChannel(shared);
-        var link = Path.Combine(shared, "lines", "0123456789abcdef.to-node.1.json");
-        File.CreateSymbolicLink(link, Path.Combine(_disk.Folder, "kept.json"));
-        while (new FileInfo(link).LinkTarget is not null)
-            await Task.Delay(10, cancellationToken);
-        Assert.That(File.Exists(Path.Combine(_disk.Folder, "kept.json")));
-        Assert.That(Directory.GetFiles(Path.Combine(shared, "lines")), Is.Empty,
-            "the node does not answer a linked file");
-    }
-
     [Test]
     public async Task A_script_need_not_predict(CancellationToken cancellationToken)
     {

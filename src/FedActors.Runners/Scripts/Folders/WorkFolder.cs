@@ -1,6 +1,5 @@
 //  The folder where a script works
 //      At a node, each job has its own: trainers/ENVIRONMENT/NAME. NAME is the first half of the job's hash.
-//      The whole hash would make the path of the socket too long.
 
 using FedActors.Protocol.Cryptography;
 using FedActors.Runners.Processes;
@@ -54,7 +53,6 @@ internal static class WorkFolder
         foreach (var name in names)
             await FileCleanup.DeleteAsync(Path.Combine(folder, name));
         await FileCleanup.RenewAsync(Path.Combine(folder, ScriptProcess.ResultsFolder));
-        await FileCleanup.RenewAsync(Path.Combine(folder, ScriptProcess.MessagesFolder));
         File.Delete(Path.Combine(folder, PatientsNameFile));
     }
 

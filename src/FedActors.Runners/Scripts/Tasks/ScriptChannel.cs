@@ -1,14 +1,12 @@
 //  The connection between a node and a training script
-//      A script says hello on a Unix socket, or in files if it cannot reach the socket: on Windows, or if the path is
-//      too long. The script that said hello last gets the current task, unless it already has it.
-//  Format:   docs/research/scripts.md
+//      A script says hello on the node's socket, and there is no other way to exchange messages. The script that said
+//      hello last gets the current task, unless it already has it.
+//  Format:   docs/reference/trainer-protocol.md
 //  Trust:    the script can say anything. This class keeps its newest message only, and no text of it. It never waits
-//            for a script to listen. Message files lie in one folder, so that a script has no folder to replace by a
-//            link.
+//            for a script to listen.
 
 using System.Net.Sockets;
 using System.Text.Json;
-using FedActors.Runners.Processes;
 
 namespace FedActors.Runners.Scripts.Tasks;
 
@@ -30,8 +28,7 @@ internal sealed record ScriptMessage(
 /// <summary>Communicates with the script that works in a folder. Thread-safe.</summary>
 internal sealed class ScriptChannel : IDisposable
 {
-    private static readonly TimeSpan MinPollInterval = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan MaxPollInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     // A script needs only one connection, but may reconnect before the node has noticed that the previous one closed.
     private const int MaxConnections = 4;
@@ -39,8 +36,7 @@ internal sealed class ScriptChannel : IDisposable
     private readonly Lock _gate = new();
     private readonly SemaphoreSlim _changed = new(0);
     private readonly CancellationTokenSource _closed = new();
-    private readonly string _messageFolder;
-    private readonly Socket? _socket;
+    private readonly ScriptListener _listener;
     private int _connections;
     private Action<byte[]>? _sendToScript; // Sends to the script that said hello last.
     private string? _scriptTaskId; // The task that this script already has.
@@ -48,15 +44,11 @@ internal sealed class ScriptChannel : IDisposable
     private ScriptMessage? _progress;
 
     /// <param name="folder">The trainer's folder. It exists.</param>
+    /// <exception cref="IOException">The socket cannot be created.</exception>
     public ScriptChannel(string folder)
     {
-        _messageFolder = Path.Combine(folder, ScriptProcess.MessagesFolder);
-        Directory.CreateDirectory(_messageFolder);
-        _socket = Listen(Path.Combine(folder, "socket"));
-        if (_socket is not null)
-            _ = AcceptAsync(_socket);
-        if (_socket is null || OperatingSystem.IsWindows())
-            _ = ReadFilesAsync();
+        _listener = new ScriptListener(folder);
+        _ = AcceptAsync();
     }
 
     /// <summary>The script's last message about the current task; null if there are none.</summary>
@@ -74,7 +66,7 @@ internal sealed class ScriptChannel : IDisposable
 
     /// <summary>Waits until the script says something, or for a short time.</summary>
     public Task WaitForChangeAsync(CancellationToken cancellationToken) =>
-        _changed.WaitAsync(MaxPollInterval, cancellationToken);
+        _changed.WaitAsync(PollInterval, cancellationToken);
 
     /// <summary>Makes a task the current one. The script gets it at once, or when it says hello.</summary>
     public void Give(string id, object task)
@@ -96,42 +88,24 @@ internal sealed class ScriptChannel : IDisposable
     public void Dispose()
     {
         // A script that loses its connection connects again at once. So the socket must be closed first.
-        _socket?.Dispose();
+        _listener.Dispose();
         _closed.Cancel();
     }
 
-    private static Socket? Listen(string path)
-    {
-        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        try
-        {
-            File.Delete(path);                                                  // of a node that crashed
-            socket.Bind(new UnixDomainSocketEndPoint(path));
-            socket.Listen();
-            return socket;
-        }
-        // The path is too long, or the disk has no sockets.
-        catch (Exception e) when (e is ArgumentException or SocketException)
-        {
-            socket.Dispose();
-            return null;
-        }
-    }
-
-    private async Task AcceptAsync(Socket socket)
+    private async Task AcceptAsync()
     {
         try
         {
             while (true)
             {
-                var connection = await socket.AcceptAsync(_closed.Token);
+                var connection = await _listener.AcceptAsync(_closed.Token);
                 if (Interlocked.Increment(ref _connections) <= MaxConnections)
                     _ = ReadAsync(connection);
                 else
                 {
                     connection.Dispose();
                     Interlocked.Decrement(ref _connections);
-                    await Task.Delay(MaxPollInterval, _closed.Token);
+                    await Task.Delay(PollInterval, _closed.Token);
                 }
             }
         }
@@ -184,59 +158,6 @@ internal sealed class ScriptChannel : IDisposable
         }
     }
 
-    private async Task ReadFilesAsync()
-    {
-        var pollInterval = MinPollInterval;
-        while (!_closed.IsCancellationRequested)
-        {
-            var hasMessages = false;
-            try
-            {
-                foreach (var file in ListFilesInOrder("*.to-node.*.json"))
-                {
-                    hasMessages = true;
-                    var session = file.Name.Split('.')[0];
-                    Receive(ReadMessage(file.FullName), message => Write(session, message));
-                    file.Delete();
-                }
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                // The script removed a file. Poll again later.
-            }
-            pollInterval = hasMessages ? MinPollInterval : 1.2 * pollInterval;
-            if (pollInterval > MaxPollInterval)
-                pollInterval = MaxPollInterval;
-            await Task.Delay(pollInterval, _closed.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
-
-    // Empty if the file is no message.
-    private static byte[] ReadMessage(string path)
-    {
-        using var file = UntrustedFiles.Open(path);
-        if (file is not { Length: <= ScriptMessage.MaxBytes and var length })
-            return [];
-        var message = new byte[length];
-        file.ReadExactly(message);
-        return message;
-    }
-
-    private void Write(string session, byte[] message)
-    {
-        var number = ListFilesInOrder($"{session}.to-program.*.json").Select(GetSequenceNumber).LastOrDefault() + 1;
-        var temporaryPath = Path.Combine(_messageFolder, Path.GetRandomFileName());
-        using (var file = new FileStream(temporaryPath, FileMode.CreateNew))             // never through a link
-            file.Write(message);
-        File.Move(temporaryPath, Path.Combine(_messageFolder, $"{session}.to-program.{number}.json"));
-    }
-
-    private IEnumerable<FileInfo> ListFilesInOrder(string pattern) =>
-        new DirectoryInfo(_messageFolder).GetFiles(pattern).OrderBy(GetSequenceNumber);
-
-    private static int GetSequenceNumber(FileInfo file) =>
-        file.Name.Split('.') is [_, _, var text, _] && int.TryParse(text, out var number) ? number : 0;
-
     private void Receive(ReadOnlySpan<byte> json, Action<byte[]> reply)
     {
         ScriptMessage message;
@@ -287,8 +208,7 @@ internal sealed class ScriptChannel : IDisposable
             _sendToScript?.Invoke(message);
         }
         // The script ended. The next one says hello.
-        catch (Exception e)
-            when (e is SocketException or ObjectDisposedException or IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
             _sendToScript = null;
         }
