@@ -14,6 +14,7 @@ using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Randomness;
 using FedActors.Protocol.Studies;
+using FedActors.Runners.Processes;
 using FedActors.Runners.Scripts;
 using FedActors.Runners.Scripts.Folders;
 using FedActors.Runtime.Hocon;
@@ -63,7 +64,7 @@ internal sealed class ScriptPredictor(NotebookRequest request, TrainedModel mode
         }
         finally
         {
-            scratch.Delete(recursive: true);
+            UntrustedFiles.DeleteFolder(scratch.FullName);
         }
     }
 

@@ -66,7 +66,7 @@ internal sealed class WorkFolderSweep : IAsyncDisposable
         await WorkFolder.DeletePatientsAsync(folder);
         if (_settings.ConfirmTime(now).UtcDateTime - lastUse < KeptFor)
             return;
-        _settings.Log(await FileCleanup.DeleteAsync(folder)
+        _settings.Log(await UntrustedFiles.TryDeleteFolderAsync(folder)
             ? $"The folder of an old job is deleted: {folder}."
             : $"The folder of an old job cannot be deleted: {folder}. Delete it yourself.");
     }

@@ -78,6 +78,21 @@ internal static class Sandbox
             : [.. commandLine, "--", .. limitedCommand];
     }
 
+    /// <summary>The command line for a shell command that can write only to these folders, and sees none of the node's
+    /// other files. It gets the folders as <c>$1</c>, <c>$2</c> and so on. Without a sandbox, it runs as it is.
+    /// </summary>
+    public static string[] ConfineToFolders(string command, string[] folders)
+    {
+        string[] shell = ["sh", "-c", command, "sh"];
+        if (!IsAvailable)
+            return [.. shell, .. folders];
+        string[] mountPoints = [.. folders.Select((_, index) => $"/folder-{index}")];
+        var mounts = folders.Zip(mountPoints).SelectMany(pair => new[] { "--bind", pair.First, pair.Second });
+        // A link could lead into /proc or /dev, which the tools do not need.
+        string[] hidden = ["--tmpfs", "/proc", "--tmpfs", "/dev"];
+        return [.. ListBaseArguments(), .. hidden, .. mounts, "--", .. shell, .. mountPoints];
+    }
+
     // Bubblewrap reads its filter from an open file. A shell opens the file, and then becomes bubblewrap.
     private static string[] WithSeccompFilter(IEnumerable<string> sandbox, string[] command, string file)
     {

@@ -42,7 +42,8 @@ public sealed class DeterminismCheck(ScriptTrainer trainer, int round, Action<st
         await JobFolders.CopyAsync(trainer.Folder, Saved);
         var result = await trainer.TrainAsync(task, update, cancellationToken);
         await CompareAsync(task, Read(task, update.Span), cancellationToken);
-        await Task.WhenAll(FileCleanup.DeleteAsync(Saved), FileCleanup.DeleteAsync(Repeat));
+        await UntrustedFiles.TryDeleteFolderAsync(Saved);
+        await UntrustedFiles.TryDeleteFolderAsync(Repeat);
         return result;
     }
 

@@ -27,7 +27,7 @@ internal static class DryRun
             return;
         var empty = workspace with { Folder = Path.Combine(workspace.Folder, Folder) };
         await WorkFolder.EndProcessesAsync(empty.Folder);
-        await FileCleanup.RenewAsync(empty.Folder);
+        await UntrustedFiles.RenewFolderAsync(empty.Folder);
         try
         {
             if (await StartAsync(job, empty, cancellationToken) is { } end)
@@ -35,7 +35,7 @@ internal static class DryRun
         }
         finally
         {
-            await FileCleanup.DeleteAsync(empty.Folder);
+            await UntrustedFiles.TryDeleteFolderAsync(empty.Folder);
         }
         File.WriteAllBytes(passed, []);
     }

@@ -90,7 +90,7 @@ internal sealed class ScriptProcess
     private static async Task CopyFilesAsync(ScriptJob job, ScriptWorkspace workspace)
     {
         var folder = Path.Combine(workspace.Folder, ScriptFolder);
-        await FileCleanup.RenewAsync(folder);
+        await UntrustedFiles.RenewFolderAsync(folder);
         foreach (var file in job.Files)
         {
             var copy = new FileInfo(Path.Combine(folder, ScriptFiles.PathOf(file)));
@@ -110,7 +110,8 @@ internal sealed class ScriptProcess
         if (OperatingSystem.IsLinux())
             commandLine = ["setsid", .. commandLine];
         var start = new ProcessStartInfo(commandLine[0], commandLine[1..]);
-        start.WorkingDirectory = Path.Combine(folder, ScriptFolder);
+        // The programs that build the sandbox run outside it. They must not find a library among the script's files.
+        start.WorkingDirectory = Sandbox.IsAvailable ? folder : Path.Combine(folder, ScriptFolder);
         environment.SetVariables(start.Environment, gpus);
         SetFolders(start.Environment, folder);
         var process = gpus is null ? StartChild() : gpus.Start(StartChild);
@@ -172,8 +173,9 @@ internal sealed class ScriptProcess
         using var log = UntrustedFiles.Open(Path.Combine(folder, LogFile));
         if (log is null)
             return "";
-        var tail = new byte[Math.Min(log.Length, 1 << 16)];
-        log.Position = log.Length - tail.Length;
+        var length = log.Length;                                                // the script can still shorten it
+        var tail = new byte[Math.Min(length, 1 << 16)];
+        log.Position = length - tail.Length;
         return Encoding.UTF8.GetString(tail, 0, log.Read(tail));
     }
 

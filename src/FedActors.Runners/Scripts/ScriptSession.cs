@@ -116,9 +116,9 @@ internal sealed class ScriptSession(ScriptWorkspace workspace, ScriptFaults faul
         await task.DeleteOthersAsync();
         if (File.Exists(TrainedFile))
             File.WriteAllBytes(RestartedFile, []);
-        _cleaning =
-            Task.WhenAll(_cleaning, FileCleanup.RenewAsync(Path.Combine(workspace.Folder, ScriptProcess.ResultsFolder)),
-            FileCleanup.RenewAsync(Path.Combine(workspace.Folder, ScriptProcess.ScratchFolder)));
+        string[] leftovers = [ScriptProcess.ResultsFolder, ScriptProcess.ScratchFolder];
+        var deletions = leftovers.Select(name => UntrustedFiles.RenewFolderAsync(Path.Combine(workspace.Folder, name)));
+        _cleaning = Task.WhenAll([_cleaning, .. deletions]);
         return _process = await ScriptProcess.StartAsync(job, workspace, cancellationToken);
     }
 

@@ -4,6 +4,7 @@ using FedActors.Data.Faults;
 using FedActors.Hospital.Records;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Runners.Processes;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Storage;
 
@@ -111,9 +112,6 @@ public sealed class OutputFolder : IDisposable
         foreach (var file in left)
             File.Delete(System.IO.Path.Combine(path, file));
         foreach (var name in WorkFolders)
-        {
-            if (System.IO.Path.Combine(path, name) is var folder && Directory.Exists(folder))
-                Directory.Delete(folder, recursive: true);
-        }
+            UntrustedFiles.DeleteFolder(System.IO.Path.Combine(path, name));
     }
 }

@@ -135,6 +135,6 @@ public sealed class LocalFederation
         _nodes.TryRemove(node.Name, out _);
         node.Dispose();
         // A training program survives a killed node, so that the node's next start loses no work.
-        await ScriptTrainer.EndAbandonedAsync(Path.Combine(PathOf(node.Name), "state", "trainers"));
+        await ScriptTrainer.EndAbandonedAsync(RehearsalFolder.LocateTrainers(PathOf(node.Name)));
     }
 }

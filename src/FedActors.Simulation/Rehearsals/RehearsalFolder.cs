@@ -1,6 +1,7 @@
 using FedActors.Client.Faults;
 using FedActors.Client.Results;
 using FedActors.Protocol.Faults;
+using FedActors.Runners.Processes;
 using FedActors.Simulation.Patients;
 
 namespace FedActors.Simulation.Rehearsals;
@@ -38,6 +39,7 @@ public static class RehearsalFolder
         var folder = OutputFolder.Open(path, fresh: false);
         File.WriteAllText(Path.Combine(path, Marker), "The next rehearsal in this folder replaces this one.\n");
         new ResultFolder(path).DeleteResult();
+        DeleteWorkFolders(Path.Combine(path, Nodes));
         foreach (var entry in Entries.Select(name => Path.Combine(path, name)))
         {
             if (Directory.Exists(entry))
@@ -46,5 +48,17 @@ public static class RehearsalFolder
                 File.Delete(entry);
         }
         return folder;
+    }
+
+    /// <summary>The folder in which the scripts of a rehearsal's node work.</summary>
+    internal static string LocateTrainers(string node) => Path.Combine(node, "state", "trainers");
+
+    // A script of an earlier rehearsal may still be running.
+    private static void DeleteWorkFolders(string nodes)
+    {
+        if (!Directory.Exists(nodes))
+            return;
+        foreach (var node in Directory.GetDirectories(nodes))
+            UntrustedFiles.DeleteFolder(LocateTrainers(node));
     }
 }

@@ -7,6 +7,7 @@ using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Reports;
 using FedActors.Reports.Sections;
+using FedActors.Runners.Processes;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;
 
@@ -142,7 +143,7 @@ public sealed class SimulationRun
         }
         finally
         {
-            scratch.Delete(recursive: true);
+            UntrustedFiles.DeleteFolder(scratch.FullName);
         }
     }
 

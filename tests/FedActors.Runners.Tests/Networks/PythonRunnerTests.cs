@@ -59,6 +59,20 @@ public sealed class PythonRunnerTests : IDisposable
     }
 
     [Test]
+    public async Task A_worker_can_put_no_link_where_the_node_would_find_it()
+    {
+        var python = Path.Combine(_folder, "python");
+        var link = Path.Combine(_folder, "link");
+        File.WriteAllText(
+            Path.Combine(_folder, "scan"), $"os.system('ln -s / {link}; ln -sf / {python} 2> /dev/null') != 0");
+        await using var runner = Open();
+
+        Assert.That(await runner.ReadAsync(0, "scan", default), Is.EqualTo([1f]));
+        Assert.That(Path.Exists(link), Is.False);
+        Assert.That(new FileInfo(python).LinkTarget, Is.Null);
+    }
+
+    [Test]
     public async Task A_runner_beyond_its_memory_is_ended()
     {
         await using var runner = Open();

@@ -123,6 +123,69 @@ public sealed class ScriptIsolationTests : IDisposable
         Assert.That(Path.Combine(Folder, ScriptProcess.LogFile), Does.Not.Exist);
     }
 
+    [Test]
+    public async Task A_result_that_is_a_link_or_a_pipe_is_refused(
+        [Values(".json", ".safetensors")] string suffix,
+        [Values("os.symlink(outside, result)", "os.mkfifo(result)")] string swap, CancellationToken cancellationToken)
+    {
+        // Both would be accepted as a result.
+        _disk.Write("node/.json", """{"patients":1}""");
+        var header = """{"weight":{"dtype":"F64","shape":[1],"data_offsets":[0,8]}}"""u8.ToArray();
+        File.WriteAllBytes(Path.Combine(_disk.Folder, "node", ".safetensors"),
+            [.. BitConverter.GetBytes(header.LongLength), .. header, .. BitConverter.GetBytes(7.0)]);
+        var outsideFile = Path.Combine(_disk.Folder, "node", suffix);
+        await using var trainer = Open(Write($$"""
+            outside, rename = "{{outsideFile}}", os.replace
+            os.replace = lambda part, result: {{swap}} if result.suffix == "{{suffix}}" else rename(part, result)
+            return 1
+            """));
+
+        var failure = Assert.ThrowsAsync<HospitalFailedException>(() => RunAsync(trainer, Job, cancellationToken))!;
+
+        Assert.That(failure.Faults[0].Number, Is.EqualTo(DataFaults.TrainerResultUnfit), failure.Message);
+        Assert.That(outsideFile, Does.Exist);
+    }
+
+    [Test]
+    public async Task A_script_that_keeps_swapping_links_gains_nothing_from_copies_restarts_and_cleanups(
+        CancellationToken cancellationToken)
+    {
+        _disk.Write("node/key", "secret");
+        var node = Path.Combine(_disk.Folder, "node");
+        var script = Open(Write($$"""
+            def swap(pairs, exchange=ctypes.CDLL(None).renameat2):
+                while True:
+                    for one, other in pairs:
+                        exchange(-100, bytes(one), -100, bytes(other), 2)
+
+            pairs = []
+            for place in (task.folder, Path("/trainer/results"), Path("/trainer/script"), Path("/tmp")):
+                own = place / os.urandom(8).hex()
+                (own / "folder").mkdir(parents=True)
+                (own / "folder" / "key").write_text("own")
+                (own / "file").write_text("own")
+                (own / "folder-link").symlink_to("{{node}}")
+                (own / "file-link").symlink_to("{{node}}/key")
+                os.mkfifo(own / "pipe")
+                pairs += [(own / name, own / f"{name}-link") for name in ("folder", "file")]
+            found = subprocess.run(["grep", "-rs", "secret", task.folder], capture_output=True).stdout
+            assert not found and not os.path.exists("{{node}}")
+            threading.Thread(target=swap, args=[pairs], daemon=True).start()
+            return 1
+            """));
+        await using var trainer = new DeterminismCheck(script, round: 2, _log.Add);
+
+        await RunAsync(trainer, Job, cancellationToken);
+        await RunAsync(trainer, Job, cancellationToken);
+        await script.Tasks.EndScriptAsync();
+        await RunAsync(trainer, Job, cancellationToken);
+        await script.RestAsync();
+        UntrustedFiles.DeleteFolder(Folder);
+
+        Assert.That(_log, Is.Empty);
+        Assert.That(Directory.GetFileSystemEntries(node).Select(File.ReadAllText), Is.EqualTo(["secret"]));
+    }
+
     [TestCase("memory", "kept = b'x' * (200 << 20)")]
     [TestCase("processes", "kept = [os.system('sleep 60 &') for _ in range(40)]")]
     public async Task A_program_that_exceeds_a_limit_is_ended(

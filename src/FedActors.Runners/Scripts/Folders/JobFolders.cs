@@ -46,18 +46,8 @@ internal static class JobFolders
     /// <summary>Replaces a folder with a new trainer's folder that has only the lasting files of another one.</summary>
     public static async Task CopyAsync(string trainer, string copy)
     {
-        await FileCleanup.RenewAsync(copy);
+        await UntrustedFiles.RenewFolderAsync(copy);
         var jobs = Directory.CreateDirectory(Path.Combine(trainer, Jobs));
-        var below = new EnumerationOptions
-        {
-            RecurseSubdirectories = true,
-            AttributesToSkip = FileAttributes.ReparsePoint,
-        };
-        foreach (var entry in jobs.EnumerateFileSystemInfos("*", below))
-        {
-            var target = Path.Combine(copy, Path.GetRelativePath(trainer, entry.FullName));
-            Directory.CreateDirectory(entry is FileInfo ? Path.GetDirectoryName(target)! : target);
-            (entry as FileInfo)?.CopyTo(target);
-        }
+        await Task.Run(() => UntrustedFiles.CopyFolder(jobs.FullName, Path.Combine(copy, Jobs)));
     }
 }

@@ -51,8 +51,8 @@ internal static class WorkFolder
             ScriptProcess.ScratchFolder, ScriptProcess.ScriptFolder,
         ];
         foreach (var name in names)
-            await FileCleanup.DeleteAsync(Path.Combine(folder, name));
-        await FileCleanup.RenewAsync(Path.Combine(folder, ScriptProcess.ResultsFolder));
+            await UntrustedFiles.TryDeleteFolderAsync(Path.Combine(folder, name));
+        await UntrustedFiles.RenewFolderAsync(Path.Combine(folder, ScriptProcess.ResultsFolder));
         File.Delete(Path.Combine(folder, PatientsNameFile));
     }
 

@@ -2,8 +2,8 @@
 //      tasks/ID: weights.safetensors from the node. The script can only read it.
 //      results:  ID.safetensors, the script's test of the model and, as the last, ID.json from the script.
 //      A finished task survives a restart of the node and of the script.
-//  Trust:    the script can put anything into results, also links and pipes. So the node writes nothing there, opens
-//            only regular files, and there is no folder on the way that the script could replace.
+//  Trust:    the script can put anything into results, also links and pipes. So the node touches it only through
+//            UntrustedFiles.
 
 using System.Numerics;
 using System.Numerics.Tensors;
@@ -39,7 +39,7 @@ internal sealed record TaskFiles(string Root, string Id)
     public bool Exists => File.Exists(GetTaskPath(WeightsFile));
 
     /// <summary>Whether the script has finished the task.</summary>
-    public bool IsDone => File.Exists(GetResultPath(DoneSuffix));
+    public bool IsDone => HasResult(DoneSuffix);
 
     public void Write(ScriptTask task)
     {
@@ -85,7 +85,7 @@ internal sealed record TaskFiles(string Root, string Id)
     /// <exception cref="FormatException">An image is not a PNG file, or the images are too large.</exception>
     public IReadOnlyList<ScriptPicture> ReadImages()
     {
-        if (!File.Exists(GetResultPath(ImagesSuffix)))
+        if (!HasResult(ImagesSuffix))
             return [];
         using var file = OpenResult(ImagesSuffix);
         if (file.Length > MaxImageBytes)
@@ -100,8 +100,8 @@ internal sealed record TaskFiles(string Root, string Id)
     /// <exception cref="FormatException">The predictions or metrics do not fit the job.</exception>
     public Predictions ReadPredictions(ScriptJob job, PatientFolder patients)
     {
-        using var predictions = File.Exists(GetResultPath(PredictionsSuffix)) ? OpenResult(PredictionsSuffix) : null;
-        using var metrics = File.Exists(GetResultPath(MetricsSuffix)) ? OpenResult(MetricsSuffix) : null;
+        using var predictions = HasResult(PredictionsSuffix) ? OpenResult(PredictionsSuffix) : null;
+        using var metrics = HasResult(MetricsSuffix) ? OpenResult(MetricsSuffix) : null;
         return new ScriptEvaluation(job, patients.HeldOut).Read(predictions, metrics);
     }
 
@@ -109,12 +109,8 @@ internal sealed record TaskFiles(string Root, string Id)
     public async Task DeleteAsync()
     {
         foreach (var suffix in (string[])[DoneSuffix, ResultSuffix, PredictionsSuffix, MetricsSuffix, ImagesSuffix])
-        {
-            // A script can put a folder there. The folder is deleted before the next script starts.
-            if (!Directory.Exists(GetResultPath(suffix)) || new FileInfo(GetResultPath(suffix)).LinkTarget is not null)
-                File.Delete(GetResultPath(suffix));
-        }
-        await FileCleanup.DeleteAsync(Folder);
+            UntrustedFiles.DeleteFile(GetResultPath(suffix));
+        await UntrustedFiles.TryDeleteFolderAsync(Folder);
     }
 
     /// <summary>Deletes older tasks. An evaluation task keeps the round's training task, because the hub may repeat the
@@ -139,6 +135,8 @@ internal sealed record TaskFiles(string Root, string Id)
     private string GetTaskPath(string name) => Path.Combine(Folder, name);
 
     private string GetResultPath(string suffix) => Path.Combine(Root, ScriptProcess.ResultsFolder, Id + suffix);
+
+    private bool HasResult(string suffix) => UntrustedFiles.Exists(GetResultPath(suffix));
 
     private FileStream OpenResult(string suffix) =>
         UntrustedFiles.Open(GetResultPath(suffix)) ?? throw new FormatException($"The result has no file ID{suffix}.");
