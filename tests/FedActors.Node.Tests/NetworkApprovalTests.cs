@@ -26,22 +26,72 @@ public sealed class NetworkApprovalTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [TestCase(Private, "private", "NETWORK, START WEIGHTS")]
-    [TestCase("", "trusted", "TRAINING WITHOUT DP")]
+    [TestCase("", "trusted", "TRAINING WITHOUT DP, NETWORK")]
     public void The_page_describes_a_planned_network_with_its_files_and_risks(string keys, string level, string risks)
     {
-        var node = WriteNode("");
         var job = Compile(keys);
-        var study = new SignedStudy(default, Plan with { Jobs = [job] }, "rita", new(new byte[Signature.Size]));
-        new StudyLogFile(node.Data).Write(_ => new StudyEvent.StudyReceived(default, study, Plan.Hospitals[0]));
 
-        var page =
-            ApprovalPage.Create(new DataOfficer(node, "Dr. Ode", TimeProvider.System).ReviewWithoutSnapshot(Plan.Name));
+        var page = CreatePage(Plan with { Jobs = [job] });
 
         Assert.That(page.Sections[0].Heading, Does.EndWith(level));
         Assert.That(page.Sections[0].Facts.Select(fact => fact.Name), Is.SupersetOf(risks.Split(", ")));
         Assert.That(page.Sections.SelectMany(section => section.Facts).Single(fact => fact.Name == "cnn").Text,
             Does.Contain("1 channel of 8 × 8").And.Contain("convolution").And.Contain("3 trained, 2 frozen")
                 .And.Contain($"12 bytes, SHA-256 {job.Terms.Weights}"));
+    }
+
+    [Test]
+    public void The_page_of_a_private_study_asks_for_trust_in_the_author_of_its_network()
+    {
+        var page = CreatePage(Plan with { Jobs = [Compile(Private)] });
+
+        Assert.That(page.Sections[0].Paragraphs[0], Does.StartWith("Epsilon does not bound what a network reveals"));
+        Assert.That(FindNetworkRisk(page), Does.Contain("not to attack through timing").And.Contain("job cnn"));
+    }
+
+    [Test]
+    public void The_page_warns_of_timing_for_a_job_that_only_validates_a_network()
+    {
+        Compile(Private);
+        File.WriteAllText(Path.Combine(_folder, "check.conf"),
+            $"job {{ name = check, analysis = validate, model.from = cnn, {Dictionary} }}");
+        var studyFile = Path.Combine(_folder, "study.conf");
+        File.WriteAllText(studyFile, """
+            study { name = scans, purpose = "A test.", ends = 2099-12-31, people = [rita], hospitals = [h1, h2, h3]
+              dataset = ward, columns = [scan, y], jobs = [job.conf, check.conf]
+              privacy { epsilon = 2, delta = 1e-5 } }
+            """);
+
+        var page = CreatePage(StudyFile.Read(studyFile));
+
+        Assert.That(page.Sections[0].Heading, Does.EndWith("planned"));
+        Assert.That(FindNetworkRisk(page), Does.Contain("job check"));
+    }
+
+    [TestCase(0, 0, false)]
+    [TestCase(1, 0, true)]
+    [TestCase(0, 1, true)]
+    public void The_page_warns_of_timing_if_a_job_that_no_officer_sees_could_bring_a_network(
+        int unplanned, int exploring, bool warns)
+    {
+        var page = CreatePage(Plan with { UnplannedJobs = unplanned, Explore = new(["validate"], exploring) });
+
+        Assert.That(FindNetworkRisk(page), warns ? Does.Contain("not to attack through timing") : Is.Null);
+        Assert.That(page.Sections[0].Paragraphs[0].StartsWith("Epsilon bounds", StringComparison.Ordinal),
+            Is.EqualTo(!warns));
+    }
+
+    [Test]
+    public void The_page_warns_of_timing_once_the_officer_has_approved_a_network_by_name()
+    {
+        var study = new SignedStudy(default, Plan, "rita", new(new byte[Signature.Size]));
+        var job = PaperStudy.Wrap(Compile(Private), study, study.Author) with { Signature = study.Signature };
+        var received = new StudyEvent.JobReceived(default, job.Job.Terms.FullName, job);
+        var approved = new StudyEvent.JobDecided(default, job.Job.Terms.FullName, "Dr. Ode", IsApproved: true, "");
+
+        var page = CreatePage(Plan, received, approved);
+
+        Assert.That(FindNetworkRisk(page), Does.Contain("job cnn"));
     }
 
     [TestCase("environments.gpu.python = python3")]
@@ -79,6 +129,21 @@ public sealed class NetworkApprovalTests : IDisposable
         Assert.Throws<FaultException>(() => WriteNode("environments.default { python = python3, memory = 16000 }"));
     }
 
+    private static string? FindNetworkRisk(ApprovalPage page) =>
+        page.Sections[0].Facts.Where(fact => fact.Name == "NETWORK").Select(fact => fact.Text).SingleOrDefault();
+
+    private ApprovalPage CreatePage(StudyPlan plan, params StudyEvent[] laterEvents)
+    {
+        var node = WriteNode("");
+        var study = new SignedStudy(default, plan, "rita", new(new byte[Signature.Size]));
+        var log = new StudyLogFile(node.Data);
+        log.Write(_ => new StudyEvent.StudyReceived(default, study, plan.Hospitals[0]));
+        foreach (var later in laterEvents)
+            log.Write(_ => later);
+        var officer = new DataOfficer(node, "Dr. Ode", TimeProvider.System);
+        return ApprovalPage.Create(officer.ReviewWithoutSnapshot(plan.Name));
+    }
+
     private HospitalNode WriteNode(string keys)
     {
         var file = Path.Combine(_folder, "node.conf");
@@ -107,6 +172,8 @@ public sealed class NetworkApprovalTests : IDisposable
             job { name = cnn, target = y, inputs = [scan], model { kind = torch, file = net }, {{Dictionary}}
               {{keys}} }
             """;
-        return JobSubmission.Prepare(JobFile.FromText(text, Path.Combine(_folder, "job.conf"), []), Plan).Job;
+        var path = Path.Combine(_folder, "job.conf");
+        File.WriteAllText(path, text);
+        return JobSubmission.Prepare(JobFile.FromText(text, path, []), Plan).Job;
     }
 }

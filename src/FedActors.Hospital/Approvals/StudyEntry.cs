@@ -119,10 +119,18 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     /// differential privacy that have begun, or that the officer has approved by name.</summary>
     public IEnumerable<StudyJob> ListJobsForAccessLevel(SignedStudy version, StudyReader reader)
     {
-        var accepted = Jobs.Where(job => job.Begun is not null || job.Decision is { IsApproved: true });
-        var exact = accepted.Where(job => !job.Signed.Outline.HasNoise).Select(job => TryRead(job, reader));
+        var exact = ListAcceptedJobs().Where(job => !job.Signed.Outline.HasNoise).Select(job => TryRead(job, reader));
         return TryReadPlannedJobs(version, reader).Concat(exact.OfType<StudyJob>());
     }
+
+    /// <summary>The networks with differential privacy that have begun, or that the officer has approved by name. They
+    /// do not raise the access level, but they change what it promises.</summary>
+    public IEnumerable<StudyJob> ListPrivateNetworkJobs(StudyReader reader) => ListAcceptedJobs()
+        .Where(job => job.Signed.Outline.HasNoise && job.Signed.Job.Terms.FindFile(AttachedFile.Network) is not null)
+        .Select(job => TryRead(job, reader)).OfType<StudyJob>();
+
+    private IEnumerable<JobEntry> ListAcceptedJobs() =>
+        Jobs.Where(job => job.Begun is not null || job.Decision is { IsApproved: true });
 
     /// <summary>What it costs to read a person's versions and jobs that still lack an approval, as a share of the
     /// <see cref="ParsingLimit"/>.</summary>

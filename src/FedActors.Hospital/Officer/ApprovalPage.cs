@@ -66,14 +66,15 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var refusal = review.CheckAccess(job) is { } accessFault ? $"{accessFault.Code}: {accessFault.What}" : null;
         string?[] warnings = [refusal, review.ReadSources(job.Run.Compiled).FindObstacle()];
         var planning = $"Version {review.RequestedVersion.Plan.Version} plans ANOTHER job under this name";
+        var access = DescribeAccess(review, version, [job, .. namesakes]);
         PageSection[] sections =
         [
-            DescribeAccess(review, version, [job, .. namesakes]).Describe(before: description.Access),
+            access.Describe(before: description.Access),
             new(WarningsHeading, warnings.OfType<string>().Concat(review.ListFileObstacles(job.Run.Compiled))),
             .. namesakes.SelectMany(
                 planned => DescribeJob(planning, CreateDescription(review, review.RequestedVersion), planned)),
             .. DescribeJob(namesakes.Count == 0 ? "What the job asks" : "What the earlier job asks", description, job),
-            new(RisksHeading, job.HasNoise ? [AccessLevelText.SideChannels] : []),
+            new(RisksHeading, job.HasNoise ? [access.DescribeSideChannels()] : []),
         ];
         return [.. sections.Where(section => !section.IsEmpty())];
 
@@ -128,8 +129,9 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var sharesNoise = policy?.Modes.Any(mode => mode != PrivacyMode.PatientLocal) != false;
         var colluders = sharesNoise ? policy?.AssumedColluders ?? 0 : plan.Hospitals.Length - 1;
         var minCount = (review.Limits ?? PolicyFile.DefaultUpdates).MinimumCount;
-        return new AccessLevelText(
-            plan, [.. review.Study.ListJobsForAccessLevel(version, review.Reader), .. extraJobs], minCount, colluders);
+        var jobs = review.Study.ListJobsForAccessLevel(version, review.Reader)
+            .Concat(review.Study.ListPrivateNetworkJobs(review.Reader));
+        return new AccessLevelText(plan, [.. jobs, .. extraJobs], minCount, colluders);
     }
 
     private static PageSection DescribeQuestion(string heading, StudyDescription description, StudyJob job)
@@ -164,7 +166,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     {
         if (review.Amendment is null)
             return description.Access.ListRemainingRisks().Concat(DescribePolicy(review));
-        return description.Plan.Budget is null ? [] : [AccessLevelText.SideChannels];
+        return description.Plan.Budget is null ? [] : [description.Access.DescribeSideChannels()];
     }
 
     // Without an approval in force, the officer has last seen the version of the last decision.

@@ -21,11 +21,11 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     public const string Heading = "Access level";
 
     /// <summary>The risk that remains in each job with differential privacy.</summary>
-    public const string SideChannels = "Differential privacy covers neither the duration nor the failure of a job. "
-        + "The researchers and the hub see both. Your node does the same work for every "
-        + "patient. That makes a crafted difference in time small, but not zero. A job that is slower, or fails, only "
-        + "if one patient has a certain value can reveal that value for almost no epsilon. So check whether a job's "
-        + "filter or variables single out few patients.";
+    public const string SideChannels = "Differential privacy covers neither the duration nor the failure of a job, and "
+        + "the researchers and the hub see both. A job that is slower, or fails, only if one patient has a certain "
+        + "value can reveal that value for almost no epsilon. With formulas and built-in models, your node does the "
+        + "same work for every patient, which keeps the difference in time small but not zero. For these jobs, check "
+        + "whether a filter or variable singles out a few patients.";
 
     // Each exact statistic is an equation about the patients. A security review reconstructed rows from results of this
     // size.
@@ -36,6 +36,10 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     private ImmutableArray<HospitalId> Hospitals => plan.Hospitals;
 
     private bool HasExactSums => Access.Level > AccessLevel.Private;
+
+    // An unplanned job may bring a network, and so may a job that explores at the level trusted.
+    private bool MayRunNetwork =>
+        jobs.Any(job => job.Limits.RunsNetwork) || plan.UnplannedJobs > 0 || Access.Level == AccessLevel.Trusted;
 
     private bool ExploresHospitals => plan.ListsHospital() && (plan.Explore.Jobs > 0 || plan.UnplannedJobs > 0);
 
@@ -92,7 +96,17 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
         yield return "An epsilon up to 1 is strong protection, up to 4 moderate, up to 8 weak, and above 8 hardly "
             + "any. Spent budget never comes back. Epsilon does not cover jobs without differential privacy, in any "
             + "study.";
-        yield return SideChannels;
+        yield return DescribeSideChannels();
+    }
+
+    /// <summary><see cref="SideChannels"/>, and why its advice does not help if the study could run a network.
+    /// </summary>
+    public string DescribeSideChannels()
+    {
+        if (!MayRunNetwork)
+            return SideChannels;
+        return $"{SideChannels} With a network, the difference can be large and no such check will find it, so you "
+            + "have to trust its author (see NETWORK above).";
     }
 
     /// <summary>What protects the patients in this study.</summary>
@@ -115,6 +129,9 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
 
     private string DescribeLevel() => Access.Level switch
     {
+        AccessLevel.Private when MayRunNetwork =>
+            "Epsilon does not bound what a network reveals through timing, so this study requires trust in a network's "
+                + $"author. It does bound what the results reveal about a patient, if {CollusionClause} with the hub.",
         AccessLevel.Private =>
             $"Epsilon bounds what this study reveals about a patient, if {CollusionClause} with the hub.",
         AccessLevel.Planned => "Estimates are exact, and have no mathematical guarantee. Readers can derive small "
@@ -164,11 +181,8 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
                 $"A result can have more than {RiskyResultSize:#,0} exact figures. Hundreds of coefficients, or a "
                     + "curve with hundreds of times, can reveal whole rows. Check that the study's purpose needs "
                     + "them.");
-        if (ListJobNames(job => job.HasNoise && job.Limits.RunsNetwork) is [_, ..] networks)
-            yield return CreateRisk("NETWORK", networks,
-                "A crafted network can be slower if one patient has a certain value, so its duration can reveal that "
-                + "value. Your node avoids the known slow operations, but that is no proof. Nobody can see it on this "
-                + "page, and epsilon does not cover it.");
+        if (MayRunNetwork)
+            yield return new Fact("NETWORK", DescribeNetworkRisk());
         if (ListJobNames(job => job.HasNoise && job.Job.Terms.StartFrom is not null) is [_, ..] warmStarts)
             yield return CreateRisk(
                 "EARLIER MODEL", warmStarts, "A job's noise does not protect the model that the job starts from.");
@@ -182,6 +196,21 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
                 "A job without differential privacy uses a model that this page cannot show. A crafted one can single "
                     + "out patients. "
                     + "The node cannot check where weights come from that a job brings as a file.");
+    }
+
+    private string DescribeNetworkRisk()
+    {
+        var text = "By approving, you trust a network's author not to attack through timing. A crafted network can "
+            + "select a patient itself, take many times longer for that patient if they have a certain value, and ask "
+            + "a new question in every round. The researchers see how long each round takes. Epsilon does not cover "
+            + "this, and nothing on this page would reveal it.";
+        if (ListJobNames(job => job.Limits.RunsNetwork) is [_, ..] networks)
+            text += $" This applies to job {string.Join(", job ", networks)}.";
+        if (plan.UnplannedJobs > 0)
+            text += " Any unplanned job may bring a network.";
+        if (Access.Level == AccessLevel.Trusted)
+            text += " At the level trusted, assume that the study can run a network.";
+        return text;
     }
 
     private string DescribePerHospitalResults()
