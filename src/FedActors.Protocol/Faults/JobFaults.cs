@@ -78,8 +78,8 @@ public static class JobFaults
     /// </remedy>
     public static readonly FaultNumber PatientsDropped = new(4140, ExitCode.Done);
 
-    /// <summary>A job with differential privacy needs too much work for one row. The limit keeps the influence of one
-    /// patient on the duration of a round small.</summary>
+    /// <summary>A job with differential privacy needs too much work for one row. For formulas and built-in models, the
+    /// limit keeps one patient's influence on the duration of a round small.</summary>
     /// <remedy>Use fewer or shorter expressions, or a smaller model.</remedy>
     public static readonly FaultNumber RowTooCostly = new(4141, ExitCode.BadInput);
 

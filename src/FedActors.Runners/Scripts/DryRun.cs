@@ -1,6 +1,8 @@
 //  The first start of a script
 //      It starts in a new folder without patients, and is ended as soon as it calls fa.init.
-//  Privacy:  in the sandbox, this process can know nothing of any patient. So its author may read what it has printed.
+//  Privacy:  its sandbox holds no patient data, so its author may read what it has printed. That is no guarantee: all
+//            sandboxes share the page cache, through which an earlier script could signal to this one, and nothing
+//            checks the output. A hospital accepts this by approving a script, which needs the level trusted.
 
 using FedActors.Protocol.Faults;
 using FedActors.Runners.Processes;
