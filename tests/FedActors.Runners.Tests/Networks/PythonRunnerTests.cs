@@ -11,6 +11,7 @@ namespace FedActors.Runners.Tests.Networks;
 /// file.</summary>
 [Category(Needs.Programs)]
 [Platform(Include = "Linux")]
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class PythonRunnerTests : IDisposable
 {
     private const string Interpreter = """
@@ -64,10 +65,10 @@ public sealed class PythonRunnerTests : IDisposable
         var python = Path.Combine(_folder, "python");
         var link = Path.Combine(_folder, "link");
         File.WriteAllText(
-            Path.Combine(_folder, "scan"), $"os.system('ln -s / {link}; ln -sf / {python} 2> /dev/null') != 0");
+            Path.Combine(_folder, "links"), $"os.system('ln -s / {link}; ln -sf / {python} 2> /dev/null') != 0");
         await using var runner = Open();
 
-        Assert.That(await runner.ReadAsync(0, "scan", default), Is.EqualTo([1f]));
+        Assert.That(await runner.ReadAsync(0, "links", default), Is.EqualTo([1f]));
         Assert.That(Path.Exists(link), Is.False);
         Assert.That(new FileInfo(python).LinkTarget, Is.Null);
     }
