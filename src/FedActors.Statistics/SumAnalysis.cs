@@ -87,7 +87,9 @@ public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings> where TSe
         TSettings settings, SumPlan plan, QueryColumns columns, Selection selection)
     {
         if (plan.MaxNorm is null)
-            throw SettingFault.Forbid("privacy.mode", $"the plan of {Name} has no MaxNorm");
+            throw SettingFault.Refuse(InputFaults.NotAllowedTogether, "privacy.mode",
+                $"The analysis {Name} cannot have differential privacy, because its plan has no MaxNorm.",
+                "Give its plan a MaxNorm, or remove the privacy settings.");
         var budget = new NoiseBudget(columns.Job.Privacy) { Parts = plan.Rounds };
         var cohort = new NoisyCohort(columns.Job, selection, budget, EstimateNeed) { Columns = columns };
         return new AnalysisSequence(cohort, new PrivateSums(this, settings, plan, cohort));

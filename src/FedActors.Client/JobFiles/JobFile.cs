@@ -7,6 +7,7 @@ using FedActors.Data.Queries;
 using FedActors.Data.Sections;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
 using FedActors.Runners.Processes;
 using FedActors.Runners.Scripts.Folders;
@@ -80,6 +81,24 @@ public sealed class JobFile
         ? "job.data.query is not sent, so any WHERE in it has no effect. Each hospital uses the query of its own "
             + "dataset. To select patients, use job.where."
         : null;
+
+    /// <summary>What the user should know about settings that have no effect. Each key of the file that an override has
+    /// made irrelevant gets a note.</summary>
+    public IEnumerable<string> ListNotes()
+    {
+        var hasMode = _text.Peek("privacy.mode") is not ("" or SettingAttribute.Auto);
+        if (_job is { HasNoise: false } && _text.Given.HasPath("job.privacy") && !hasMode)
+            yield return "The job has no differential privacy, because its privacy section has no epsilon.";
+        if (_reader.ReplacedKeys.Count == 0)
+            yield break;
+        var settings = HoconWriter.Flatten(HoconReader.Of(_text.Given, "job", Path, []).ToTree());
+        foreach (var key in settings.Select(setting => setting.Key).Where(IsReplaced))
+            yield return $"The file's job.{key} is ignored, because an override has made it irrelevant.";
+
+        // A whole section can be replaced too.
+        bool IsReplaced(string key) =>
+            _reader.ReplacedKeys.Exists(replaced => $"{key}.".StartsWith($"{replaced}.", StringComparison.Ordinal));
+    }
 
     /// <summary>Reads a file, and the files that it names. <see cref="Read"/> reports the faults of its keys.</summary>
     /// <param name="catalog">Null for the built-in analyses.</param>

@@ -20,6 +20,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     private const string AnalysisKey = "analysis";
 
     private readonly SettingReader _settingReader = new();
+    private List<HashSet<string>>? _unusedWithFewerOverrides;
 
     /// <summary>The reader of the analysis's keys.</summary>
     public AnalysisSettingsReader AnalysisReader =>
@@ -35,11 +36,26 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     /// <summary>Null if the job names an unknown analysis.</summary>
     public AnalysisKind? Analysis { get; private set; }
 
-    private List<UnusedSetting> UnusedSettings { get; set; } = [];
-
     /// <summary>Reads everything except the data section.</summary>
     /// <returns>Null if the job has faults.</returns>
     public JobContext? Read()
+    {
+        var earlierFaults = faults.Count;
+        if (ReadKeys() is not { } context)
+            return null;
+        var job = HoconReader.Of(text.Given, "job", text.Path, faults);
+        foreach (var unused in ListUnusedSettings(context))
+            CheckUnusedSetting(job, unused);
+        if (faults.Count > earlierFaults)
+            return null;
+        context = WithUsedVariables(Analysis!.AddDefaults(context, IsGiven));
+        return AnalysisReader.EvaluatedModelFolder is { PlannedJob: { } sourceJob } source
+            ? source.Model.Conceal(context, sourceJob)
+            : context;
+    }
+
+    // Null if a key has a fault.
+    private JobContext? ReadKeys()
     {
         var earlierFaults = faults.Count;
         Analysis = ReadAnalysis();
@@ -66,26 +82,20 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         ReportOffset(job, "exposure", value => $"log({value})");
         foreach (var section in _settingReader.Sections)
             ReportUnknownKeys(section, analysis);
-        HoconReader.ReportStrayKeys(config, "job", text.Path, faults, "akka", "fedactors");
+        HoconReader.ReportStrayKeys(config, "job", text.Path, faults);
         // After a fault, the records hold placeholder values, so further checks would mislead.
         if (faults.Count > earlierFaults)
             return null;
 
         foreach (var file in AnalysisReader.Files)
             terms = terms.Attach(file);
-        var context = new JobContext(terms, settings.WithOwn(analysisSettings));
-        var candidates = analysis.ListIdleSettings(context).Concat(_settingReader.KeysOfOtherOptions)
-            .Concat(UnusedSetting.ListForPrivacy(settings.Privacy));
-        UnusedSettings = [.. candidates.DistinctBy(unused => unused.Key)];
-        foreach (var unused in UnusedSettings)
-            CheckUnusedSetting(job, unused);
-        if (faults.Count > earlierFaults)
-            return null;
-        context = WithUsedVariables(analysis.AddDefaults(context, IsGiven));
-        return AnalysisReader.EvaluatedModelFolder is { PlannedJob: { } sourceJob } source
-            ? source.Model.Conceal(context, sourceJob)
-            : context;
+        return new JobContext(terms, settings.WithOwn(analysisSettings));
     }
+
+    private IEnumerable<UnusedSetting> ListUnusedSettings(JobContext context) =>
+        Analysis!.ListIdleSettings(context).Concat(_settingReader.KeysOfOtherOptions)
+            .Concat(UnusedSetting.ListForPrivacy(context.Privacy, isModeGiven: IsGiven("privacy.mode")))
+            .DistinctBy(unused => unused.Key);
 
     // A planned job refers to its source job in the plan, so that its definition does not change once the source has
     // run. An unplanned job reads the model from a result instead.
@@ -155,6 +165,8 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     private PrivacyPlan CompletePrivacy(
         PrivacyPlan privacy, HoconReader section, ParticipationRules participation)
     {
+        if (privacy.Epsilon is not null && !IsGiven("privacy.mode"))
+            privacy = privacy with { Mode = PrivacyMode.PatientDistributed };
         if (privacy.IsDistributed && !IsGiven("privacy.minimum-survivors"))
             privacy =
                 privacy with { MinimumSurvivors = Math.Max(privacy.MinimumSurvivors, participation.CountMin()) };
@@ -163,8 +175,8 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         var mode = section.IsFaulty("mode") ? PrivacyMode.Off : privacy.Mode;
         foreach (var fault in (privacy with { Mode = mode }).FindFaults().Where(item => !section.IsFaulty(item.Where)))
             section.Report(fault.Number, fault.What, fault.Where, fault.Fix);
-        // A command line may have turned off the noise of the file.
-        return mode == PrivacyMode.Off ? privacy with { Epsilon = null, NoiseMultiplier = null } : privacy;
+        // Without noise the other keys have no effect, and CheckUnusedSetting deals with those that the job gives.
+        return mode == PrivacyMode.Off ? new PrivacyPlan(PrivacyMode.Off) { DerivesClip = true } : privacy;
     }
 
     // Whether a record of settings has this key, also in one of its sections.
@@ -256,31 +268,39 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         return owners.Contains(written.Length > 0 ? written : JobSettings.DefaultAnalysis);
     }
 
+    // A key without effect is a fault, unless an override took its effect away or it only spells out its default.
     private void CheckUnusedSetting(HoconReader job, UnusedSetting unused)
     {
-        if (!text.IsOverridden(unused.Key) && !text.IsWritten(unused.Key))
+        var isOverridden = text.IsOverridden(unused.Key);
+        if (!isOverridden && !text.IsWritten(unused.Key))
             return;
-        if (_settingReader.KeysAtDefault.Contains($"job.{unused.Key}"))
-            return;
-        if (!text.IsOverridden(unused.Key) && IsUsedWithoutOverrides(unused.Key))
+        if (!isOverridden && IsUsedWithFewerOverrides(unused.Key))
             ReplacedKeys.Add(unused.Key);
-        else
+        else if (!_settingReader.KeysAtDefault.Contains($"job.{unused.Key}"))
             job.Report(InputFaults.NotAllowedTogether, $"{unused.Key} has no effect, because {unused.Reason}.",
                 unused.Key, $"Remove it, or {unused.Alternative}.");
     }
 
-    private bool IsUsedWithoutOverrides(string key) =>
-        ReaderWithoutOverrides?.UnusedSettings.Exists(unused => unused.Key == key) == false;
-
-    // Null if the command line sets nothing.
-    private JobReader? ReaderWithoutOverrides => field ??= ReadWithoutOverrides();
-
-    private JobReader? ReadWithoutOverrides()
+    private bool IsUsedWithFewerOverrides(string key)
     {
-        if (text.WithoutOverrides is not { } written)
+        _unusedWithFewerOverrides ??=
+            [.. text.ListWithFewerOverrides().Select(FindUnusedKeys).OfType<HashSet<string>>()];
+        return _unusedWithFewerOverrides.Exists(unused => !unused.Contains(key));
+    }
+
+    // Null if the job has faults, because an unfinished reading cannot show that a key was in use.
+    private HashSet<string>? FindUnusedKeys(JobText variant)
+    {
+        var reader = new JobReader(variant, catalog, [], study) { IsBeingPlanned = IsBeingPlanned };
+        try
+        {
+            if (reader.ReadKeys() is not { } context)
+                return null;
+            return [.. reader.ListUnusedSettings(context).Select(unused => unused.Key)];
+        }
+        catch (FaultException)
+        {
             return null;
-        var reader = new JobReader(written, catalog, [], study);
-        reader.Read();
-        return reader;
+        }
     }
 }

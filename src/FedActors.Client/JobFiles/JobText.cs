@@ -9,6 +9,7 @@ internal sealed class JobText
 {
     private readonly Config _own;
     private readonly Config _set;
+    private readonly List<KeyValuePair<string, string>> _overrides;
 
     /// <param name="path">The name that faults show.</param>
     /// <exception cref="FaultException">The text or an override is not HOCON.</exception>
@@ -21,6 +22,7 @@ internal sealed class JobText
     {
         Path = path;
         _own = own;
+        _overrides = overrides;
         _set = Config.Empty;
         foreach (var (key, value) in overrides)
         {
@@ -42,6 +44,16 @@ internal sealed class JobText
     public JobText? WithoutOverrides => _set.IsEmpty ? null : new JobText(_own, Path, []);
 
     private Config Written { get; }
+
+    /// <summary>The same job without any override, and then without each single one, because the file may need the
+    /// others to be complete. Empty if nothing is overridden.</summary>
+    public IEnumerable<JobText> ListWithFewerOverrides()
+    {
+        if (WithoutOverrides is { } file)
+            yield return file;
+        foreach (var key in _overrides.Select(pair => pair.Key).Distinct())
+            yield return new JobText(_own, Path, _overrides.FindAll(pair => pair.Key != key));
+    }
 
     /// <summary>A layer on top of another.</summary>
     public static Config Stack(Config upper, Config lower)
@@ -80,6 +92,9 @@ internal sealed class JobText
     // A query on the command line needs no quotes of its own.
     private static string Quote(string value)
     {
+        // An empty value, such as an unset shell variable, must not count as a missing key.
+        if (value.Length == 0)
+            return "\"\"";
         var isHocon = !value.Contains(' ', StringComparison.Ordinal) || value.TrimStart() is ['[' or '{' or '"', ..];
         return isHocon ? value : $"\"\"\"{value}\"\"\"";
     }

@@ -143,8 +143,15 @@ internal sealed class SettingReader
         return section.Section(other);
     }
 
-    private static bool IsGiven(HoconReader section, SettingField field) =>
-        section.Has(field.Key) && !(field.Setting!.IsAutomatic && section.Text(field.Key) == SettingAttribute.Auto);
+    private static bool IsGiven(HoconReader section, SettingField field)
+    {
+        var key = field.Key;
+        if (section.Has(key))
+            return !(field.Setting!.IsAutomatic && section.Text(key) == SettingAttribute.Auto);
+        if (section.Keys.Contains(key) && !field.Setting!.MayBeSection && !section.IsFaulty(key))
+            section.Report(InputFaults.WrongType, $"The key '{key}' is empty.", key, "Give it a value, or remove it.");
+        return false;
+    }
 
     private bool ShouldRead(HoconReader section, SettingField field)
     {

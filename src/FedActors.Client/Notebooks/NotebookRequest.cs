@@ -49,6 +49,9 @@ public sealed record NotebookRequest
     /// <summary>The folder below which results go. For <c>predict</c>, the folder of the result.</summary>
     public string Folder { get; init; } = "out";
 
+    /// <summary>Whether <see cref="Dictionary"/> takes the place of a dictionary that the job gives itself.</summary>
+    public bool ReplacesDictionary() => Dictionary is not null && ReadJob(Job).Has(DictionaryFile.Key);
+
     /// <exception cref="FaultException">The text is no request. The fault quotes none of it.</exception>
     public static async Task<NotebookRequest> ReadAsync(Stream json, CancellationToken cancellationToken)
     {
@@ -107,7 +110,8 @@ public sealed record NotebookRequest
     internal static JobSource ReadJob(JsonNode? job) => job switch
     {
         _ when ResultReference.Find(job) is { } result => result.ReadJob(),
-        JsonObject keys => new JobSource(FormatHocon("job", ResultReference.NameModels(keys)), HoconReader.Notebook),
+        JsonObject keys =>
+            new JobSource(FormatHocon("job", ExpandEpsilon(ResultReference.NameModels(keys))), HoconReader.Notebook),
         JsonValue path => JobSource.Read($"{path}"),
         _ => throw CreateUsageFault("A job is a file, or has a name for each of its keys."),
     };
@@ -127,4 +131,18 @@ public sealed record NotebookRequest
     internal static FaultException CreateUsageFault(string what) =>
         new(new Fault(InputFaults.Usage, what, HoconReader.Notebook,
         "See docs/research/python-and-r.md. The package and the program must have the same version."));
+
+    // In Python and R, epsilon = 3 is short for privacy { epsilon = 3 }.
+    private static JsonObject ExpandEpsilon(JsonObject job)
+    {
+        const string Key = "epsilon";
+        if (!job.Remove(Key, out var epsilon) || epsilon is null)
+            return job;
+        job["privacy"] ??= new JsonObject();
+        if (job["privacy"] is JsonObject privacy && privacy.TryAdd(Key, epsilon))
+            return job;
+        throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
+            "The argument epsilon conflicts with the argument privacy.", $"{HoconReader.Notebook}: job.privacy.{Key}",
+            "Give the epsilon only once, and use privacy for the section's other keys, such as delta."));
+    }
 }

@@ -99,6 +99,8 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         var file = await OpenJobAsync(source, study.Plan, cancellationToken);
         if (file.QueryNotice is { } notice)
             progress.Note(notice);
+        foreach (var note in file.ListNotes())
+            progress.Note(note);
         var submission = JobSubmission.Prepare(file, study.Plan, study.Signed.Federation);
         if (file.Finished is { IsSimulated: true })
             progress.Note("The job tests the fixed model of a simulation, and no model of this study.");

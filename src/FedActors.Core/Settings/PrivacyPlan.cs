@@ -33,10 +33,12 @@ public enum PrivacyMode
 public sealed record PrivacyPlan(
     [Setting("Who adds the noise that protects patients. off: nobody. patient-local: each hospital adds all the noise "
         + "itself. patient-distributed: each adds a share, and the secure sum holds all of it (one local step a "
-        + "round).", Default = "off")]
+        + "round). auto: patient-distributed if the job has an epsilon, and off otherwise.",
+        Default = "off", IsAutomatic = true)]
     [Caption("Differential privacy")]
     PrivacyMode Mode,
-    [Setting("Privacy limit of the whole job. FedActors calculates the noise from it.",
+    [Setting("Privacy budget of the whole job. Setting it turns on differential privacy, and FedActors calculates the "
+        + "noise from it.",
         Example = "2", Minimum = double.MinValue)]
     [Caption("Epsilon")]
     double? Epsilon = null,

@@ -13,13 +13,17 @@ public sealed record UnusedSetting(string Key, string Reason, string Alternative
         keys.Select(key => new UnusedSetting(key, reason, alternative));
 
     /// <summary>The settings that this privacy mode does not read, in any analysis.</summary>
-    public static IEnumerable<UnusedSetting> ListForPrivacy(PrivacyPlan privacy)
+    /// <param name="isModeGiven">Whether the job specifies its mode, instead of leaving it to the epsilon.</param>
+    public static IEnumerable<UnusedSetting> ListForPrivacy(PrivacyPlan privacy, bool isModeGiven)
     {
         if (privacy.Mode == PrivacyMode.Off)
         {
-            var keys = SettingFields.Of(typeof(PrivacyPlan)).Select(field => $"privacy.{field.Key}");
-            return List("mode = off adds no noise", "set privacy.mode, for example to patient-distributed",
-                keys.Except(["privacy.mode"]));
+            var keys = SettingFields.Of(typeof(PrivacyPlan)).Select(field => $"privacy.{field.Key}")
+                .Except(["privacy.mode"]);
+            if (isModeGiven)
+                return List("mode = off adds no noise", "set privacy.mode = patient-distributed", keys);
+            return List("a job without an epsilon or a privacy mode has no differential privacy",
+                "set privacy.epsilon (or privacy.mode, if you give a noise multiplier)", keys);
         }
         if (privacy.IsDistributed)
             return List("the clip bounds the sums of shared noise", "set privacy.clip", "secure-aggregation.range");

@@ -93,7 +93,8 @@ public abstract class AnalysisKind<TSettings> : AnalysisKind where TSettings : n
         if (job.HasNoise && !AllowsNoise)
             throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
                 $"Differential privacy is not supported for the analysis {Name}: no proof covers its sums.",
-                "job.privacy.mode", "Set mode = off. docs/research/statistics.md says which analyses can have noise."));
+                "job.privacy.mode",
+                "Remove the privacy settings. docs/research/statistics.md says which analyses can have noise."));
         return Create(ReadSettings(job), job);
     }
 

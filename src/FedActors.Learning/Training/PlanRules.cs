@@ -49,7 +49,7 @@ internal static class PlanRules
         if (job.Training is DpAuto or DpSgd && !job.HasNoise)
             yield return Conflict(
                 Key, $"{job.Training.Name} adds differential privacy, which this job does not ask for.",
-                "Set privacy.mode = patient-distributed with an epsilon, or remove training.algorithm.");
+                "Set privacy.epsilon, or remove training.algorithm.");
     }
 
     // No setting may turn the algorithm into another one.
@@ -76,7 +76,8 @@ internal static class PlanRules
         var key = job.Evaluation.Keep == ModelChoice.Best ? "evaluation.keep" : "evaluation.patience";
         if (!job.HospitalsEvaluate)
             yield return Conflict(key, $"{Purpose} needs evaluations by the hospitals. They are off in this job.",
-                "Set evaluation.by-hospitals = on and privacy.mode = off, or keep = last and patience = off.");
+                "Set evaluation.by-hospitals = on and remove any privacy settings, or set keep = last and "
+                    + "patience = off.");
         if (job.Evaluation.Validation == 0)
             yield return Conflict("evaluation.validation", $"{Purpose} needs validation patients.",
                 "Remove the key, or set evaluation.keep = last and patience = off.");
@@ -99,7 +100,7 @@ internal static class PlanRules
                 "evaluation-share", job.FindObstacleToNoisyEvaluation()!, "Remove evaluation-share.");
         if (job.IsExactFit)
             yield return RefuseMode("Newton sends second derivatives, and nothing clips what one patient adds to them.",
-                "Remove job.training.algorithm, or set mode = off.");
+                "Remove job.training.algorithm, or remove the privacy settings.");
         if (job.Training is FedAvg { BatchSize: { } size })
             yield return NeedOthers("sampling-rate",
                 $"Differential privacy does not support batches of a fixed size ({size} patients): it needs Poisson "
@@ -113,12 +114,12 @@ internal static class PlanRules
         var model = job.Model;
         if (model.IsScript)
             yield return RefuseMode("Nothing bounds what one patient adds to the update of a script.",
-                "Train the model as a PyTorch network (docs/research/pytorch.md), or set mode = off.");
+                "Train the model as a PyTorch network (docs/research/pytorch.md), or remove the privacy settings.");
         if (!ModelTraits.Of(model.Kind).IsAdditive)
             yield return RefuseMode(
                 $"The loss of {model.Kind} is not a sum over patients, so the contribution of one patient cannot be "
                     + "clipped.",
-                "Train a model such as logistic-regression, or set mode = off.");
+                "Train a model such as logistic-regression, or remove the privacy settings.");
     }
 
     private static Fault Conflict(string key, string what, string fix) =>

@@ -40,7 +40,8 @@ internal static class TrainDefaults
     private static IEnumerable<UnusedSetting> ListForPrivacy(JobContext job) => job.HasNoise
         ? []
         : UnusedSetting.List(
-            "without differential privacy, a test always follows", "set privacy.mode", "evaluation.always-hold-out");
+            "without differential privacy, a test always follows", "set privacy.epsilon",
+            "evaluation.always-hold-out");
 
     private static IEnumerable<UnusedSetting> ListForAlgorithm(TrainingAlgorithm algorithm)
     {
@@ -80,7 +81,7 @@ internal static class TrainDefaults
             return UnusedSetting.List("the model is no PyTorch network", "set model.kind = torch", keys);
         if (privacy.HasNoise)
             return UnusedSetting.List(
-                "each step is a sum with noise", "set privacy.mode = off", [.. keys, "training.l2"]);
+                "each step is a sum with noise", "remove the privacy settings", [.. keys, "training.l2"]);
         return UnusedSetting.List("a network trains in epochs", "set training.epochs or training.weight-decay instead",
             "training.local-steps", "training.l2");
     }
@@ -90,7 +91,7 @@ internal static class TrainDefaults
         const string Key = "evaluation.validation";
         if (privacy.HasNoise)
             yield return new(
-                Key, "a job with differential privacy has no validation patients", "set privacy.mode = off");
+                Key, "a job with differential privacy has no validation patients", "remove the privacy settings");
         else if (settings.Model.Kind != ModelKind.Script && !settings.Evaluation.Selects)
             yield return new(Key, "nothing in this job uses validation patients", "set evaluation.keep = best");
     }

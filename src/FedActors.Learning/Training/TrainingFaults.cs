@@ -62,8 +62,8 @@ public static class TrainingFaults
 
     /// <summary>The job asks for differential privacy, but FedActors cannot limit what one patient adds with this model
     /// or algorithm. The job is refused.</summary>
-    /// <remedy>Choose another model or algorithm, or set <c>job.privacy.mode = off</c>. Without a privacy mode, single
-    /// patients have no guarantee.</remedy>
+    /// <remedy>Choose another model or algorithm, or remove the privacy settings. Without differential privacy,
+    /// single patients have no guarantee.</remedy>
     public static readonly FaultNumber PrivacyNotTrained = new(6030, ExitCode.BadInput);
 
     /// <summary>A training setting is outside the hospital's limits. The limits cover algorithm, range, learning rate,

@@ -36,6 +36,7 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         if (faults.Count > 0)
             throw new FaultException(faults);
         var job = file.Read();
+        _notes.AddRange(file.ListNotes());
         if (file.RunsScript && !EnvironmentCheck.HasSandbox)
             _notes.Add("The script runs without a sandbox, because this machine has no working bubblewrap. A hospital "
                 + "will hide its network and its other files from the script.");

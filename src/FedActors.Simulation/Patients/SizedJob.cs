@@ -1,3 +1,4 @@
+using FedActors.Client.JobFiles;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Data.Faults;
@@ -23,10 +24,10 @@ public sealed record SizedJob(AnalysisRun Run)
     /// <summary>Null unless the job is an analysis with differential privacy.</summary>
     public RequiredSampleSize? Need { get; init; }
 
+    /// <summary>Reads the job of the file that the options name.</summary>
     /// <exception cref="FaultException">The job or its data have faults.</exception>
-    public static SizedJob Read(SimulationOptions options, CancellationToken cancellationToken)
+    public static SizedJob Read(JobFile file, SimulationOptions options, CancellationToken cancellationToken)
     {
-        var file = options.OpenFile();
         var run = file.CheckWithoutTable();
         if (run is null && !file.HasData && !file.Read().Dictionary.IsEmpty)
             run = file.Check(file.Read());

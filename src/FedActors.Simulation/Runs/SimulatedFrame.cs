@@ -7,6 +7,7 @@ using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Patients;
 using FedActors.Tables.Patients;
 
@@ -30,6 +31,10 @@ public static class SimulatedFrame
         var file = source.Rename(name).Open(study);
         if (file.HasQuery)
             progress.Note("The data frame takes the place of job.data.query, so any WHERE in it has no effect.");
+        else if (HasDataSettings(source))
+            progress.Note("The data frame takes the place of job.data, so the keys of that section are ignored.");
+        if (request.ReplacesDictionary())
+            progress.Note("The simulation's dictionary takes the place of job.dictionary.");
         var folder = Path.GetFullPath(Path.Combine(request.Folder, name));
         var options = new SimulationOptions(source.Path, DataDirectory: null, folder, [], Fresh: false)
         {
@@ -57,6 +62,12 @@ public static class SimulatedFrame
         var source = request.RequireFrame().ToSource();
         var table = PatientSqlQuery.Read(source, PatientRoles.IsName, cancellationToken);
         return new SimulatedColumns(file, file.Read(), table, source).Declared;
+    }
+
+    private static bool HasDataSettings(JobSource source)
+    {
+        var keys = HoconWriter.Flatten(source.ListKeys()).Select(setting => setting.Key);
+        return keys.Any(key => key.Split('.') is ["data"] or ["data", not "draft", ..]);
     }
 
     private static string ChooseName(JobSource source, StudyPlan study, DataFrame frame)

@@ -66,7 +66,7 @@ public sealed class RegressionKind : AnalysisKind<RegressionSettings>
             return idle;
         return idle.Append(new UnusedSetting(
             "patients-per-coefficient", "no count of patients ends a job with differential privacy",
-            "set privacy.mode = off"));
+            "remove the privacy settings"));
     }
 
     protected override IAnalysis Create(RegressionSettings settings, JobContext job)

@@ -69,6 +69,8 @@ internal static class ReferenceFile
             // A key that applies to only some models or columns is commented out. Other jobs would reject it.
             var isComment = setting.Example is not null || setting.OnlyFor is not null;
             var value = setting.Default ?? setting.Example ?? Write(field.Property.GetValue(declared), setting);
+            if (setting is { IsAutomatic: true, Default: not null })
+                value = SettingAttribute.Auto;
             yield return $"{(isComment ? "# " : "")}{field.Key} = {value}";
         }
     }

@@ -87,7 +87,7 @@ public sealed record Advice(string Text, string Job, string Followed, Planted Pl
 
     private static Advice[] ListOfNoise() =>
     [
-        new("Or set privacy.mode = off", Fit("cox", Death, Noise), Fit("cox", Death, "privacy.mode = off")),
+        new("Or remove the privacy settings", Fit("cox", Death, Noise), Fit("cox", Death)),
         new($"write family = piecewise-exponential, {Grid}", Fit("cox", Death, Noise),
             Fit("piecewise-exponential", Death, $"{Grid}, {Noise}")),
         new("Write family = poisson", Fit("negative-binomial", "visits ~ drug", Noise), Fit("poisson", "visits ~ drug",
@@ -113,8 +113,8 @@ public sealed record Advice(string Text, string Job, string Followed, Planted Pl
             Fit("piecewise-exponential", Death, $"{Grid}, {Noise}")),
         new("Write times = [30, 90, 180] for curves", Trace(Death, Noise), Trace(Death,
             $"times = [30, 90, 180], {Noise}")),
-        new("set privacy.mode = off", Fit("binomial", "sick ~ drug", $"patients-per-coefficient = 5, {Noise}"),
-            Fit("binomial", "sick ~ drug", "patients-per-coefficient = 5, privacy.mode = off")),
+        new("remove the privacy settings", Fit("binomial", "sick ~ drug", $"patients-per-coefficient = 5, {Noise}"),
+            Fit("binomial", "sick ~ drug", "patients-per-coefficient = 5")),
     ];
 
     private static Advice[] ListOfFormulas() =>

@@ -26,7 +26,7 @@ internal static class PolicyCommands
         var job = Optional<string?>("--job", "JOB.conf", "A job's HOCON file. The job gets a study of its own.");
         var ledger = Optional<string?>("--ledger", "FILE",
             "The hospital's privacy ledger. Without this option, the budget counts as unspent.");
-        var jobOptions = new JobFileOptions();
+        var jobOptions = new JobFileOptions(terminal);
         var command = new CommandWithExample(
             "test",
             "Checks a study or a job against a policy. Exit code 0: an officer could approve the study, or the "

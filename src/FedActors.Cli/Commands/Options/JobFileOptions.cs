@@ -6,7 +6,7 @@ using static FedActors.CommandLine.CommandOptions;
 namespace FedActors.Cli.Commands.Options;
 
 /// <summary>The options of a command that asks about a job, and runs nothing.</summary>
-internal sealed class JobFileOptions
+internal sealed class JobFileOptions(Terminal terminal)
 {
     public Option<string?> Data { get; } = DataFolder();
 
@@ -16,7 +16,9 @@ internal sealed class JobFileOptions
     public SizedJob Read(ParseResult parsed, string job, CancellationToken cancellationToken)
     {
         var overrides = SimulateCommand.ParseOverrides(parsed.GetValue(Set) ?? [], seed: null, rounds: null);
-        return SizedJob.Read(
-            new SimulationOptions(job, parsed.GetValue(Data), null, overrides, Fresh: false), cancellationToken);
+        var options = new SimulationOptions(job, parsed.GetValue(Data), null, overrides, Fresh: false);
+        var file = options.OpenFile();
+        terminal.Notes(file.ListNotes());
+        return SizedJob.Read(file, options, cancellationToken);
     }
 }

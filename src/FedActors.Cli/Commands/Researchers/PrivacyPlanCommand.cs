@@ -23,7 +23,7 @@ internal static class PrivacyPlanCommand
     public static Command Create(Terminal terminal, Option<bool> json)
     {
         var job = new Argument<string>("JOB.conf") { Description = "The job's HOCON file." };
-        var jobOptions = new JobFileOptions();
+        var jobOptions = new JobFileOptions(terminal);
         var command = new CommandWithExample(
             "plan",
             "Shows a job's privacy guarantee and its cost: whether the patients suffice, the noise, and the effect "
@@ -40,8 +40,8 @@ internal static class PrivacyPlanCommand
                 throw new FaultException(new Fault(InputFaults.MissingKey,
                     "The job has no privacy guarantee to plan, because its privacy mode is off.",
                     $"{file}: job.privacy.mode",
-                    "Set a mode and an epsilon, for example --set job.privacy.mode=patient-distributed --set "
-                        + "job.privacy.epsilon=2."));
+                    "Give the job an epsilon, for example with --set job.privacy.epsilon=2, and remove any "
+                        + "mode = off."));
             var forecast = PrivacyForecast.Of(plan, size) with { Need = sizedJob.Need };
             terminal.Answer(parsed.GetValue(json), ToJson(plan, size, forecast),
                 () => Print(terminal.OutputText, plan, size, forecast));

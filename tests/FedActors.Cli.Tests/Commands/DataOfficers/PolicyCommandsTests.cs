@@ -145,6 +145,7 @@ public sealed class PolicyCommandsTests
 
         Assert.That(await Run("privacy", "plan", Path.Combine(_folder, "job.conf"), "--set", "job.privacy.mode=off"),
             Is.EqualTo((int)ExitCode.BadInput));
+        Assert.That(_progress.ToString(), Does.Contain("note: The file's job.privacy.epsilon is ignored"));
     }
 
     [TestCase("", "would take part", ExitCode.Done)]
