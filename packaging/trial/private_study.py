@@ -8,7 +8,7 @@ import fedactors as fa
 if sys.argv[1] == "propose":
     dictionary = fa.dictionary("stroke")
     trial = fa.simulation(fa.mock(dictionary, patients=900, hospitals=3), dictionary=dictionary)
-    noisy = trial.glm("died ~ arm", family="binomial", privacy={"mode": "patient-distributed", "epsilon": 1})
+    noisy = trial.glm("died ~ arm", family="binomial", epsilon=1)
     fa.propose({
         "name": "private",
         "purpose": "Does heparin change mortality after a stroke?",

@@ -195,6 +195,11 @@ class Result:
         if formula is not None:
             keys["formula"] = _fill_dots(formula, self._require("formula", self.json.get("formula")))
         kept = {key.replace("-", "_"): value for key, value in self.job.items() if key != "name"}
+        # The job may have its epsilon in either form, and the change must reach both.
+        if "epsilon" in keys and isinstance(kept.get("privacy"), Mapping):
+            kept["privacy"] = {key: value for key, value in kept["privacy"].items() if key != "epsilon"}
+        if "privacy" in keys and keys["privacy"] is None:
+            kept.pop("epsilon", None)
         return self._run({key: value for key, value in {**kept, **keys}.items() if value is not None})
 
     def conf_int(self, alpha: float = 0.05) -> pd.DataFrame:

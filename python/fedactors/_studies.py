@@ -26,7 +26,8 @@ Settings = Union[Mapping[str, Any], PathLike]
 
 class Analyses(ABC):
     """The calls that a simulation and a study share. Each takes further keys of a job as arguments, with ``_`` for
-    ``-``. Each raises ``JobError`` if the job is refused or fails, and gives a ``JobWarning`` for each warning."""
+    ``-``. ``epsilon=3`` turns on differential privacy, and is short for ``privacy={"epsilon": 3}``. Each call raises
+    ``JobError`` if the job is refused or fails, and gives a ``JobWarning`` for each warning."""
 
     _folder: str
 
@@ -90,6 +91,9 @@ class Analyses(ABC):
     def _ask(self, fixed: Mapping[str, Any], keys: Mapping[str, Any]) -> Result:
         if "analysis" in keys:
             raise TypeError("This call has its own analysis. Use run() for another.")
+        for key in keys:
+            if fixed.get(key) is not None:
+                raise TypeError(f"The key '{key}' is given twice.")
         return self.run({**fixed, **keys})
 
 

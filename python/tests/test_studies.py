@@ -40,6 +40,21 @@ class SimulationTests(unittest.TestCase):
         self.frame.attrs["labels"] = {"arm": "<Treatment>"}
         self.study = fa.simulation(self.frame, hospital="centre", out=self.folder)
 
+    def test_an_epsilon_alone_turns_on_differential_privacy(self) -> None:
+        table = self.study.table_one(["sick"], privacy={"epsilon": 8})
+
+        self.assertIn("for epsilon 8", table.summary().as_text())
+        self.assertEqual(self.study.table_one(["sick"], epsilon=8).name, table.name)
+        self.assertIn("for epsilon 7", table.update(epsilon=7).summary().as_text())
+        self.assertNotIn("epsilon", table.update(epsilon=7).update(privacy=None).job)
+        with self.assertRaises(fa.JobError) as refused:
+            self.study.table_one(["sick"], epsilon=8, privacy={"mode": "off"})
+        self.assertEqual(refused.exception.code, "FA-1008")
+
+    def test_a_further_argument_never_replaces_the_formula(self) -> None:
+        with self.assertRaisesRegex(TypeError, "given twice"):
+            self.study.train("sick ~ arm", formula="sick ~ 1")
+
     def test_a_regression_has_the_attributes_of_statsmodels(self) -> None:
         fit = self.study.glm("sick ~ arm", family="binomial", minimum_count=np.int64(5))
 

@@ -60,6 +60,12 @@ update.fa_result <- function(object, formula., ..., study = object$study, weight
 
   # The changed job is another job, and gets its name from its content.
   job[["name"]] <- NULL
+  # The job may have its epsilon in either form, and the change must reach both.
+  if ("epsilon" %in% names(changes) && is.list(job[["privacy"]])) {
+    others <- job[["privacy"]][names(job[["privacy"]]) != "epsilon"]
+    job[["privacy"]] <- if (length(others) > 0) others
+  }
+  if ("privacy" %in% names(changes) && is.null(changes[["privacy"]])) job[["epsilon"]] <- NULL
   for (key in names(changes)) {
     job[chartr("-", "_", names(job)) == chartr("-", "_", key)] <- NULL
     job[[key]] <- changes[[key]]

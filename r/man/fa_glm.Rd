@@ -26,8 +26,9 @@ fa_run(job, study)
     \code{"negative-binomial"}, \code{"ordinal"}, \code{"multinomial"}, \code{"fine-gray"} or
     \code{"piecewise-exponential"}.}
   \item{study}{From \code{\link{fa_simulation}}, \code{\link{fa_study}} or \code{\link{fa_propose}}.}
-  \item{...}{Further keys of the job, with \code{_} for \code{-}. A section is a list:
-    \code{privacy = list(mode = "patient-distributed", epsilon = 1)}.}
+  \item{...}{Further keys of the job, with \code{_} for \code{-}. A section is a list, as in
+    \code{privacy = list(epsilon = 1, delta = 1e-7)}. \code{epsilon = 1} turns on differential privacy, and is short
+    for \code{privacy = list(epsilon = 1)}.}
   \item{weights}{A column. Also give \code{weights_are}: \code{"frequency"}, \code{"sampling"} or \code{"precision"}.}
   \item{subset}{A condition on the columns, such as \code{age >= 80}.}
   \item{offset}{Is refused, with the formula that has it as the term \code{offset()}.}

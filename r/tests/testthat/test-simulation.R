@@ -128,3 +128,12 @@ test_that("a training has its metrics, its comparison and the probabilities of i
   probabilities <- predict(fit, data[1:5, ], type = "probs")
   expect_equal(colnames(probabilities)[max.col(probabilities, "first")], unname(predict(fit, data[1:5, ])))
 })
+
+test_that("an epsilon alone turns on differential privacy", {
+  table <- fa_table_one("died", study, privacy = list(epsilon = 8))
+
+  expect_output(print(table), "for epsilon 8")
+  expect_equal(fa_table_one("died", study, epsilon = 8)$name, table$name)
+  expect_output(print(update(table, epsilon = 7)), "for epsilon 7")
+  expect_error(fa_table_one("died", study, epsilon = 8, privacy = list(mode = "off")), "FA-1008")
+})

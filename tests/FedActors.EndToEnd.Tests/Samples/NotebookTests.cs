@@ -131,6 +131,31 @@ public sealed class NotebookTests
         }
     }
 
+    [Test]
+    public async Task An_epsilon_from_R_is_charged_to_the_ledger_of_each_hospital()
+    {
+        Needs.RequireProgram(R, "r-base-core");
+        var inR = $"""
+            for (file in dir("{Checkout.Root}/r/R", full.names = TRUE)) source(file)
+            plan <- list(name = "private", purpose = "A test.", ends = "2035-12-31", dataset = "stroke")
+            plan$hospitals <- c("berlin", "milan", "paris")
+            plan$columns <- c("age", "died")
+            plan$privacy <- list(epsilon = 2, delta = 1e-5, "unplanned-jobs" = 1)
+            table <- fa_table_one("age", fa_propose(plan), epsilon = 1)
+            """;
+        Assert.That(Hospitals.Select(ReadSpentEpsilon), Is.All.Zero);
+
+        await RunWithOfficersAsync(R, "--no-echo", "-e", inR.ReplaceLineEndings("; "));
+
+        Assert.That(Hospitals.Select(ReadSpentEpsilon), Is.All.InRange(0.5, 1.0));
+    }
+
+    private double ReadSpentEpsilon(string hospital)
+    {
+        var ledger = Path.Combine(_folder, "federation", "nodes", hospital, "patients.ledger");
+        return (double)Ask("privacy", "status", "--ledger", ledger)["spent"]!["epsilon"]!;
+    }
+
     private static Task SignalAsync(Fedactors.RunningProcess process, string signal) =>
         Process.Start("kill", [$"-{signal}", $"{process.Id}"]).WaitForExitAsync();
 
