@@ -188,18 +188,22 @@ class Result:
         """Runs the job again with changes, as R's ``update`` does. The new job is not planned.
 
         :param formula: A dot stands for a side of the old formula, as in ``. ~ . + age``.
-        :param keys: Further keys of the job. None removes a key.
+        :param keys: Further keys of the job. None removes a key. A dictionary for ``privacy`` changes only the
+            settings that it contains.
         """
         if not isinstance(self.job, Mapping):
             raise ValueError("This result comes from a report or a job file. Repeat its call with your changes.")
         if formula is not None:
             keys["formula"] = _fill_dots(formula, self._require("formula", self.json.get("formula")))
         kept = {key.replace("-", "_"): value for key, value in self.job.items() if key != "name"}
-        # The job may have its epsilon in either form, and the change must reach both.
-        if "epsilon" in keys and isinstance(kept.get("privacy"), Mapping):
-            kept["privacy"] = {key: value for key, value in kept["privacy"].items() if key != "epsilon"}
-        if "privacy" in keys and keys["privacy"] is None:
-            kept.pop("epsilon", None)
+        # Privacy settings are merged instead of replaced, so that changing one of them never turns privacy off.
+        privacy = {"epsilon": kept.pop("epsilon", None), **(kept.pop("privacy", None) or {})}
+        changes = keys.get("privacy", {})
+        if isinstance(changes, Mapping):
+            if "epsilon" in keys:
+                del privacy["epsilon"]
+            merged = {key.replace("-", "_"): value for key, value in [*privacy.items(), *changes.items()]}
+            keys["privacy"] = {key: value for key, value in merged.items() if value is not None} or None
         return self._run({key: value for key, value in {**kept, **keys}.items() if value is not None})
 
     def conf_int(self, alpha: float = 0.05) -> pd.DataFrame:

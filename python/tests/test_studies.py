@@ -46,7 +46,9 @@ class SimulationTests(unittest.TestCase):
         self.assertIn("for epsilon 8", table.summary().as_text())
         self.assertEqual(self.study.table_one(["sick"], epsilon=8).name, table.name)
         self.assertIn("for epsilon 7", table.update(epsilon=7).summary().as_text())
-        self.assertNotIn("epsilon", table.update(epsilon=7).update(privacy=None).job)
+        self.assertIn("for epsilon 8", table.update(privacy={"delta": 1e-6}).summary().as_text())
+        self.assertEqual(table.update(epsilon=7).update(privacy={"epsilon": 8}).name, table.name)
+        self.assertFalse({"epsilon", "privacy"} & set(table.update(epsilon=7).update(privacy=None).job))
         with self.assertRaises(fa.JobError) as refused:
             self.study.table_one(["sick"], epsilon=8, privacy={"mode": "off"})
         self.assertEqual(refused.exception.code, "FA-1008")

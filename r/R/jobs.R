@@ -31,6 +31,7 @@ fa_table_one <- function(inputs = NULL, study, by = NULL, ..., subset) {
     if (length(inputs) != 2) refuse("Write the columns after the ~, and the groups after a |: ~ age + sex | arm.")
     right <- inputs[[2]]
     if (is.call(right) && identical(right[[1]], quote(`|`))) {
+      if (!is.null(by)) refuse("The key 'by' is given twice: as an argument, and after the | of the formula.")
       by <- name_term(right[[3]])
       right <- right[[2]]
     }

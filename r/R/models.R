@@ -51,7 +51,6 @@ update.fa_result <- function(object, formula., ..., study = object$study, weight
   job <- object$job
   if (!is.list(job)) refuse("This result comes from a report or a job file. Repeat its call with your changes.")
   changes <- list(...)
-  if (sum(nzchar(names(changes))) < length(changes)) refuse("Each further argument needs a name: the key of the job.")
   if (!missing(formula.)) changes[["formula"]] <- formula.
   if (!missing(weights)) changes["weights"] <- list(substitute(weights))
   if (!missing(subset)) changes["where"] <- list(substitute(subset))
@@ -60,17 +59,25 @@ update.fa_result <- function(object, formula., ..., study = object$study, weight
 
   # The changed job is another job, and gets its name from its content.
   job[["name"]] <- NULL
-  # The job may have its epsilon in either form, and the change must reach both.
-  if ("epsilon" %in% names(changes) && is.list(job[["privacy"]])) {
-    others <- job[["privacy"]][names(job[["privacy"]]) != "epsilon"]
-    job[["privacy"]] <- if (length(others) > 0) others
+  # Privacy settings are merged instead of replaced, so that changing one of them never turns privacy off.
+  privacy <- as.list(job[["privacy"]])
+  privacy[["epsilon"]] <- if (!"epsilon" %in% names(changes)) job[["epsilon"]] %||% privacy[["epsilon"]]
+  job[["epsilon"]] <- NULL
+  if (!"privacy" %in% names(changes)) changes[["privacy"]] <- list()
+  if (!is.null(changes[["privacy"]])) {
+    privacy <- apply_changes(privacy, as.list(changes[["privacy"]]))
+    changes["privacy"] <- list(if (length(privacy) > 0) privacy)
   }
-  if ("privacy" %in% names(changes) && is.null(changes[["privacy"]])) job[["epsilon"]] <- NULL
+  fa_run(simplify(apply_changes(job, changes)), study)
+}
+
+apply_changes <- function(job, changes) {
+  if (sum(nzchar(names(changes))) < length(changes)) refuse("Each further argument needs a name: the key of the job.")
   for (key in names(changes)) {
     job[chartr("-", "_", names(job)) == chartr("-", "_", key)] <- NULL
     job[[key]] <- changes[[key]]
   }
-  fa_run(simplify(job), study)
+  job
 }
 
 anova.fa_result <- function(object, ...) {

@@ -47,7 +47,7 @@ What needs the patients' rows, such as \code{residuals} or \code{fitted}, gives 
   \item{formula.}{The change of the formula, such as \code{. ~ . + age}.}
   \item{study, weights, subset}{As in \code{\link{fa_glm}}.}
   \item{...}{For \code{plot}: graphical parameters such as \code{main}. For \code{update}: keys of the job.
-    \code{NULL} removes a key.}
+    \code{NULL} removes a key. A list for \code{privacy} changes only the settings that it contains.}
 }
 \details{
 Intervals are Wald intervals, as from \code{confint.default}. Those of a linear model use the t distribution. With differential privacy,

@@ -85,6 +85,17 @@ public sealed class StudyTests
             Is.Not.EqualTo((string?)Summary(second)["weightsSha256"]));
     }
 
+    [TestCase("--seed", "3", "--set", "job.seed=4")]
+    [TestCase("--set", "job.seed=3", "--sweep", "job.seed=4,5")]
+    [TestCase("--seed", "3", "--sweep", "job.seed=4,5")]
+    public void Two_options_that_set_the_same_key_are_refused(params string[] options)
+    {
+        var (exit, _, error) = Simulate(options);
+
+        Assert.That(exit, Is.EqualTo(4));
+        Assert.That(error, Does.Contain("Two options set job.seed"));
+    }
+
     [Test]
     public void A_setting_that_fails_has_its_row_and_the_other_settings_still_run()
     {

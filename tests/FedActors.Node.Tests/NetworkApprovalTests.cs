@@ -45,7 +45,7 @@ public sealed class NetworkApprovalTests : IDisposable
     {
         var page = CreatePage(Plan with { Jobs = [Compile(Private)] });
 
-        Assert.That(page.Sections[0].Paragraphs[0], Does.StartWith("Epsilon does not bound what a network reveals"));
+        Assert.That(page.Sections[0].Paragraphs[0], Does.Contain("what a neural network reveals through timing"));
         Assert.That(FindNetworkRisk(page), Does.Contain("not to attack through timing").And.Contain("job cnn"));
     }
 

@@ -121,7 +121,7 @@ public sealed class SimulatedFederationTests : IDisposable
     {
         var mean = ListRows(5).Average(row => row.Age)!.Value;
 
-        var done = await Create(5).RunAsync(Job($"{Moments}, privacy {{ mode = patient-distributed, epsilon = 8 }}"));
+        var done = await Create(5).RunAsync(Job($"{Moments}, privacy.epsilon = 8"));
 
         var found = MomentsAnalysis.Table.Read(done.Result).Single();
         Assert.That(found.Mean, Is.EqualTo(mean).Within(15).And.Not.EqualTo(mean));

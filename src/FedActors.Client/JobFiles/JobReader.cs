@@ -80,6 +80,8 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         job.Section("data");
         ReportOffset(job, "offset", value => value);
         ReportOffset(job, "exposure", value => $"log({value})");
+        foreach (var key in job.UnreadKeys.Intersect(["epsilon", "delta"]).Where(job.Has))
+            job.Report(InputFaults.UnknownKey, $"'{key}' belongs in the section privacy.", key, $"Set privacy.{key}.");
         foreach (var section in _settingReader.Sections)
             ReportUnknownKeys(section, analysis);
         HoconReader.ReportStrayKeys(config, "job", text.Path, faults);

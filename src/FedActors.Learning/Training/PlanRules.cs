@@ -49,7 +49,7 @@ internal static class PlanRules
         if (job.Training is DpAuto or DpSgd && !job.HasNoise)
             yield return Conflict(
                 Key, $"{job.Training.Name} adds differential privacy, which this job does not ask for.",
-                "Set privacy.epsilon, or remove training.algorithm.");
+                "Set privacy.epsilon. To train without differential privacy, set training.algorithm = fedavg.");
     }
 
     // No setting may turn the algorithm into another one.

@@ -130,8 +130,8 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     private string DescribeLevel() => Access.Level switch
     {
         AccessLevel.Private when MayRunNetwork =>
-            "Epsilon does not bound what a network reveals through timing, so this study requires trust in a network's "
-                + $"author. It does bound what the results reveal about a patient, if {CollusionClause} with the hub.",
+            $"Epsilon bounds what this study's results reveal about a patient, if {CollusionClause} with the hub. It "
+                + "does not bound what a neural network reveals through timing, so you must trust a network's author.",
         AccessLevel.Private =>
             $"Epsilon bounds what this study reveals about a patient, if {CollusionClause} with the hub.",
         AccessLevel.Planned => "Estimates are exact, and have no mathematical guarantee. Readers can derive small "

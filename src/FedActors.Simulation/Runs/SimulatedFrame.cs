@@ -45,6 +45,9 @@ public static class SimulatedFrame
         // A training recognises its own earlier run. Any other job writes its report last.
         if (!file.Trains && File.Exists(Path.Combine(folder, "report.html")))
         {
+            file.Read();
+            foreach (var note in file.ListNotes())
+                progress.Note(note);
             var stored = await File.ReadAllBytesAsync(Path.Combine(folder, "result.json"), cancellationToken);
             return new NotebookResult(JobResult.Parse(stored), folder);
         }

@@ -15,7 +15,7 @@ internal sealed class JobFileOptions(Terminal terminal)
     /// <inheritdoc cref="SizedJob.Read"/>
     public SizedJob Read(ParseResult parsed, string job, CancellationToken cancellationToken)
     {
-        var overrides = SimulateCommand.ParseOverrides(parsed.GetValue(Set) ?? [], seed: null, rounds: null);
+        var overrides = SimulateCommand.ParseOverrides(parsed.GetValue(Set) ?? []);
         var options = new SimulationOptions(job, parsed.GetValue(Data), null, overrides, Fresh: false);
         var file = options.OpenFile();
         terminal.Notes(file.ListNotes());

@@ -40,7 +40,7 @@ internal static class RehearseCommand
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            var overrides = SimulateCommand.ParseOverrides(parsed.GetValue(set) ?? [], seed: null, rounds: null);
+            var overrides = SimulateCommand.ParseOverrides(parsed.GetValue(set) ?? []);
             var options = new SimulationOptions(
                 parsed.GetValue(file)!, parsed.GetValue(data), parsed.GetValue(output), overrides, Fresh: true);
             try

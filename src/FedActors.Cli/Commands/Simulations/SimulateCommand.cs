@@ -52,11 +52,12 @@ internal static class SimulateCommand
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
+            var sweeps = parsed.GetValue(sweep) ?? [];
             var options = new SimulationOptions(
                 parsed.GetValue(job)!,
                 parsed.GetValue(data),
                 parsed.GetValue(output),
-                ParseOverrides(parsed.GetValue(set) ?? [], parsed.GetValue(seed), parsed.GetValue(rounds)),
+                ParseOverrides(parsed.GetValue(set) ?? [], parsed.GetValue(seed), parsed.GetValue(rounds), sweeps),
                 parsed.GetValue(fresh))
             {
                 Compares = !parsed.GetValue(noComparison),
@@ -64,7 +65,7 @@ internal static class SimulateCommand
                 Study = parsed.GetValue(study) is { } studyFile ? StudyFile.ReadWithoutJobs(studyFile) : null,
             };
             var isJson = parsed.GetValue(json);
-            var runs = Sweep.Parse(parsed.GetValue(folds), parsed.GetValue(repeat), parsed.GetValue(sweep) ?? []);
+            var runs = Sweep.Parse(parsed.GetValue(folds), parsed.GetValue(repeat), sweeps);
             if (StudyFile.ListJobFiles(options.JobFile) is not null)
             {
                 if (!runs.IsSingleRun || options.Study is not null || options.LeavesHospitalsOut)
@@ -91,8 +92,10 @@ internal static class SimulateCommand
     }
 
     /// <summary>The job file's keys that <c>--set</c>, <c>--seed</c> and <c>--rounds</c> replace.</summary>
+    /// <param name="sweeps">The values of <c>--sweep</c>.</param>
+    /// <exception cref="FaultException">Two different options set the same key, so one would be ignored.</exception>
     internal static ImmutableArray<KeyValuePair<string, string>> ParseOverrides(
-        IEnumerable<string> set, long? seed, long? rounds)
+        IEnumerable<string> set, long? seed = null, long? rounds = null, string[]? sweeps = null)
     {
         var faults = new List<Fault>();
         var overrides = ImmutableArray.CreateBuilder<KeyValuePair<string, string>>();
@@ -106,10 +109,24 @@ internal static class SimulateCommand
                     "command line", "Write, for example, --set job.training.l2=0.5."));
         }
         if (seed is not null)
-            overrides.Add(new("job.seed", seed.Value.ToString(CultureInfo.InvariantCulture)));
+            Add("job.seed", seed.Value);
         if (rounds is not null)
-            overrides.Add(new("job.training.rounds", rounds.Value.ToString(CultureInfo.InvariantCulture)));
+            Add("job.training.rounds", rounds.Value);
+        foreach (var sweep in sweeps ?? [])
+            RefuseIfSet(sweep.Split('=')[0].Trim());
         return faults.Count == 0 ? overrides.ToImmutable() : throw new FaultException(faults);
+
+        void Add(string key, long value)
+        {
+            RefuseIfSet(key);
+            overrides.Add(new(key, value.ToString(CultureInfo.InvariantCulture)));
+        }
+
+        void RefuseIfSet(string key)
+        {
+            if (overrides.Any(pair => pair.Key == key))
+                faults.Add(new Fault(InputFaults.Usage, $"Two options set {key}.", "command line", "Remove one."));
+        }
     }
 
     private static void PrintOutcome(RunOutcome outcome, Terminal terminal, bool isJson)
