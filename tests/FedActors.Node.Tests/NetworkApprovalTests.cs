@@ -77,8 +77,8 @@ public sealed class NetworkApprovalTests : IDisposable
         var page = CreatePage(Plan with { UnplannedJobs = unplanned, Explore = new(["validate"], exploring) });
 
         Assert.That(FindNetworkRisk(page), warns ? Does.Contain("not to attack through timing") : Is.Null);
-        Assert.That(page.Sections[0].Paragraphs[0].StartsWith("Epsilon bounds", StringComparison.Ordinal),
-            Is.EqualTo(!warns));
+        Assert.That(page.Sections[0].Paragraphs[0].Contains("through timing", StringComparison.Ordinal),
+            Is.EqualTo(warns));
     }
 
     [Test]

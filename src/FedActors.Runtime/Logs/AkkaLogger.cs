@@ -5,6 +5,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Hosting.Logging;
 using FedActors.Protocol.Machines;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Transport;
 using Microsoft.Extensions.Logging;
 using LogLevel = Microsoft.Extensions.Logging.LogLevel;
@@ -52,6 +53,12 @@ public sealed partial class AkkaLogger : LoggerFactoryLogger
             WriteShortened(line, log);
             return;
         }
+        // The cluster's lines quote addresses and roles from unsigned gossip.
+        if (IsFromAkkaNetworking(log))
+        {
+            Write((line with { Message = UntrustedText.Safe(line.Message) }).WithCause(log.Cause), log);
+            return;
+        }
         if (log.TryGetProperties(out var values) && values is not null)
             line = line with { Values = values };
         Write(line.WithCause(log.Cause), log);
@@ -60,7 +67,7 @@ public sealed partial class AkkaLogger : LoggerFactoryLogger
     // The line gets no values, because they could contain the text that was cut off.
     private void WriteShortened(LogRecord fullLine, LogEvent log)
     {
-        var firstLine = fullLine.Message.Split('\n')[0].TrimEnd();
+        var firstLine = UntrustedText.Safe(fullLine.Message.Split('\n')[0].TrimEnd());
         var line = (fullLine with { Message = firstLine }).WithCause(log.Cause);
         var times = CountRepetition($"{line.Level} {line.Message}");
         if (times == 1)

@@ -19,11 +19,14 @@ internal sealed class ClusterConnection(Socket socket, SslStream stream, Cluster
     /// <summary>The largest frame, in bytes.</summary>
     public const int MaxFrameBytes = 128_000;
 
+    // A peer that stops reading loses its connection, so it cannot make this node buffer without a limit.
+    private const int MaxQueuedBytes = 16 << 20;
+
     private static readonly TimeSpan FlushTimeout = TimeSpan.FromSeconds(2);
 
-    // A peer that stops reading loses its connection, so it cannot make this node buffer without a limit.
-    private readonly Channel<ByteString> _outgoing = Channel.CreateBounded<ByteString>(capacity: 1024);
+    private readonly Channel<ByteString> _outgoing = Channel.CreateUnbounded<ByteString>();
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private long _queuedBytes;
 
     public ClusterNode Peer => peer;
 
@@ -53,11 +56,9 @@ internal sealed class ClusterConnection(Socket socket, SslStream stream, Cluster
         // Another hospital may listen at the address by now. The frame is then lost rather than leaked.
         if (peer.Role == Role.Hospital && FrameAllowlist.FindRefusal(payload, self, peer) is not null)
             return true;
-        if (_outgoing.Writer.TryWrite(payload))
-            return true;
-        if (_outgoing.Writer.TryComplete())
+        if (Interlocked.Add(ref _queuedBytes, payload.Length) > MaxQueuedBytes)
             Abort();
-        return false;
+        return _outgoing.Writer.TryWrite(payload);
     }
 
     /// <summary>Sends the queued frames until the connection is closed.</summary>
@@ -71,6 +72,7 @@ internal sealed class ClusterConnection(Socket socket, SslStream stream, Cluster
                 BinaryPrimitives.WriteInt32LittleEndian(frame, payload.Length);
                 payload.CopyTo(frame, sizeof(int));
                 await stream.WriteAsync(frame);
+                Interlocked.Add(ref _queuedBytes, -payload.Length);
             }
             await stream.ShutdownAsync();
         }

@@ -10,6 +10,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote.Transport;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
@@ -27,8 +28,8 @@ internal sealed class ClusterTransport : Akka.Remote.Transport.Transport
     /// <summary>The protocol in a transport's addresses. Akka puts "akka." in front of it.</summary>
     public const string Scheme = "ssl.tcp";
 
-    // Akka's mailboxes have no limit, so each peer gets a budget of about 4 MB or 4,000 frames per second.
-    private const int BytesPerToken = 1000, TokensPerSecond = 4000, TokensPerHandshake = 250;
+    // Akka's mailboxes have no limit, so each peer gets a budget: 4 MB of our messages per second, or 400 kB of gossip.
+    private const int TokensPerSecond = 4000, TokensPerHandshake = 250;
 
     private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(5);
 
@@ -90,6 +91,9 @@ internal sealed class ClusterTransport : Akka.Remote.Transport.Transport
             var peer = _admission.Identify(stream, HubCluster.GetAddress(node));
             if (_admission.FindRefusal(peer) is { } refusal)
                 throw new AuthenticationException($"{peer.Name} answers there, but {refusal}.");
+            var known = ListOwners().FirstOrDefault(other => other.Name == peer.Name && other.Address != peer.Address);
+            if (peer.Role == Role.Hospital && known is not null)
+                throw new AuthenticationException($"A hospital has only one address, and {known} is connected.");
             var connection = new ClusterConnection(socket, stream, _self, peer) { IsOutbound = true };
             _ = ServeAsync(connection, handshake: null);
             return connection;
@@ -226,21 +230,21 @@ internal sealed class ClusterTransport : Akka.Remote.Transport.Transport
 
     private async Task<bool> IsAllowedAsync(ByteString frame, ClusterNode peer)
     {
+        if (FrameAllowlist.FindRefusal(frame, peer, _self) is { } refusal)
+        {
+            LogRefusedFrame(peer, refusal);
+            return false;
+        }
         // The hub's nodes share one key, so they trust each other with any amount of data.
         if (peer.Name != _self.Name)
-            (await _budgets.AcquireAsync(peer.Name, 1 + frame.Length / BytesPerToken)).Dispose();
-        if (!IsAdmitted(peer))
-            return false;
-        var refusal = FrameAllowlist.FindRefusal(frame, peer, _self);
-        if (refusal is not null)
-            LogRefusedFrame(peer, refusal);
-        return refusal is null;
+            (await _budgets.AcquireAsync(peer.Name, FrameAllowlist.EstimateCost(frame))).Dispose();
+        return IsAdmitted(peer);
     }
 
     private bool IsAdmitted(ClusterNode peer)
     {
         var refusal = _admission.FindRefusal(peer);
-        if (FindOwner(peer.Address) is { } owner && owner.Name != peer.Name)
+        if (ListOwners().FirstOrDefault(other => other.Address == peer.Address && other.Name != peer.Name) is { } owner)
             refusal = $"that address belongs to {owner.Name}";
         if (refusal is not null)
             LogRefusedPeer($"{peer}", refusal);
@@ -249,8 +253,8 @@ internal sealed class ClusterTransport : Akka.Remote.Transport.Transport
 
     // An address belongs to whoever answers there. Claiming one that nobody owns gains nothing, because Akka sends only
     // over the connections that it has made itself.
-    private ClusterNode? FindOwner(Address address) => _connections.Select(entry => entry.Value)
-        .FirstOrDefault(connection => connection.IsOutbound && connection.Peer.Address == address)?.Peer;
+    private IEnumerable<ClusterNode> ListOwners() =>
+        _connections.Where(entry => entry.Value.IsOutbound).Select(entry => entry.Value.Peer);
 
     private void LogRefusedPeer(string peer, string reason) => _log.Warning("{Fault}", new Fault(
         RuntimeFaults.ClusterPeerRefused, $"The cluster connection with {peer} was refused: {reason}.", $"{_self}",

@@ -14,7 +14,7 @@ namespace FedActors.Runtime.Transport;
 /// can refuse it, and its <c>untrusted-mode</c> lets <c>Kill</c> and most system messages through.
 /// </summary>
 /// <remarks>The field numbers come from Akka.NET's <c>WireFormats.proto</c>, <c>ContainerFormats.proto</c> and
-/// <c>ClusterMessages.proto</c>. The membership table inside a gossip message is unsigned and is not checked.</remarks>
+/// <c>ClusterMessages.proto</c>. Gossip is unsigned, so only its size can be checked, and not its truth.</remarks>
 internal static partial class FrameAllowlist
 {
     private const int ClusterSerializer = 5, SelectionSerializer = 6, SingletonSerializer = 14;
@@ -24,7 +24,10 @@ internal static partial class FrameAllowlist
     private const string HeartbeatReceiver = "/system/cluster/heartbeatReceiver";
     private const string Singleton = $"/user/{HubCluster.SingletonName}";
     private const string JoinManifest = "Akka.Cluster.InternalClusterAction+Join, Akka.Cluster";
+    private const int MaxGossipEntryBytes = 320;
 
+    // The lists in a gossip: addresses, roles, hashes, members and versions.
+    private static readonly ImmutableArray<int> GossipLists = [1, 2, 3, 4, 8];
     private static readonly ImmutableArray<string> SelectableActors = [Daemon, HeartbeatReceiver, Singleton];
 
     private static readonly ImmutableArray<Rule> Rules =
@@ -34,12 +37,16 @@ internal static partial class FrameAllowlist
         new(From: Role.Hub, To: null, $@"{Daemon}/(join|first)SeedNodeProcess-\d+", ClusterSerializer,
             [NameAction("InitJoinAck"), NameAction("InitJoinNack")]),
         new(From: null, To: Role.Hub, Daemon, ClusterSerializer, [JoinManifest]) { SenderField = [1, 1] },
-        new(From: Role.Hub, To: null, Daemon, ClusterSerializer, [NameAction("Welcome")]),
+        new(From: Role.Hub, To: null, Daemon, ClusterSerializer, [NameAction("Welcome")]) { GossipField = 2 },
         new(From: null, To: null, Daemon, ClusterSerializer, [NameAction("ExitingConfirmed")]) { SenderField = [1] },
 
         // Gossip and failure detection.
-        new(From: null, To: null, Daemon, ClusterSerializer,
-            ["Akka.Cluster.GossipEnvelope, Akka.Cluster", "Akka.Cluster.GossipStatus, Akka.Cluster"])
+        new(From: null, To: null, Daemon, ClusterSerializer, ["Akka.Cluster.GossipEnvelope, Akka.Cluster"])
+        {
+            SenderField = [1, 1],
+            GossipField = 3,
+        },
+        new(From: null, To: null, Daemon, ClusterSerializer, ["Akka.Cluster.GossipStatus, Akka.Cluster"])
         {
             SenderField = [1, 1],
         },
@@ -97,6 +104,14 @@ internal static partial class FrameAllowlist
         }
     }
 
+    /// <summary>The work that an allowed frame causes, in units of one short message. Akka's own messages weigh more,
+    /// because gossip is slow to read, and a short question can draw a long answer.</summary>
+    public static int EstimateCost(ByteString frame)
+    {
+        var payload = new ProtobufFields(frame).ReadMessage(1).ReadMessage(2).ReadMessage(2);
+        return payload.ReadVarint(2) == WireSerializer.Id ? 1 + frame.Length / 1000 : 10 + frame.Length / 100;
+    }
+
     private static string? CheckEnvelope(ProtobufFields container, ClusterNode from, ClusterNode to)
     {
         // Akka sends a bare acknowledgement when a connection replaces an earlier one.
@@ -135,9 +150,15 @@ internal static partial class FrameAllowlist
         var sender = rule.SenderField.Aggregate(message, (parent, field) => parent.ReadMessage(field));
         if (!rule.SenderField.IsEmpty && ReadAddress(sender, from.Address.Protocol) != from.Address)
             return "it speaks for another node";
+        if (rule.GossipField is { } gossip && HasLongEntry(message.ReadMessage(gossip)))
+            return "its gossip has an entry that is too long";
         var isHospitalJoining = manifest == JoinManifest && from.Role == Role.Hospital;
         return isHospitalJoining && message.ReadText(2) != ClusterRole.Hospital ? "it claims a role of the hub" : null;
     }
+
+    // Entries refer to each other by index, so a long one would multiply the work of reading the others.
+    private static bool HasLongEntry(ProtobufFields gossip) =>
+        GossipLists.SelectMany(gossip.ReadRepeated).Any(entry => entry.Length > MaxGossipEntryBytes);
 
     // Works in both directions: a hospital neither asks in another's name nor receives another's mail.
     private static string? CheckSessionMessage(string manifest, ByteString bytes, ClusterNode party)
@@ -197,6 +218,9 @@ internal static partial class FrameAllowlist
         /// <summary>The field numbers that lead to the sender's address inside the message; empty if none is checked.
         /// </summary>
         public ImmutableArray<int> SenderField { get; init; } = [];
+
+        /// <summary>The field that holds the cluster's state; null if there is none.</summary>
+        public int? GossipField { get; init; }
 
         public bool Allows(Role from, Role to, string recipient, ulong serializer, string manifest) =>
             from == (From ?? from) && to == (To ?? to) && serializer == Serializer && Manifests.Contains(manifest)

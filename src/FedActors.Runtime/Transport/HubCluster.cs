@@ -104,6 +104,8 @@ public static class HubCluster
                 # A planned hand-over mostly waits for these two intervals. Akka's defaults suit hundreds of nodes.
                 gossip-interval = 200ms
                 leader-actions-interval = 200ms
+                # Gossip lists each removed node for this long. A node that keeps restarting must not make it overflow.
+                prune-gossip-tombstones-after = 1h
                 # An interrupted handshake can leave a half-open connection that prevents the join. The node then
                 # stops, and its next start opens new connections.
                 shutdown-after-unsuccessful-join-seed-nodes = 60s

@@ -11,8 +11,8 @@ namespace FedActors.Runtime.Transport;
 /// the bytes are malformed. A field that is missing has its default value.</remarks>
 internal sealed class ProtobufFields
 {
-    // No message that is inspected has more fields, so a frame cannot make this list grow.
-    private const int MaxFields = 64;
+    // Enough for the gossip of several hundred nodes.
+    private const int MaxFields = 4096;
 
     private readonly List<Field> _fields = [];
 

@@ -53,6 +53,8 @@ public sealed class FrameAllowlistTests
         yield return Case("joining as the hub", Berlin, Hub, Daemon, Join(Berlin.Address, "coordinator"));
         yield return Case("joining as both", Berlin, Hub, Daemon, Join(Berlin.Address, "coordinator", "hospital"));
         yield return Case("joining as another", Berlin, Hub, Daemon, Join(Rome.Address, "hospital"));
+        yield return Case("gossip with a long role", Berlin, Hub, Daemon, Payload(
+            Cluster, Gossip, Field(1, WriteUnique(Berlin.Address)), Field(3, Text(2, new string('x', 60_000)))));
         yield return Case("another's gossip", Berlin, Rome, Daemon, GossipOf(Hub));
         yield return Case("another's heartbeat", Berlin, Hub, "/system/cluster/heartbeatReceiver", Beat(Rome));
     }

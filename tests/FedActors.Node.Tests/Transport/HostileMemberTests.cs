@@ -81,6 +81,18 @@ public sealed class HostileMemberTests : IAsyncDisposable
     }
 
     [Test]
+    public async Task A_node_does_not_connect_to_a_hospital_under_a_second_address()
+    {
+        var alias = _berlin.WithHost("localhost");
+        var isRefused = LogLine.Of(_hubNode.System, "A hospital has only one address");
+        using var madrid = await RawPeer.ConnectAsync(Madrid, _hub, claimed: alias);
+
+        await madrid!.SendAsync(Envelope($"{alias}/", $"{_hub}/system/cluster/heartbeatReceiver", Heartbeat(alias)));
+
+        await isRefused;
+    }
+
+    [Test]
     public async Task A_revocation_ends_a_connection_that_is_already_open()
     {
         using var madrid = await RawPeer.ConnectAsync(Madrid, _hub, _own);
