@@ -46,7 +46,7 @@ public sealed class LoneMemberTests() : VirtualTimeTest("""
         var member = Up();
         string[] Shown(params Member[] unreachable) =>
         [
-            .. HubRole.ListNodes(new ClusterEvent.CurrentClusterState(
+            .. ClusterInspector.ListMembers(new ClusterEvent.CurrentClusterState(
                 [member], [.. unreachable], [], member.Address, System.Collections.Immutable.ImmutableDictionary<string,
                 Address>.Empty)).Select(node => $"{node.Status} {node.IsLeader}"),
         ];

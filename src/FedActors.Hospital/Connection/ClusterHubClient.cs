@@ -4,7 +4,6 @@ using FedActors.Hospital.Faults;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Faults;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Transport;
 
@@ -15,10 +14,12 @@ namespace FedActors.Hospital.Connection;
 /// HTTPS.
 /// </summary>
 /// <param name="https">Finds the leader, and moves the files.</param>
-/// <param name="join">Joins the cluster. It is called once, when a leader has said that the hospital may.</param>
+/// <param name="join">Joins the cluster. It is called once, when a leader has said that the hospital may, and
+/// all seed nodes answer.</param>
 public sealed class ClusterHubClient(HubClient https, ActorSystem system, Action join) : IHubClient
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LinkTimeout = TimeSpan.FromSeconds(8);
 
     private bool _hasJoined;
 
@@ -41,11 +42,27 @@ public sealed class ClusterHubClient(HubClient https, ActorSystem system, Action
 
     public void Dispose() => https.Dispose();
 
+    // A seed node would soon remove a member that it cannot reach. So the hospital stays offline until all of them
+    // answer, instead of dropping out of one round after another.
+    private async Task CheckLinksAsync(LeaderCall call, HospitalId hospital)
+    {
+        var hello = new SessionProtocol.SessionHello(hospital, default) { Version = SoftwareVersion.Text };
+        var nodes = (call.Status.ClusterNodes ?? []).Select(HostPort.TryParse).OfType<HostPort>();
+        var answers = nodes.Distinct().ToDictionary(node => node,
+            Task (node) => HubCluster.ResolveGateway(node, system).Ask<IWireMessage>(hello, LinkTimeout, call.Token));
+        await Task.WhenAll(answers.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var silent = answers.Keys.Where(node => !answers[node].IsCompletedSuccessfully).ToList();
+        if (silent.Count > 0)
+            throw CreateSilenceException(hospital, silent);
+    }
+
     private async Task<IWireMessage> AskGatewayAsync(LeaderCall call, SessionProtocol.ISessionQuestion question)
     {
         if (call.Status.ParseCluster() is not { } node)
             throw new HubException(ExplainUnlisted(question.Hospital, call.Address));
         ClusterAdmission.Of(system).AllowHospitals(call.Status.ClusterHospitals ?? []);
+        if (!_hasJoined)
+            await CheckLinksAsync(call, question.Hospital);
         if (!Interlocked.Exchange(ref _hasJoined, true))
             join();
 
@@ -59,9 +76,13 @@ public sealed class ClusterHubClient(HubClient https, ActorSystem system, Action
         }
         if (answer.IsCompletedSuccessfully)
             return await answer;
-        throw new HubException(new Fault(RuntimeFaults.HubUnreachable,
-            "The hub's leader does not answer in the cluster.", $"{node}",
-            "If this does not end, check that this machine reaches that address, and that the hub's nodes reach "
-                + "this hospital's cluster.self."));
+        throw CreateSilenceException(question.Hospital, [node]);
+    }
+
+    private HubException CreateSilenceException(HospitalId hospital, IEnumerable<HostPort> nodes)
+    {
+        var self = Cluster.Get(system).SelfAddress;
+        return new HubException(HubCluster.ExplainSilence(
+            $"{hospital} at {self.Host}:{self.Port}", $"the hub at {string.Join(" and ", nodes)}"));
     }
 }

@@ -1,6 +1,7 @@
 using FedActors.Hub.Scheduling;
 using FedActors.Hub.Services;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Api;
 using static FedActors.Hub.Api.Replies;
 using static FedActors.Runtime.Commands.OperatorRequest;
@@ -50,14 +51,18 @@ internal static class NodeCommands
         OperatorHub hub, ResumeHospital request, CancellationToken cancellationToken) =>
         ChangeHospitalAsync(hub, new SchedulerProtocol.Suspend(request.Name, null), cancellationToken);
 
-    public static Task<HubReply> ShowClusterAsync(
+    public static async Task<HubReply> ShowClusterAsync(
         OperatorHub hub, ShowCluster request, CancellationToken cancellationToken)
     {
-        var nodes = hub.Nodes().Select(node =>
-            new NodeListing.Node(node.Address, node.Roles, node.Status, node.IsLeader, node.Version));
-        return Task.FromResult<HubReply>(new NodeListing([.. nodes]));
+        var nodes = await hub.InspectNodes().WaitAsync(cancellationToken);
+        return new NodeListing([.. nodes.Select(DescribeNode)]);
     }
 
     public static HospitalStatus Describe(HospitalView view) =>
         new($"{view.Hospital}", view.IsAttached, view.Suspended, view.LastHeard, view.Version);
+
+    // A member hospital has written its own reasons.
+    private static NodeListing.Node DescribeNode(HubNode node) => new(
+        node.Name, node.Address, node.Roles, node.Status, node.IsLeader, node.Version, Ready: node.Faults.IsEmpty,
+        Reason: UntrustedText.Safe(string.Join(' ', node.Faults)));
 }

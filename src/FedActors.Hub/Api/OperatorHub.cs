@@ -17,6 +17,7 @@ using FedActors.Runtime.Commands;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Storage;
+using FedActors.Runtime.Transport;
 
 namespace FedActors.Hub.Api;
 
@@ -54,6 +55,10 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
 
     /// <summary>Who did what. Null at a node without a database.</summary>
     public AuditTrail? Trail { get; init; }
+
+    /// <summary>As <see cref="Nodes"/>, with the members that are gone and each node's readiness. It asks the nodes.
+    /// </summary>
+    public Func<Task<ImmutableArray<HubNode>>> InspectNodes { get; init; } = () => Task.FromResult(Nodes());
 
     /// <summary>The current fault of the hub's database, or null.</summary>
     public Func<Fault?> Storage { get; init; } = () => null;
@@ -322,6 +327,15 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
 /// <param name="IsLeader">Whether this node runs the jobs.</param>
 public sealed record HubNode(string Address, ImmutableArray<string> Roles, string Status, bool IsLeader)
 {
+    /// <summary>The node's name in the members file. All nodes of the hub share one.</summary>
+    public string Name { get; init; } = "";
+
+    /// <summary>Why the node is not ready. Only <see cref="OperatorHub.InspectNodes"/> fills this in.</summary>
+    public ImmutableArray<Fault> Faults { get; init; } = [];
+
+    /// <summary>Whether the node is up, and could lead the hub.</summary>
+    public bool IsRunningSeedNode => Status == "up" && Roles.Contains(ClusterRole.Coordinating);
+
     /// <summary>The version of the node's software.</summary>
     public string Version { get; init; } = SoftwareVersion.Text;
 

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Collections.Immutable;
 using System.Data.Common;
 using System.Net;
 using System.Net.Security;
@@ -376,8 +375,13 @@ public sealed class HubPort : IAsyncDisposable
         var status = await _gateway.Ask<NodeStatus>(new GatewayMachine.StatusRequested(), context.RequestAborted);
         if (_cluster?.Hospitals.Contains(peer.Hospital) == true)
         {
-            ImmutableArray<string> listed = [.. _cluster.Hospitals.Select(hospital => $"{hospital}")];
-            status = status with { Cluster = $"{_cluster.Self}", ClusterHospitals = listed };
+            var seedNodes = (_hub?.Nodes() ?? []).Where(node => node.IsRunningSeedNode);
+            status = status with
+            {
+                Cluster = $"{_cluster.Self}",
+                ClusterHospitals = [.. _cluster.Hospitals.Select(hospital => $"{hospital}")],
+                ClusterNodes = [.. seedNodes.Select(node => node.Address)],
+            };
         }
         await context.Response.WriteAsJsonAsync(status, JsonSerializerOptions.Web, context.RequestAborted);
         return StatusCodes.Status200OK;

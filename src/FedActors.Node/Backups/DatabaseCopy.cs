@@ -42,8 +42,10 @@ internal static class DatabaseCopy
     private static void Run(string program, PostgresOptions server, params string[] arguments)
     {
         var start = new ProcessStartInfo(program, ["--no-password", .. arguments]) { RedirectStandardError = true };
-        start.Environment["PGHOST"] = server.Host;
-        start.Environment["PGPORT"] = $"{server.Port}";
+        start.Environment["PGHOST"] = string.Join(',', server.ListServers().Select(one => one.Host));
+        start.Environment["PGPORT"] = string.Join(',', server.ListServers().Select(one => one.Port));
+        // A standby may lack the newest commits.
+        start.Environment["PGTARGETSESSIONATTRS"] = "read-write";
         start.Environment["PGDATABASE"] = server.Database;
         start.Environment["PGUSER"] = server.User;
         start.Environment["PGSSLMODE"] = server.Tls ? "verify-full" : "disable";

@@ -122,7 +122,7 @@ internal sealed class StorageDiagnostics(DoctorReport report, NodeOptions nodeOp
                 "The server ignores this user's setting synchronous_commit = on. A power failure could lose "
                     + "committed data.", server.Place,
                 "Connect the node directly to the server. A connection pooler may drop start-up options."));
-        return $"PostgreSQL {Query(connection, "SHOW server_version")} at {server.Host}:{server.Port}, database "
+        return $"PostgreSQL {Query(connection, "SHOW server_version")} at {server.DescribeServers()}, database "
             + $"'{server.Database}', every commit is flushed";
     }
 

@@ -80,6 +80,8 @@ public static class NodeHosting
         services.AddSingleton(options);
         services.AddSingleton(provider => options.OpenIdentity(provider.GetRequiredService<TimeProvider>()));
         services.AddSingleton<DataFolder>().AddSingleton<NodeHealth>().AddSingleton<IUserRoutes, UserRoutes>();
+        services.AddSingleton<ReadinessCheck>(provider =>
+            () => provider.GetRequiredService<NodeHealth>().CheckForHubAsync(options.Role));
         AddCheck<DiskHealthCheck>(services, "disk");
         AddCheck<MembershipHealthCheck>(services, "membership");
         if (options.Role == NodeRole.Hub)
@@ -95,7 +97,7 @@ public static class NodeHosting
 
     private static void AddHub(IServiceCollection services)
     {
-        services.AddSingleton<HubRole>().AddSingleton<IAlertSource, StuckJobs>();
+        services.AddSingleton<HubRole>().AddSingleton<IAlertSource, StuckJobs>().AddHostedService<DatabaseWatcher>();
         AddCheck<HubHealthCheck>(services, "hub");
     }
 

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace FedActors.Node.Monitoring;
@@ -19,6 +21,22 @@ internal sealed class NodeHealth(HealthCheckService checks)
         var faults = ListFaults(await checks.CheckHealthAsync(check => check.Tags.Contains(Tag), cancellationToken));
         WasReady = faults.IsEmpty;
         return faults;
+    }
+
+    /// <summary>The reasons that <c>cluster show</c> may give. A hospital's texts can name its files, studies and jobs,
+    /// so only those about its link to the hub leave it. Of the others, only the number does.</summary>
+    public async Task<ImmutableArray<Fault>> CheckForHubAsync(NodeRole role)
+    {
+        var faults = await CheckAsync(CancellationToken.None);
+        return role == NodeRole.Hub ? faults : [.. faults.Select(Redact)];
+    }
+
+    private static Fault Redact(Fault fault)
+    {
+        if (fault.Number.IsAnyOf(RuntimeFaults.ClusterLinkBroken, JobFaults.HubNotReady))
+            return fault;
+        return new Fault(fault.Number, "The details stay at the hospital.", "",
+            "Look up this number in the error reference, or ask the hospital's operator to run 'fedactors doctor'.");
     }
 
     private static ImmutableArray<Fault> ListFaults(HealthReport report)

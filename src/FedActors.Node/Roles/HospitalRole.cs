@@ -42,6 +42,7 @@ internal sealed class HospitalRole : INodeRole
     private readonly TimeProvider _clock;
     private readonly HospitalPatients _patients;
     private readonly HospitalPolicy? _initialPolicy;
+    private readonly ReadinessCheck _checkReadiness;
     // The trainers share the actors' log, so that their lines stay in order.
     private ILoggingAdapter _log = NoLogger.Instance;
     private PolicyWatcher? _policy;
@@ -55,8 +56,9 @@ internal sealed class HospitalRole : INodeRole
     /// <exception cref="OperationCanceledException">The node was stopped while it read the patients.</exception>
     public HospitalRole(
         NodeOptions options, MemberIdentity identity, DataFolder folder, TrainerFactory trainers, TimeProvider clock,
-        IHostApplicationLifetime lifetime)
+        IHostApplicationLifetime lifetime, ReadinessCheck checkReadiness)
     {
+        _checkReadiness = checkReadiness;
         _options = options;
         Connectivity = new HubConnectivity(options.Data);
         Started = options.AsHospital();
@@ -128,6 +130,8 @@ internal sealed class HospitalRole : INodeRole
         _agent = StartAgent(system);
         var connection = Connect(system, _agent, https);
         system.ActorOf(MembersFileWatcher.Props(_identity, connection), "members");
+        if (_hospital.Cluster is not null)
+            system.ActorOf(NodeMonitor.Props(_checkReadiness), HubCluster.MonitorName);
         return Task.CompletedTask;
     }
 
@@ -228,6 +232,7 @@ internal sealed class HospitalRole : INodeRole
     private static void Join(ActorSystem system, HubClusterOptions cluster)
     {
         system.ActorOf(JoinDeadline.Props(cluster.StableAfter), "join");
+        system.ActorOf(SplitBrainResolver.Props(cluster.StableAfter), "resolver");
         HubCluster.Of(system)!.JoinSeedNodes(cluster.Nodes.Select(HubCluster.GetAddress));
     }
 

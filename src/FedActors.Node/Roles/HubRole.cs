@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Cluster.Tools.Singleton;
@@ -27,13 +26,15 @@ internal sealed class HubRole : INodeRole
     private readonly MemberIdentity _identity;
     private readonly TimeProvider _clock;
     private readonly IUserRoutes _userRoutes;
+    private readonly ReadinessCheck _checkReadiness;
     private HubPort? _port;
 
     /// <exception cref="FaultException">The ports or the storage cannot be used.</exception>
     public HubRole(
         NodeOptions options, MemberIdentity identity, DataFolder folder, TimeProvider clock, IUserRoutes userRoutes,
-        ILogger<HubRole> log)
+        ReadinessCheck checkReadiness, ILogger<HubRole> log)
     {
+        _checkReadiness = checkReadiness;
         _userRoutes = userRoutes;
         _options = options;
         _hub = options.Hub!;
@@ -59,6 +60,9 @@ internal sealed class HubRole : INodeRole
     /// <summary>The hub's interface for operators. It exists after the start.</summary>
     public OperatorHub Operators { get; private set; } = null!;
 
+    /// <summary>The hub's nodes and member hospitals. It exists after the start.</summary>
+    public ClusterInspector Nodes { get; private set; } = null!;
+
     /// <summary>The files that travel between this node and the hospitals. Null before the start.</summary>
     public HospitalFiles? Files { get; private set; }
 
@@ -78,6 +82,7 @@ internal sealed class HubRole : INodeRole
         if (_hub.Cluster is { } cluster)
         {
             system.ActorOf(JoinDeadline.Props(cluster.StableAfter), "join");
+            system.ActorOf(SplitBrainResolver.Props(cluster.StableAfter), "resolver");
             if (cluster.Roles.Contains(ClusterRole.Aggregating))
                 system.ActorOf(AggregatorHost.Props(identity), HubCluster.AggregatorsName);
         }
@@ -92,8 +97,12 @@ internal sealed class HubRole : INodeRole
             leader = StartLeader(system, identity, gateway);
         }
         system.ActorOf(MembersFileWatcher.Props(_identity, gateway), "members");
-        Operators = new OperatorHub(leader, () => ListNodes(system), _clock)
+        var self = new HubNode($"{Address}", [ClusterRole.Coordinating, ClusterRole.Aggregating], "up", IsLeader: true);
+        var monitor = system.ActorOf(NodeMonitor.Props(_checkReadiness), HubCluster.MonitorName);
+        Nodes = new ClusterInspector(self with { Name = _identity.Name }, _hub.Cluster, system, monitor);
+        Operators = new OperatorHub(leader, Nodes.ListNodes, _clock)
         {
+            InspectNodes = Nodes.InspectAsync,
             Storage = () => StorageHealth.Of(system).CurrentFault,
             Folder = _options.Data,
             Identity = _identity,
@@ -116,38 +125,6 @@ internal sealed class HubRole : INodeRole
     {
         if (Interlocked.Exchange(ref _port, null) is { } port)
             await port.DisposeAsync();
-    }
-
-    // The oldest coordinating node that is up leads, as in the cluster's singleton. An unreachable node may still be up
-    // and lead, but this node cannot know.
-    internal static ImmutableArray<HubNode> ListNodes(ClusterEvent.CurrentClusterState cluster)
-    {
-        var oldest = HubCluster.FindLeader(cluster);
-        return
-        [
-            .. cluster.Members.Select(member =>
-            {
-                var isReachable = !cluster.Unreachable.Contains(member);
-                return new HubNode(
-                    $"{member.Address.Host}:{member.Address.Port}", [.. HubCluster.GetRoles(member)],
-                    isReachable ? member.Status.ToString().ToLowerInvariant() : "unreachable",
-                    isReachable && member.Equals(oldest))
-                {
-                    Version = $"{member.AppVersion}",
-                };
-            }),
-        ];
-    }
-
-    private ImmutableArray<HubNode> ListNodes(ActorSystem system)
-    {
-        if (_hub.Cluster is null)
-            return [new($"{Address}", [ClusterRole.Coordinating, ClusterRole.Aggregating], "up", IsLeader: true)];
-        var members = ListNodes(Cluster.Get(system).State);
-        // Akka forgets a node that it has removed.
-        var missing = _hub.Cluster.Nodes.Select(seed => $"{seed}").Except(members.Select(node => node.Address))
-            .Select(seed => new HubNode(seed, [ClusterRole.Coordinating], "missing", IsLeader: false) { Version = "" });
-        return [.. members, .. missing];
     }
 
     private async Task OpenPortAsync(ActorSystem system, IActorRef gateway, HospitalFiles files, HostPort address)

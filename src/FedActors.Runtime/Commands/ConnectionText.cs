@@ -40,8 +40,16 @@ internal static class ConnectionText
     public static IEnumerable<string> ListLines(NodeListing listing)
     {
         var rows = listing.Nodes.Select(string[] (node) =>
-            [node.Address, string.Join(", ", node.Roles), node.Status, node.Version, node.Leads ? "leads" : ""]);
-        yield return TerminalTable.Of(["NODE", "ROLES", "STATUS", "VERSION", ""], rows);
+        [
+            node.Name, node.Address, string.Join(", ", node.Roles), node.Leads ? $"{node.Status}, leads" : node.Status,
+            node.Ready ? "yes" : "no", node.Version,
+        ]);
+        yield return TerminalTable.Of(["NAME", "ADDRESS", "ROLES", "STATUS", "READY", "VERSION"], rows);
+        foreach (var node in listing.Nodes.Where(node => !node.Ready))
+        {
+            var place = node.Address.Length > 0 ? $" at {node.Address}" : "";
+            yield return $"\n{node.Name}{place} is not ready. {node.Reason}";
+        }
         if (!listing.Nodes.Any(node => node.Leads))
             yield return "This node sees no leader. A majority of the seed nodes must run, and reach each other.";
     }

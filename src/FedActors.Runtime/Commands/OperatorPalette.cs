@@ -101,7 +101,7 @@ public static class OperatorPalette
             "hospitals suspend berlin --reason \"new scanner\"", [NameOfHospital, Reason]),
         Change<ResumeHospital>("hospitals", "resume", "Resumes a suspended hospital: rounds invite it again.",
             "hospitals resume berlin", [NameOfHospital]),
-        Query<ShowCluster>("cluster", "show", "Lists the hub's nodes, their roles, and the leading node.",
+        Query<ShowCluster>("cluster", "show", "Lists the cluster's nodes and its leader, and why a node is not ready.",
             "cluster show", []),
         Query<ShowPrivacy>("privacy", "status",
             "Shows the privacy guarantee of each job. The amount that a hospital has spent is in the "

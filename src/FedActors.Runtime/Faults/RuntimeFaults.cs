@@ -168,6 +168,13 @@ public static class RuntimeFaults
     /// from <c>node.hub.cluster.hospitals</c>, and ask the office to revoke its key.</remedy>
     public static readonly FaultNumber ClusterFrameRefused = new(7045, ExitCode.Failed);
 
+    /// <summary>One node of the cluster gets no answer from another, because that node has stopped or the link between
+    /// them is blocked. A member hospital that cannot reach every seed node is offline for jobs, and the hub keeps
+    /// running. If the link between two seed nodes is blocked, the younger one stops.</summary>
+    /// <remedy>Run <c>fedactors cluster show</c>. If both nodes are running, open each node's <c>cluster.self</c> to
+    /// the other in the firewall. A hospital rejoins by itself once the link works.</remedy>
+    public static readonly FaultNumber ClusterLinkBroken = new(7046, ExitCode.CannotConnect);
+
     /// <summary><c>fedactors doctor</c> found less than 2 GiB of free disk space for the data folder. Below 200 MiB the
     /// node is not ready. <c>job list</c> and <c>rounds explain</c> also show this number if a job waits because the
     /// disk of the hub's database is full. So does the path <c>/readyz</c> of the management endpoint.</summary>
@@ -322,8 +329,8 @@ public static class RuntimeFaults
     public static readonly FaultNumber NodeNotLeading = new(7102, ExitCode.NotReady);
 
     /// <summary>The node stopped by itself because it could not continue. A hub's node was removed by the other nodes
-    /// or was replaced while it was suspended, or a member lost its hub. A node also stops if it cannot join
-    /// the cluster within a minute.</summary>
+    /// or was replaced while it was suspended, a leader lost its database and handed over, or a member lost its hub. A
+    /// node also stops if it cannot join the cluster within a minute.</summary>
     /// <remedy>Start the node again. systemd does this automatically. If the node stops again at once, read the
     /// warnings above this one. At a hospital, run <c>fedactors doctor --config node.conf</c>, which calls the hub. The
     /// hub's log then gives the reason.</remedy>

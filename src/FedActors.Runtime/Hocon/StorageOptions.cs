@@ -18,4 +18,16 @@ public sealed record StorageOptions(StorageProvider Provider, PostgresOptions? P
 /// <param name="RootCertificate">A PEM file. Empty for the machine's own roots.</param>
 public sealed record PostgresOptions(
     string Place, string Host, int Port, string Database, string User, string PasswordFile, bool Tls,
-    string RootCertificate);
+    string RootCertificate)
+{
+    /// <summary>The servers in <see cref="Host"/>, which is a comma-separated list. Each may have its own port.
+    /// </summary>
+    public IReadOnlyList<HostPort> ListServers() =>
+    [
+        .. Host.Split(',', StringSplitOptions.TrimEntries)
+            .Select(entry => HostPort.TryParse(entry) ?? new HostPort(entry, Port)),
+    ];
+
+    /// <summary>The servers with their ports, for a message.</summary>
+    public string DescribeServers() => string.Join(", ", ListServers());
+}

@@ -18,7 +18,7 @@ public static class StorageSection
         if (Fault.MayHoldPassword(options.Host))
             server.Report(RuntimeFaults.AddressMalformed, "This is not the name of a host.", "host",
                 "Write only the name, such as db.example.org. The login has its own keys.");
-        else if (!options.Tls && !IsLoopback(options.Host))
+        else if (!options.Tls && !options.ListServers().All(one => IsLoopback(one.Host)))
             server.Report(RuntimeFaults.DatabaseUnencrypted,
                 $"The connection to the database at '{options.Host}' would not be encrypted.",
                 "tls", "Turn TLS on at the server and set tls = on. Only a database on this machine may "

@@ -72,6 +72,9 @@ public sealed class PostgresDatabase : StateDatabase
             PostgresErrorCodes.InsufficientPrivilege => CreateException(options, RuntimeFaults.DatabaseRightsMissing,
                 $"User '{options.User}' may not create or write tables in the database: {e.MessageText}.", "user",
                 $"Make the user the owner of the database: ALTER DATABASE {options.Database} OWNER TO {options.User}."),
+            PostgresErrorCodes.ReadOnlySqlTransaction => CreateException(options, PeerFaults.DatabaseUnreachable,
+                "The database server is a standby, which cannot be written.", "host",
+                "List the primary and all its standbys, separated by commas. The node then finds the primary."),
             PostgresErrorCodes.CannotConnectNow => CreateUnreachableException(options, e.MessageText),
             _ => CreateException(options, RuntimeFaults.DatabaseFailed,
                 $"The database reported an error: {e.MessageText} ({e.SqlState}).", "host",
@@ -83,6 +86,9 @@ public sealed class PostgresDatabase : StateDatabase
         var cause = e.GetBaseException();
         if (cause is SocketException or TimeoutException)
             return CreateUnreachableException(options, cause.Message);
+        // Npgsql's words for a list of servers that all are standbys, as during a failover.
+        if (e.Message.StartsWith("No suitable host", StringComparison.Ordinal))
+            return CreateUnreachableException(options, "none of these servers is the primary");
         if (cause is AuthenticationException || e.Message.Contains("SSL", StringComparison.Ordinal))
             return CreateException(options, RuntimeFaults.DatabaseTlsFailed,
                 $"The TLS connection to the server failed: {cause.Message.TrimEnd('.')}.", "tls",
@@ -97,7 +103,7 @@ public sealed class PostgresDatabase : StateDatabase
 
     private static FaultException CreateUnreachableException(PostgresOptions options, string reason) =>
         CreateException(options, PeerFaults.DatabaseUnreachable,
-            $"The database does not answer at {options.Host}:{options.Port}: {reason.TrimEnd('.')}.", "host",
+            $"The database does not answer at {options.DescribeServers()}: {reason.TrimEnd('.')}.", "host",
             "Check that the server runs, that it listens on this address, and that no firewall blocks the connection.");
 
     private static FaultException CreateLoginException(PostgresOptions options, string reason) =>
@@ -187,6 +193,8 @@ public sealed class PostgresDatabase : StateDatabase
     {
         Host = options.Host,
         Port = options.Port,
+        // After a failover, the first server that answers may be a standby.
+        TargetSessionAttributes = options.ListServers().Count > 1 ? "primary" : null,
         Database = options.Database,
         Username = options.User,
         Password = options.PasswordFile.Length > 0 ? PrivateFile.ReadPassword(options.PasswordFile) : null,

@@ -23,6 +23,8 @@ internal static partial class FrameAllowlist
     private const string Daemon = "/system/cluster/core/daemon";
     private const string HeartbeatReceiver = "/system/cluster/heartbeatReceiver";
     private const string Singleton = $"/user/{HubCluster.SingletonName}";
+    private const string Monitor = $"/user/{HubCluster.MonitorName}";
+    private const string Asker = @"/temp/[\w$+~]+";
     private const string JoinManifest = "Akka.Cluster.InternalClusterAction+Join, Akka.Cluster";
     private const int MaxGossipEntryBytes = 320;
 
@@ -60,10 +62,15 @@ internal static partial class FrameAllowlist
         // inside signed envelopes.
         new(From: Role.Hospital, To: Role.Hub, $"/user/{HubCluster.GatewayName}", WireSerializer.Id,
             ["hello/1", "posted/1", "mail-wanted/1"]),
-        new(From: Role.Hub, To: Role.Hospital, @"/temp/[\w$+~]+", WireSerializer.Id,
+        new(From: Role.Hub, To: Role.Hospital, Asker, WireSerializer.Id,
             ["challenge/1", "version-refused/1", "heard/1", "mail/1", "broken/1", "not-leading/1"]),
         new(From: Role.Hub, To: Role.Hub, "/user/.+", WireSerializer.Id,
             ["hello/1", "challenge/1", "envelope/1", "pulse/1"]),
+
+        // Whether a node is ready.
+        new(From: Role.Hub, To: null, Monitor, WireSerializer.Id, ["readiness-wanted/1"]),
+        new(From: null, To: Role.Hub, Asker, WireSerializer.Id, ["readiness/1"]),
+        new(From: Role.Hub, To: Role.Hub, Monitor, WireSerializer.Id, ["readiness/1"]),
     ];
 
     /// <summary>The address that a peer claims in its handshake; null if the frame is not a valid handshake.</summary>
@@ -153,8 +160,12 @@ internal static partial class FrameAllowlist
         if (rule.GossipField is { } gossip && HasLongEntry(message.ReadMessage(gossip)))
             return "its gossip has an entry that is too long";
         var isHospitalJoining = manifest == JoinManifest && from.Role == Role.Hospital;
-        return isHospitalJoining && message.ReadText(2) != ClusterRole.Hospital ? "it claims a role of the hub" : null;
+        return isHospitalJoining && !HasOwnRoles(message, from) ? "it claims another node's role or name" : null;
     }
+
+    private static bool HasOwnRoles(ProtobufFields join, ClusterNode hospital) =>
+        join.ReadRepeated(2).Select(role => role.ToStringUtf8()).ToHashSet()
+            .SetEquals([ClusterRole.Hospital, $"{HubCluster.NameRolePrefix}{hospital.Name}"]);
 
     // Entries refer to each other by index, so a long one would multiply the work of reading the others.
     private static bool HasLongEntry(ProtobufFields gossip) =>

@@ -3,7 +3,10 @@ using Akka.Cluster;
 using Akka.Cluster.Tools.Singleton;
 using Akka.Configuration;
 using Akka.Hosting;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Text;
+using FedActors.Runtime.Faults;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
 using Member = Akka.Cluster.Member;
@@ -22,9 +25,16 @@ public static class HubCluster
     public const string GatewayName = "hospitals";
     public const string AggregatorsName = "aggregators";
     public const string SingletonName = "turn";
+    public const string MonitorName = "monitor";
 
-    // A role that tells the other nodes where this node accepts hospitals.
+    /// <summary>Begins the role that tells the other nodes a node's name.</summary>
+    internal const string NameRolePrefix = "named-";
+
+    // Begins the role that tells the other nodes where a node accepts hospitals.
     private const string HospitalsAtRolePrefix = "hospitals-at-";
+
+    // Only seed nodes tell the cluster which members they cannot reach. Other nodes keep that to themselves.
+    private const string SilentObserverConfig = "akka.cluster.unreachable-nodes-reaper-interval = 3650d";
 
     /// <summary>The hospital gateway of a node, for a hospital that is a member.</summary>
     public static IActorRef ResolveGateway(HostPort node, ActorSystem site) =>
@@ -40,13 +50,29 @@ public static class HubCluster
         .Order(Member.AgeOrdering).FirstOrDefault();
 
     /// <summary>Where a node accepts hospitals, as host:port; empty if it does not.</summary>
-    public static string GetHospitalEndpoint(Member? node) =>
-        node?.Roles.FirstOrDefault(role =>
-            role.StartsWith(HospitalsAtRolePrefix, StringComparison.Ordinal))?[HospitalsAtRolePrefix.Length..] ?? "";
+    public static string GetHospitalEndpoint(Member node) => ReadRole(node, HospitalsAtRolePrefix);
+
+    /// <summary>A node's name in the members file. All nodes of the hub share one.</summary>
+    public static string GetName(Member node) => ReadRole(node, NameRolePrefix);
+
+    /// <summary>A node's name and address, for a message.</summary>
+    public static string Describe(Member node) =>
+        UntrustedText.Safe($"{GetName(node)} at {node.Address.Host}:{node.Address.Port}");
 
     /// <summary>A node's roles, as its node file names them.</summary>
     public static IEnumerable<string> GetRoles(Member node) =>
-        node.Roles.Where(role => !role.StartsWith(HospitalsAtRolePrefix, StringComparison.Ordinal));
+        node.Roles.Where(role => role is ClusterRole.Coordinating or ClusterRole.Aggregating or ClusterRole.Hospital);
+
+    /// <summary>FA-7046: one node gets no answer from another.</summary>
+    /// <param name="self">The name and address of the node that has noticed it.</param>
+    /// <param name="other">The name and address of the silent node.</param>
+    public static Fault ExplainSilence(string self, string other) => new(RuntimeFaults.ClusterLinkBroken,
+        $"In the cluster, {self} gets no answer from {other}.", "",
+        "If both nodes are running, check the firewall between them in both directions.");
+
+    /// <summary>The actor on any node that says whether the node is ready.</summary>
+    public static IActorRef ResolveMonitor(Address node, ActorSystem hub) =>
+        ((ExtendedActorSystem)hub).Provider.ResolveActorRef($"{node}/user/{MonitorName}");
 
     /// <summary>The actor on a hub's node that adds sealed vectors for the leader.</summary>
     public static IActorRef ResolveAggregators(Address node, ActorSystem hub) =>
@@ -79,7 +105,7 @@ public static class HubCluster
         // A hospital joins later, when the leader has said that it may.
         var seedNodes = identity.Role == Role.Hub ? options.Nodes : [];
         var seeds = string.Join(", ", seedNodes.Select(node => $"\"{GetAddress(node)}\""));
-        var roles = string.Join(", ", options.Roles
+        var roles = string.Join(", ", options.Roles.Append($"{NameRolePrefix}{identity.Name}")
             .Concat(hospitalsAt is null ? [] : [$"{HospitalsAtRolePrefix}{hospitalsAt}"])
             .Select(role => $"\"{role}\""));
         var config = ConfigurationFactory.ParseString($$"""
@@ -111,21 +137,21 @@ public static class HubCluster
                 shutdown-after-unsuccessful-join-seed-nodes = 60s
                 # Hospitals and aggregators do not lead and do not count for the majority.
                 role.{{ClusterRole.Coordinating}}.min-nr-of-members = {{options.Nodes.Length / 2 + 1}}
-                downing-provider-class = "Akka.Cluster.SBR.SplitBrainResolverProvider, Akka.Cluster"
+                # Each node runs our SplitBrainResolver instead, which needs heartbeats between all members.
+                downing-provider-class = ""
+                failure-detector.monitored-by-nr-of-members = 1000
                 # The term in the database fences a former leader. So its successor need not wait until it has stopped.
                 down-removal-margin = 500ms
-                split-brain-resolver {
-                  active-strategy = keep-majority
-                  keep-majority.role = "{{ClusterRole.Coordinating}}"
-                  stable-after = {{options.StableAfter.TotalMilliseconds}}ms
-                  # Otherwise a hospital that fails a few seconds after the leader would stop the whole cluster.
-                  down-all-when-unstable = off
-                }
               }
             }
             """)
             .WithFallback(ClusterSingleton.DefaultConfig());
         akka.AddHocon(config, HoconAddMode.Prepend);
+        if (!options.Roles.Contains(ClusterRole.Coordinating))
+            akka.AddHocon(SilentObserverConfig, HoconAddMode.Prepend);
         akka.AddSetup(new ClusterAdmission(options, identity, clock));
     }
+
+    private static string ReadRole(Member node, string prefix) =>
+        node.Roles.FirstOrDefault(role => role.StartsWith(prefix, StringComparison.Ordinal))?[prefix.Length..] ?? "";
 }

@@ -18,6 +18,9 @@ public sealed record NodeStatus(long? Term, string? Cluster)
     /// <summary>The hospitals that may join the cluster, if the caller is one of them. Otherwise null.</summary>
     public ImmutableArray<string>? ClusterHospitals { get; init; }
 
+    /// <summary>The seed nodes that are up, if the caller may join the cluster. Otherwise null.</summary>
+    public ImmutableArray<string>? ClusterNodes { get; init; }
+
     /// <summary>The node's address in the cluster; null if the caller may not join.</summary>
     public HostPort? ParseCluster() => HostPort.TryParse(Cluster ?? "");
 

@@ -24,6 +24,8 @@ public static class WireSchema
         Message<NotLeading>("not-leading/1"),
         Message<FileRequested>("file-wanted/1", "File"),
         Message<Heartbeat>("pulse/1", "Heard"),
+        Message<NodeProtocol.ReadinessRequested>("readiness-wanted/1"),
+        Message<NodeProtocol.Readiness>("readiness/1", "Faults"),
 
         .. ProtocolRecords.Lines,
     ]);

@@ -16,7 +16,7 @@ public sealed class FrameAllowlistTests
     private static IEnumerable<TestCaseData> Allowed()
     {
         yield return Case("a heartbeat", Berlin, Rome, "/", Select("/system/cluster/heartbeatReceiver", Beat(Berlin)));
-        yield return Case("a hospital joins", Berlin, Hub, "/", Select(Daemon, Join(Berlin.Address, "hospital")));
+        yield return Case("a hospital joins", Berlin, Hub, "/", Select(Daemon, JoinAs(Berlin, "named-berlin")));
         yield return Case("a hub node joins", Standby, Hub, Daemon, Join(Standby.Address, "coordinator", "aggregator"));
         yield return Case("gossip", Berlin, Hub, $"{Daemon}#-42", GossipOf(Berlin));
         yield return Case("a handover", Standby, Hub, "/", Select("/user/turn", Payload(Singleton, "A")));
@@ -51,8 +51,11 @@ public sealed class FrameAllowlistTests
         yield return Case("a handover by a hospital", Berlin, Hub, "/user/turn", Payload(Singleton, "A"));
         yield return Case("a welcome by a hospital", Berlin, Rome, Daemon, Payload(Cluster, Action("Welcome")));
         yield return Case("joining as the hub", Berlin, Hub, Daemon, Join(Berlin.Address, "coordinator"));
-        yield return Case("joining as both", Berlin, Hub, Daemon, Join(Berlin.Address, "coordinator", "hospital"));
-        yield return Case("joining as another", Berlin, Hub, Daemon, Join(Rome.Address, "hospital"));
+        yield return Case("joining as both", Berlin, Hub, Daemon, JoinAs(Berlin, "named-berlin", "coordinator"));
+        yield return Case("joining under another name", Berlin, Hub, Daemon, JoinAs(Berlin, "named-rome"));
+        yield return Case("joining at another address", Berlin, Hub, Daemon, JoinAs(Rome, "named-berlin"));
+        yield return Case("asking a peer's readiness", Berlin, Rome, "/user/monitor",
+            Payload(new NodeProtocol.ReadinessRequested()));
         yield return Case("gossip with a long role", Berlin, Hub, Daemon, Payload(
             Cluster, Gossip, Field(1, WriteUnique(Berlin.Address)), Field(3, Text(2, new string('x', 60_000)))));
         yield return Case("another's gossip", Berlin, Rome, Daemon, GossipOf(Hub));
@@ -112,6 +115,8 @@ public sealed class FrameAllowlistTests
 
     private static string? Check(byte[] frame, ClusterNode from, ClusterNode to) =>
         FrameAllowlist.FindRefusal(ByteString.CopyFrom(frame), from, to);
+
+    private static byte[] JoinAs(ClusterNode node, params string[] roles) => Join(node.Address, ["hospital", .. roles]);
 
     private static byte[] Beat(ClusterNode from) => AkkaFrames.Heartbeat(from.Address);
 

@@ -1,0 +1,116 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Cluster;
+using FedActors.Hub.Api;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Transport;
+
+namespace FedActors.Node.Roles;
+
+/// <summary>Lists the nodes of a hub and its member hospitals, for <c>cluster show</c> and the health checks.</summary>
+/// <param name="self">This node, as it is shown without a cluster.</param>
+/// <param name="options">Null if the hub has no cluster.</param>
+/// <param name="monitor">This node's <see cref="NodeMonitor"/>.</param>
+internal sealed class ClusterInspector(HubNode self, HubClusterOptions? options, ActorSystem system, IActorRef monitor)
+{
+    private const string Missing = "missing", Removed = "removed";
+
+    private static readonly TimeSpan AnswerTimeout = NodeMonitor.CheckTimeout + TimeSpan.FromSeconds(2);
+
+    /// <summary>The members of the cluster. The oldest seed node that is up leads, as in the cluster's singleton. An
+    /// unreachable node may still be up and lead, but this node cannot know.</summary>
+    public static ImmutableArray<HubNode> ListMembers(ClusterEvent.CurrentClusterState cluster)
+    {
+        var oldest = HubCluster.FindLeader(cluster);
+        return [.. cluster.Members.Select(Describe)];
+
+        HubNode Describe(Member member) => cluster.Unreachable.Contains(member)
+            ? ToNode(member, "unreachable")
+            : ToNode(member, member.Status.ToString().ToLowerInvariant()) with { IsLeader = member.Equals(oldest) };
+    }
+
+    /// <summary>The members of the cluster, and the seed nodes that are missing from it. It asks nobody.</summary>
+    public ImmutableArray<HubNode> ListNodes()
+    {
+        if (options is null)
+            return [self];
+        var members = ListMembers(Cluster.Get(system).State);
+        var missing = options.Nodes.Where(seed => !members.Any(node => Locate(node) == HubCluster.GetAddress(seed)))
+            .Select(seed => CreateMissing(self.Name, $"{seed}", ClusterRole.Coordinating));
+        return [.. members, .. missing];
+    }
+
+    /// <summary>Adds the members that were removed or never came, and asks each node whether it is ready.</summary>
+    public async Task<ImmutableArray<HubNode>> InspectAsync()
+    {
+        var departures = await monitor.Ask<NodeMonitor.Departures>(new NodeMonitor.DeparturesRequested());
+        var nodes = ListNodes();
+        nodes = nodes.AddRange(departures.Removed.Select(member => ToNode(member, Removed))
+            .ExceptBy(nodes.Select(Locate), Locate));
+        var absent = (options?.Hospitals ?? []).Select(hospital => $"{hospital}").Except(nodes.Select(node => node.Name));
+        nodes = nodes.AddRange(absent.Select(name => CreateMissing(name, address: "", ClusterRole.Hospital)));
+        return [.. await Task.WhenAll(nodes.Select(async node => node with { Faults = await AskAsync(node) }))];
+
+        async Task<ImmutableArray<Fault>> AskAsync(HubNode node)
+        {
+            if (await AskReadinessAsync(node) is { } answer)
+                return answer.Faults.IsEmpty && node.Status is Missing or Removed ? [ExplainAbsence()] : answer.Faults;
+            if (Locate(node) is not { } address)
+                return [ExplainAbsence()];
+            var silence = HubCluster.ExplainSilence($"{self.Name} at {options?.Self}", $"{node.Name} at {node.Address}");
+            return [.. departures.Reasons.GetValueOrDefault(address, []), silence];
+        }
+    }
+
+    /// <summary>Whether another seed node in the cluster says that it is ready, and so could lead.</summary>
+    public async Task<bool> HasReadyStandbyAsync()
+    {
+        var answers = await Task.WhenAll(ListOtherSeedNodes().Select(AskReadinessAsync));
+        return answers.Any(answer => answer is { Faults.IsEmpty: true });
+    }
+
+    /// <summary>Tells the other seed nodes why this one leaves, so that <c>cluster show</c> can still say it.</summary>
+    public void AnnounceDeparture(Fault reason)
+    {
+        foreach (var node in ListOtherSeedNodes())
+            HubCluster.ResolveMonitor(Locate(node)!, system).Tell(new NodeProtocol.Readiness([reason]), monitor);
+    }
+
+    private static HubNode ToNode(Member member, string status) =>
+        new($"{member.Address.Host}:{member.Address.Port}", [.. HubCluster.GetRoles(member)], status, IsLeader: false)
+        {
+            Name = HubCluster.GetName(member),
+            Version = $"{member.AppVersion}",
+        };
+
+    private static HubNode CreateMissing(string name, string address, string role) =>
+        new(address, [role], Missing, IsLeader: false) { Name = name, Version = "" };
+
+    private static Address? Locate(HubNode node) =>
+        HostPort.TryParse(node.Address) is { } address ? HubCluster.GetAddress(address) : null;
+
+    private static Fault ExplainAbsence() => new(RuntimeFaults.ClusterLinkBroken, "It has not joined the cluster.", "",
+        "Check that the node runs, and read its log. A hospital that connects over HTTPS does not need to be listed.");
+
+    private IEnumerable<HubNode> ListOtherSeedNodes() =>
+        ListNodes().Where(node => node.IsRunningSeedNode && Locate(node) != Cluster.Get(system).SelfAddress);
+
+    // Null if the node does not answer.
+    private async Task<NodeProtocol.Readiness?> AskReadinessAsync(HubNode node)
+    {
+        if (Locate(node) is not { } address)
+            return null;
+        var target = options is null ? monitor : HubCluster.ResolveMonitor(address, system);
+        try
+        {
+            return await target.Ask<object>(new NodeProtocol.ReadinessRequested(), AnswerTimeout)
+                as NodeProtocol.Readiness;
+        }
+        catch (AskTimeoutException)
+        {
+            return null;
+        }
+    }
+}
