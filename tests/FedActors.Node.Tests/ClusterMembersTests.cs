@@ -55,6 +55,28 @@ public sealed class ClusterMembersTests : IAsyncDisposable
     }
 
     [Test]
+    public async Task Cluster_show_gives_each_nodes_readiness_and_keeps_a_member_that_has_left()
+    {
+        _federation.WriteJob();
+        var hub = await StartHub("hospitals = [berlin, madrid, paris]");
+        _federation.WritePolicy("madrid", hasLedger: false);
+        await ClusterMember.IsUp(await _federation.StartHospital("berlin", Member()));
+        await ClusterMember.IsUp(
+            await _federation.StartHospital("madrid", $"{Member()}\n{SmallFederation.PrivacySection}"));
+
+        await _federation.StopAsync("berlin");
+
+        string[] expected = ["hub up true", "berlin removed false", "madrid up false", "paris missing false"];
+        Assert.That(async () => (await ShowAsync()).Select(node => $"{node!["name"]} {node["status"]} {node["ready"]}"),
+            Is.EquivalentTo(expected).After(1).Minutes.PollEvery(100).MilliSeconds);
+        var reasons = (await ShowAsync()).ToDictionary(node => $"{node!["name"]}", node => $"{node!["reason"]}");
+        Assert.That(reasons["berlin"], Does.StartWith("FA-7046").And.Contain(_hub).And.Contain("berlin at 127.0.0.1"));
+        Assert.That(reasons["madrid"], Does.Contain("FA-6026").And.Not.Contain("ward.ledger"));
+
+        async Task<JsonArray> ShowAsync() => (await Ask(hub, new OperatorRequest.ShowCluster()))["nodes"]!.AsArray();
+    }
+
+    [Test]
     public async Task A_hospital_that_the_hub_does_not_name_gets_no_connection_among_its_nodes()
     {
         _federation.WriteJob();

@@ -53,6 +53,8 @@ public sealed class NodeFileTests
             "node.storage.postgresql.tls");
         yield return Case("node { role = hub, storage { postgresql { host = db.example.org, tls = off } } }",
             RuntimeFaults.DatabaseUnencrypted, "node.storage.postgresql.tls");
+        yield return Case("node { role = hub, storage.postgresql { host = \"/run,db.example.org\", tls = off } }",
+            RuntimeFaults.DatabaseUnencrypted, "node.storage.postgresql.tls");
         yield return Case(Hub("nodes = [\"a:1\", \"b:1\"], self = \"a:1\""), RuntimeFaults.HubOfTwoNodes,
             "node.hub.cluster.nodes");
         yield return Case(Hub("self = \"a:1\""), RuntimeFaults.HubOfTwoNodes, "node.hub.cluster.nodes");

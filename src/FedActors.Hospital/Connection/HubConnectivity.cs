@@ -30,7 +30,7 @@ public sealed class HubConnectivity(string folder)
             return Explain("The node has not reached the hub yet.");
         if (now - heard > MaxSilence)
             return Explain($"The last contact with the hub was {TimeText.Ago(heard, now)}.");
-        return _problem is not null || File.Exists(_lost) ? Explain("The node cannot reach the hub's leader.") : null;
+        return _problem is not null || File.Exists(_lost) ? Explain("The node is not connected to the hub.") : null;
     }
 
     /// <summary>Notes that the hub has answered.</summary>

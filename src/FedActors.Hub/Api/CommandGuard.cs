@@ -12,6 +12,7 @@ using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Hub.Api;
 
@@ -100,7 +101,7 @@ public static class CommandGuard
     {
         try
         {
-            return await Task.Run(call).WaitAsync(OperatorHub.Timeout);
+            return await StateDatabase.RunOnOwnThread(call).WaitAsync(OperatorHub.Timeout);
         }
         catch (Exception e) when (e is DbException or TimeoutException)
         {

@@ -62,7 +62,7 @@ public sealed class HubLeader(HubLeader.LeaderSettings settings)
                 Claim();
                 break;
             case LeaderMachine.ReadTerm:
-                Task.Run(_database.ReadTerm).PipeTo(Self,
+                StateDatabase.RunOnOwnThread(_database.ReadTerm).PipeTo(Self,
                     success: term => new LeaderMachine.TermRead(term),
                     failure: _ => new LeaderMachine.TermRead(null));
                 break;
@@ -94,7 +94,7 @@ public sealed class HubLeader(HubLeader.LeaderSettings settings)
     private void Claim()
     {
         var storage = StorageHealth.Of(Context.System);
-        Task.Run(settings.Database.Claim).PipeTo(
+        StateDatabase.RunOnOwnThread(settings.Database.Claim).PipeTo(
             Self,
             success: own =>
             {

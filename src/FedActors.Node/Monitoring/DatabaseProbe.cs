@@ -17,7 +17,8 @@ internal static class DatabaseProbe
             return problem;
         try
         {
-            await Task.Run(() => database?.Connect().Dispose(), cancellationToken);
+            if (database is not null)
+                await database.ProbeAsync().WaitAsync(cancellationToken);
             if (storage.CurrentFault?.Number == PeerFaults.DatabaseUnreachable)
                 storage.RecordSuccessfulRead();
             return null;

@@ -53,7 +53,7 @@ internal sealed class DatabaseWatcher(HubRole hub, ActorSystem system) : Backgro
     {
         try
         {
-            await Task.Run(() => database.Connect().Dispose()).WaitAsync(Interval);
+            await database.ProbeAsync().WaitAsync(Interval);
             return null;
         }
         catch (Exception e) when (e is DbException or TimeoutException)

@@ -49,7 +49,8 @@ internal sealed class ClusterInspector(HubNode self, HubClusterOptions? options,
         var nodes = ListNodes();
         nodes = nodes.AddRange(departures.Removed.Select(member => ToNode(member, Removed))
             .ExceptBy(nodes.Select(Locate), Locate));
-        var absent = (options?.Hospitals ?? []).Select(hospital => $"{hospital}").Except(nodes.Select(node => node.Name));
+        var listed = options?.Hospitals.Select(hospital => $"{hospital}") ?? [];
+        var absent = listed.Except(nodes.Select(node => node.Name));
         nodes = nodes.AddRange(absent.Select(name => CreateMissing(name, address: "", ClusterRole.Hospital)));
         return [.. await Task.WhenAll(nodes.Select(async node => node with { Faults = await AskAsync(node) }))];
 
@@ -59,8 +60,9 @@ internal sealed class ClusterInspector(HubNode self, HubClusterOptions? options,
                 return answer.Faults.IsEmpty && node.Status is Missing or Removed ? [ExplainAbsence()] : answer.Faults;
             if (Locate(node) is not { } address)
                 return [ExplainAbsence()];
-            var silence = HubCluster.ExplainSilence($"{self.Name} at {options?.Self}", $"{node.Name} at {node.Address}");
-            return [.. departures.Reasons.GetValueOrDefault(address, []), silence];
+            if (departures.Reasons.TryGetValue(address, out var reasons))
+                return reasons;
+            return [HubCluster.ExplainSilence($"{self.Name} at {options?.Self}", $"{node.Name} at {node.Address}")];
         }
     }
 

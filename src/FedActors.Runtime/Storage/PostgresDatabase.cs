@@ -72,8 +72,8 @@ public sealed class PostgresDatabase : StateDatabase
             PostgresErrorCodes.InsufficientPrivilege => CreateException(options, RuntimeFaults.DatabaseRightsMissing,
                 $"User '{options.User}' may not create or write tables in the database: {e.MessageText}.", "user",
                 $"Make the user the owner of the database: ALTER DATABASE {options.Database} OWNER TO {options.User}."),
-            PostgresErrorCodes.ReadOnlySqlTransaction => CreateException(options, PeerFaults.DatabaseUnreachable,
-                "The database server is a standby, which cannot be written.", "host",
+            PostgresErrorCodes.ReadOnlySqlTransaction => CreateException(options, RuntimeFaults.DatabaseFailed,
+                "The database is read-only, as on a standby server.", "host",
                 "List the primary and all its standbys, separated by commas. The node then finds the primary."),
             PostgresErrorCodes.CannotConnectNow => CreateUnreachableException(options, e.MessageText),
             _ => CreateException(options, RuntimeFaults.DatabaseFailed,
@@ -191,10 +191,10 @@ public sealed class PostgresDatabase : StateDatabase
 
     private static string BuildConnectionString(PostgresOptions options) => new NpgsqlConnectionStringBuilder
     {
-        Host = options.Host,
+        Host = string.Join(',', options.Host.Split(',', StringSplitOptions.TrimEntries)),
         Port = options.Port,
         // After a failover, the first server that answers may be a standby.
-        TargetSessionAttributes = options.ListServers().Count > 1 ? "primary" : null,
+        TargetSessionAttributes = options.ListServers().Count > 1 ? "read-write" : null,
         Database = options.Database,
         Username = options.User,
         Password = options.PasswordFile.Length > 0 ? PrivateFile.ReadPassword(options.PasswordFile) : null,

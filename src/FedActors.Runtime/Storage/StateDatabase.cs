@@ -83,6 +83,19 @@ public abstract class StateDatabase(string connectionString)
         }
     }
 
+    /// <summary>Checks that a connection can be opened now.</summary>
+    /// <exception cref="DbException">The database cannot be reached or written.</exception>
+    public Task ProbeAsync() => RunOnOwnThread(() =>
+    {
+        using var connection = Connect();
+        return connection.State;
+    });
+
+    /// <summary>Runs a blocking call. If the network drops packets, such a call waits for many seconds, and a few of
+    /// them in the thread pool would delay the cluster's heartbeats.</summary>
+    public static Task<T> RunOnOwnThread<T>(Func<T> call) =>
+        Task.Factory.StartNew(call, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
     /// <summary>The settings of a second journal in this database, with its own plugin id.</summary>
     public Config JournalConfig(string pluginId) =>
         PersistenceConfig().GetConfig("akka.persistence.journal.sql").Root.AtKey(pluginId);

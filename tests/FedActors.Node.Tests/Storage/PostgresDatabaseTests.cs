@@ -36,6 +36,22 @@ public sealed class PostgresDatabaseTests : ActorTest
     private PostgresOptions Plan => _server.Plan(_database);
 
     [Test]
+    public void A_list_of_servers_skips_one_that_cannot_be_written()
+    {
+        using var standby = Postgres.Start();
+        standby.CreateDatabase(_database);
+        standby.Execute("postgres", $"ALTER DATABASE {_database} SET default_transaction_read_only = on");
+
+        using var connection =
+            PostgresDatabase.Open(Plan with { Host = $"127.0.0.1:{standby.Port}, 127.0.0.1" }).Connect();
+
+        using var port = connection.Command("SELECT inet_server_port()");
+        Assert.That(port.ExecuteScalar(), Is.EqualTo(_server.Port));
+        Assert.That(() => PostgresDatabase.Open(Plan with { Host = $"127.0.0.1:{standby.Port},127.0.0.1:1" }),
+            Refused(PeerFaults.DatabaseUnreachable, "host", ExitCode.CannotConnect));
+    }
+
+    [Test]
     public void A_wrong_password_is_reported_as_a_refused_login()
     {
         using var folder = new Folder();
