@@ -77,7 +77,7 @@ internal sealed class ClusterInspector(HubNode self, HubClusterOptions? options,
     public void AnnounceDeparture(Fault reason)
     {
         foreach (var node in ListOtherSeedNodes())
-            HubCluster.ResolveMonitor(Locate(node)!, system).Tell(new NodeProtocol.Readiness([reason]), monitor);
+            HubCluster.ResolveMonitor(Locate(node)!, system).Tell(new NodeProtocol.ReadinessReport([reason]), monitor);
     }
 
     private static HubNode ToNode(Member member, string status) =>
@@ -100,7 +100,7 @@ internal sealed class ClusterInspector(HubNode self, HubClusterOptions? options,
         ListNodes().Where(node => node.IsRunningSeedNode && Locate(node) != Cluster.Get(system).SelfAddress);
 
     // Null if the node does not answer.
-    private async Task<NodeProtocol.Readiness?> AskReadinessAsync(HubNode node)
+    private async Task<NodeProtocol.ReadinessReport?> AskReadinessAsync(HubNode node)
     {
         if (Locate(node) is not { } address)
             return null;
@@ -108,7 +108,7 @@ internal sealed class ClusterInspector(HubNode self, HubClusterOptions? options,
         try
         {
             return await target.Ask<object>(new NodeProtocol.ReadinessRequested(), AnswerTimeout)
-                as NodeProtocol.Readiness;
+                as NodeProtocol.ReadinessReport;
         }
         catch (AskTimeoutException)
         {

@@ -40,10 +40,10 @@ internal sealed class NodeMonitor : ReceiveActor
             if (_check is not { IsCompleted: false })
                 _check = Task.Run(check.Invoke);
             _check.WaitAsync(CheckTimeout).PipeTo(Sender, Self,
-                success: faults => new NodeProtocol.Readiness(faults),
-                failure: _ => new NodeProtocol.Readiness([ExplainSlowCheck()]));
+                success: faults => new NodeProtocol.ReadinessReport(faults),
+                failure: _ => new NodeProtocol.ReadinessReport([ExplainSlowCheck()]));
         });
-        Receive<NodeProtocol.Readiness>(farewell => _departures = _departures with
+        Receive<NodeProtocol.ReadinessReport>(farewell => _departures = _departures with
         {
             Reasons = _departures.Reasons.SetItem(Sender.Path.Address, farewell.Faults),
         });

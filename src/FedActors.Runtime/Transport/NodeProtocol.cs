@@ -10,7 +10,7 @@ namespace FedActors.Runtime.Transport;
 /// <code>
 ///   hub node                               monitor
 ///      │ ── ReadinessRequested ─────────────▶ │
-///      │ ◀────────────────────── Readiness ── │
+///      │ ◀──────────────── ReadinessReport ── │
 /// </code>
 /// </summary>
 public static class NodeProtocol
@@ -20,5 +20,5 @@ public static class NodeProtocol
 
     /// <summary>Monitor → hub node. A leader also sends it unasked, to say why it leaves the cluster.</summary>
     /// <param name="Faults">Why the node cannot do its work; empty if it is ready.</param>
-    public sealed record Readiness(ImmutableArray<Fault> Faults) : IWireMessage;
+    public sealed record ReadinessReport(ImmutableArray<Fault> Faults) : IWireMessage;
 }

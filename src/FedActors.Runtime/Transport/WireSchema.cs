@@ -25,7 +25,7 @@ public static class WireSchema
         Message<FileRequested>("file-wanted/1", "File"),
         Message<Heartbeat>("pulse/1", "Heard"),
         Message<NodeProtocol.ReadinessRequested>("readiness-wanted/1"),
-        Message<NodeProtocol.Readiness>("readiness/1", "Faults"),
+        Message<NodeProtocol.ReadinessReport>("readiness/1", "Faults"),
 
         .. ProtocolRecords.Lines,
     ]);

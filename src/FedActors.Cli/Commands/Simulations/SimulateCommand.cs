@@ -53,12 +53,10 @@ internal static class SimulateCommand
         command.SetAction(async (parsed, cancellationToken) =>
         {
             var sweeps = parsed.GetValue(sweep) ?? [];
+            var values =
+                ParseOverrides(parsed.GetValue(set) ?? [], parsed.GetValue(seed), parsed.GetValue(rounds), sweeps);
             var options = new SimulationOptions(
-                parsed.GetValue(job)!,
-                parsed.GetValue(data),
-                parsed.GetValue(output),
-                ParseOverrides(parsed.GetValue(set) ?? [], parsed.GetValue(seed), parsed.GetValue(rounds), sweeps),
-                parsed.GetValue(fresh))
+                parsed.GetValue(job)!, parsed.GetValue(data), parsed.GetValue(output), values, parsed.GetValue(fresh))
             {
                 Compares = !parsed.GetValue(noComparison),
                 LeavesHospitalsOut = parsed.GetValue(leaveOneOut),
