@@ -48,11 +48,13 @@ internal static class AuditCommands
     {
         var audited =
             await hub.AskAsync<SchedulerProtocol.Audited>(new SchedulerProtocol.AuditRequested(job), cancellationToken);
-        var result = await hub.FindResultAsync(await hub.GetJobAsync(job, cancellationToken), cancellationToken);
+        var view = await hub.GetJobAsync(job, cancellationToken);
+        var result = await hub.FindResultAsync(view, cancellationToken);
         if (result is not null)
         {
             await hub.LoadAsync(result.Result.Content, cancellationToken);
-            await hub.LoadAsync(result.Model, cancellationToken);
+            if (!view.Job.IsModelDeleted)
+                await hub.LoadAsync(result.Model, cancellationToken);
         }
         return new JobAudit(job, audited.Links, result is not null);
     }

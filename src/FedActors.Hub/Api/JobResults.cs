@@ -15,7 +15,8 @@ namespace FedActors.Hub.Api;
 public static class JobResults
 {
     /// <summary>The weights of a job's result, under the result's key.</summary>
-    /// <exception cref="FaultException">The job has no model, or the hub cannot read its copy.</exception>
+    /// <exception cref="FaultException">The job has no model, or the hub has deleted or cannot read its copy.
+    /// </exception>
     public static async Task<ByteString> ExportModelAsync(
         OperatorHub hub, string name, CancellationToken cancellationToken)
     {
@@ -23,6 +24,11 @@ public static class JobResults
         if (await hub.FindResultAsync(job, cancellationToken) is not { Model: { Length: > 0 } model })
             throw new FaultException(new Fault(HubFaults.NothingCommitted,
                 $"Job '{job.Job.Name}' has released no model.", name, "'job export' gives its result."));
+        // A small model stays in the journal, but it is useless without its network.
+        var hasNetwork = job.Job.Signed.Job.Terms.FindFile(AttachedFile.Network) is not null;
+        if (job.Job.IsModelDeleted && (model.IsLarge || hasNetwork))
+            throw CreateModelDeletedException(job.Job.Name,
+                "Use a folder that was exported earlier. 'job export' without --out still prints the result.");
         return (await hub.LoadAsync(model, cancellationToken)).Bytes;
     }
 
@@ -69,6 +75,11 @@ public static class JobResults
         return earlier is { Stage: JobStage.Aborted or JobStage.Failed } ? earlier.Job.Name : null;
     }
 
+    private static FaultException CreateModelDeletedException(string job, string fix) => new(new Fault(
+        HubFaults.ModelDeleted,
+        $"The hub has deleted the model of job '{job}', because its study ended over {ModelRetention.Period.Days} "
+            + "days ago.", "", fix));
+
     private static ImmutableArray<WrappedKey> SelectOwn(ImmutableArray<WrappedKey> boxes, Caller caller) =>
         boxes.RemoveAll(wrappedKey => wrappedKey.Reader != caller.Key);
 
@@ -100,6 +111,8 @@ public static class JobResults
         if (!hasModel)
             throw new FaultException(new Fault(HubFaults.NothingCommitted,
                 $"Job '{name}' has ended before it had a result.", name, "'job show' says why."));
+        if (job.Job.IsModelDeleted)
+            throw CreateModelDeletedException(name, "To train it again, propose a new study.");
 
         await hub.AskAsync<SchedulerProtocol.CommandAccepted>(
             new SchedulerProtocol.NewestModelRequested(name), cancellationToken);

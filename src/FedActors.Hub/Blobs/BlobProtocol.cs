@@ -41,6 +41,9 @@ public static class BlobProtocol
         /// <summary>The committed sums of a job.</summary>
         public static OwnedBlobs Sums(string journal) => new($"sums-{journal}", []);
 
+        /// <summary>The final model of a job. The rest of its result has another owner, and is never deleted.</summary>
+        public static OwnedBlobs Models(string journal) => new($"model-{journal}", []);
+
         /// <summary>The files of a study's jobs. A study cannot read another one's file, even with its hash.</summary>
         public static OwnedBlobs Files(string study) => new($"files-{study}", []);
 

@@ -11,6 +11,13 @@ public static class HubFaults
     /// backup.</remedy>
     public static readonly FaultNumber JournalAltered = new(3008, ExitCode.VerificationFailed);
 
+    /// <summary>The hub deletes a job's final model [90 days after its study has
+    /// ended](../deploy/backup.md#how-disk-use-grows). The database is not damaged, and it still has the job's result
+    /// and audit trail.</summary>
+    /// <remedy>Use a folder that you or a colleague exported earlier. <c>fedactors job export</c> without <c>--out</c>
+    /// still prints the result of a finished job. To train the model again, propose a new study.</remedy>
+    public static readonly FaultNumber ModelDeleted = new(3010, ExitCode.Refused);
+
     /// <summary>A hospital in <c>job.participation.require</c> was missing in every attempt at a round.</summary>
     /// <remedy>Fix the problem at that hospital. If all hospitals agree, you can remove it from the list.</remedy>
     public static readonly FaultNumber HospitalRequired = new(4002, ExitCode.Failed);

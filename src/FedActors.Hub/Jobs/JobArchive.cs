@@ -42,16 +42,16 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
     public void KeepResult(ReleasedResult result, FederationState state, Action<ReleasedResult> then)
     {
         var content = result.Result.Content.IsLarge ? result.Result.Content.Name() : result.Result.Content;
-        Payload?[] needed = [content, state.Result?.Result.Result.Content, state.Result?.Result.Model];
-        var owner = new BlobProtocol.OwnedBlobs(
-            $"result-{journal}", [.. needed.Select(payload => payload?.File).OfType<Digest>()]);
+        var earlier = state.Result?.Result;
+        var contentOwner = new BlobProtocol.OwnedBlobs($"result-{journal}", ListBlobs(earlier?.Result.Content));
+        var modelOwner = BlobProtocol.OwnedBlobs.Models(journal) with { Needed = ListBlobs(earlier?.Model) };
         var journaled = result with
         {
             Result = result.Result with { Content = BlobProtocol.Strip(content) },
             Model = BlobProtocol.Strip(result.Model),
         };
         _newest = null;
-        Keep(content, () => owner, () => Keep(result.Model, () => owner, () => then(journaled)));
+        Keep(content, () => contentOwner, () => Keep(result.Model, () => modelOwner, () => then(journaled)));
     }
 
     /// <summary>Deletes the large sums of a job that has its last result.</summary>
@@ -136,6 +136,8 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
         }
         return null;
     }
+
+    private static ImmutableArray<Digest> ListBlobs(Payload? payload) => payload?.File is { } name ? [name] : [];
 
     private static ImmutableArray<SealedSum> ListSmall(FederationState state, int from)
     {

@@ -50,6 +50,6 @@ internal sealed class FileRelay(SchedulerMachine scheduler)
 
     private OwnedBlobs ListNeeded(string study) => OwnedBlobs.Files(study) with
     {
-        Needed = [.. State.ListNeededFiles(study, scheduler.Now).Select(file => file.Sha256)],
+        Needed = [.. State.ListNeededFiles(study, scheduler.Retention.ConfirmedTime).Select(file => file.Sha256)],
     };
 }

@@ -71,6 +71,9 @@ public abstract record SchedulerEvent(DateTimeOffset At)
     /// <summary>A hospital of the job's study has said that its officer sees each result first.</summary>
     public sealed record ReviewAnnounced(DateTimeOffset At, string Job) : SchedulerEvent(At);
 
+    /// <summary>The job's study ended long ago, so the hub no longer keeps its final model and its network.</summary>
+    public sealed record ModelDeleted(DateTimeOffset At, string Job) : SchedulerEvent(At);
+
     /// <summary>The whole state. A recovery begins with the newest snapshot instead of the first event.</summary>
     /// <param name="LastEnded">The name of the job that ended last; null if none has.</param>
     public sealed record SchedulerSnapshot(

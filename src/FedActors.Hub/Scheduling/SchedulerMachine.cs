@@ -57,6 +57,8 @@ internal sealed class SchedulerMachine(HubContext hub) : StateMachine
 
     internal FileRelay Files => field ??= new(this);
 
+    internal ModelRetention Retention => field ??= new(this);
+
     private SchedulerCommands Commands => field ??= new(this);
 
     private WitnessRelay Witnesses => field ??= new(this);
@@ -95,6 +97,9 @@ internal sealed class SchedulerMachine(HubContext hub) : StateMachine
                 break;
             case WitnessRelay.Tick:
                 Witnesses.OnPoll();
+                break;
+            case ModelRetention.Tick:
+                Retention.OnTick();
                 break;
             case StudyRelay.Poll:
                 Relay.OnPoll();
@@ -146,8 +151,10 @@ internal sealed class SchedulerMachine(HubContext hub) : StateMachine
         foreach (var launcher in Queue.Unfinished)
             launcher.AskHospitals();
         Relay.KeepPolling();
-        if (hub.HospitalsHaveDisks)
-            Witnesses.Begin();
+        if (!hub.HospitalsHaveDisks)
+            return;
+        Witnesses.Begin();
+        Retention.Begin();
     }
 
     /// <summary>An officer has decided something. A job or a result may have waited for that.</summary>
@@ -187,19 +194,21 @@ internal sealed class SchedulerMachine(HubContext hub) : StateMachine
 
     internal Peer.Child NameChild(string kind) => new($"{kind}-{++_children}");
 
-    /// <summary>Deletes the sums of those of these jobs that cannot continue, and the files that no study needs.
-    /// </summary>
-    internal void DeleteUnneeded(IEnumerable<ScheduledJob> jobs)
+    /// <summary>Deletes the sums of those of these jobs that cannot continue, their models if these have expired,
+    /// and the files that no study needs.</summary>
+    internal void DeleteUnneeded(IReadOnlyList<ScheduledJob> jobs)
     {
         var closed = jobs.Where(job => job.Stage.IsOver() && !MayContinue(job)).ToList();
         var sums = closed.Select(job => BlobProtocol.OwnedBlobs.Sums(NameJournal(job.Name)));
         var running = closed.Select(job => BlobProtocol.OwnedBlobs.RunningSums(job.Name));
+        var models = jobs.Where(job => job.IsModelDeleted)
+            .Select(job => BlobProtocol.OwnedBlobs.Models(NameJournal(job.Name)));
         if (!State.Jobs.IsEmpty)
-            Effects.Send(Peer.Blobs, new BlobProtocol.Prune([.. sums, .. running]));
+            Effects.Send(Peer.Blobs, new BlobProtocol.Prune([.. sums, .. running, .. models]));
         Files.DeleteUnneeded();
     }
 
     // A job that has failed or was aborted can be submitted again, or can release its newest model.
     private bool MayContinue(ScheduledJob job) =>
-        job.Stage != JobStage.Done && !State.GetNewestStudyVersion(job.Signed).Plan.HasEnded(Now);
+        job.Stage != JobStage.Done && !State.GetNewestStudyVersion(job.Signed).Plan.HasEnded(Retention.ConfirmedTime);
 }

@@ -29,6 +29,10 @@ public sealed record ScheduledJob(
     /// <summary>Whether an officer sees the job's result before its researchers do.</summary>
     public bool IsReviewed { get; init; }
 
+    /// <summary>Whether the hub has given up the job's final model and network. A small model stays in the job's
+    /// journal.</summary>
+    public bool IsModelDeleted { get; init; }
+
     /// <summary>Whether the job has ended, and waits only for the release of its newest model.</summary>
     public bool WantsNewestModel { get; init; }
 
@@ -54,6 +58,8 @@ public sealed record ScheduledJob(
     /// </summary>
     public ImmutableArray<AttachedFile> ListNeededFiles(bool hasStudyEnded)
     {
+        if (IsModelDeleted)
+            return [];
         var terms = Signed.Job.Terms;
         var mayReleaseModel = Stage != JobStage.Done && Progress?.Committed > 0 && !hasStudyEnded;
         if (!Stage.IsOver() || mayReleaseModel)
@@ -112,6 +118,19 @@ internal sealed record SchedulerState
         var hasEnded = plan.HasEnded(now);
         var jobs = Jobs.Where(job => job.Signed.Job.Terms.Study == study);
         return jobs.SelectMany(job => job.ListNeededFiles(hasEnded)).Concat(hasEnded ? [] : plan.ListFiles());
+    }
+
+    /// <summary>The ended jobs that still have their models, although their studies ended before this time.</summary>
+    public List<ScheduledJob> ListJobsWithModelsToDelete(DateTimeOffset endedBefore)
+    {
+        var newestVersions = Proposals.GroupBy(proposal => proposal.Study.Plan.Name).Select(Enumerable.Last);
+        var studies = newestVersions.Where(HadEnded).Select(proposal => proposal.Study.Plan.Name).ToHashSet();
+        var candidates = Jobs.Where(job => job.Stage.IsOver() && !job.IsModelDeleted);
+        return [.. candidates.Where(job => studies.Contains(job.Signed.Job.Terms.Study))];
+
+        bool HadEnded(SchedulerEvent.StudyProposed version) => version.Study.Plan.IsRetracted
+            ? version.At < endedBefore
+            : version.Study.Plan.IsPastLastDay(endedBefore);
     }
 
     /// <summary>The newest version of a job's study.</summary>
@@ -255,6 +274,7 @@ internal sealed record SchedulerState
                 Fault = null,
                 Progress = null,
                 Signers = [],
+                IsModelDeleted = false,
                 Repeats = existing.Repeats + 1,
             }),
         SchedulerEvent.JobSubmitted e when Find(e.Job) is null =>
@@ -280,6 +300,8 @@ internal sealed record SchedulerState
         SchedulerEvent.RecordsWitnessed e => this with { Records = Records.Remember(e.Heads) },
         SchedulerEvent.ReviewAnnounced e when Find(e.Job) is { } existing =>
             WithJob(existing with { IsReviewed = true }),
+        SchedulerEvent.ModelDeleted e when Find(e.Job) is { } existing =>
+            WithJob(existing with { IsModelDeleted = true }),
         SchedulerEvent.SchedulerSnapshot e when Jobs.IsEmpty => Restore(e),
         _ => throw new InvalidOperationException(
             $"The scheduler's journal holds a {@event.GetType().Name} that cannot follow."),

@@ -111,6 +111,8 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
             if (requests[answer.Request] is not StudyRelayed { Study: var study })
                 continue;
             ApproveReaders(study);
+            if (answer.Use is { } use)
+                scheduler.Retention.OnDateReported(use.Timeline.Today);
             if (answer.Use is { Reviews: true })
                 scheduler.Record(scheduler.State.DecideReview(study.Plan.Name, scheduler.Now));
         }

@@ -12,7 +12,7 @@ namespace FedActors.Runtime.Storage;
 public static class JournalFormat
 {
     /// <summary>Raise this number if stored bytes change their shape or their meaning.</summary>
-    public const int Version = 11;
+    public const int Version = 12;
 
     private const string Table = "journal_format";
 

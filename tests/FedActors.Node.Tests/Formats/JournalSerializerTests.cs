@@ -72,6 +72,7 @@ public sealed class JournalSerializerTests : ActorTest
         WantsNewestModel = true,
         Repeats = 1,
         IsReviewed = true,
+        IsModelDeleted = true,
     };
 
     private static readonly SchedulerEvent.SchedulerSnapshot Snapshot =
@@ -109,6 +110,7 @@ public sealed class JournalSerializerTests : ActorTest
         (new SchedulerEvent.LedgersWitnessed(At, [Head]), "ledgers-seen/1"),
         (new SchedulerEvent.RecordsWitnessed(At, [Records]), "records-seen/1"),
         (new SchedulerEvent.ReviewAnnounced(At, "job"), "review-announced/1"),
+        (new SchedulerEvent.ModelDeleted(At, "job"), "model-deleted/1"),
         (Snapshot, "scheduler-snapshot/1"),
         (new LedgerHeadsSeen([Head]), "heads-witnessed/1"),
     ];
