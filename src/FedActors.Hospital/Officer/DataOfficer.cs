@@ -200,12 +200,14 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
     {
         var roster = ReadRoster();
         var (policy, limits) = TryReadPolicy();
+        var endedJobs = new EndedJobsFile(Node.Data).Read();
         var reviews = studies.Select(study => new StudyReview(Node, Reader, studyLog, study, Now)
         {
             Roster = roster,
             Policy = policy,
             Limits = limits,
             IsInBrowser = IsInBrowser,
+            EndedJobs = endedJobs,
         });
         return [.. reviews];
     }

@@ -24,7 +24,7 @@ namespace FedActors.Hospital.Officer;
 
 /// <summary>
 /// What the data officer needs to decide about a study: its status, its jobs and the warnings. All of it derives from
-/// the signed study and the hospital's local files, and nothing from unverified statements of the hub.
+/// the signed study and the hospital's local files. The hub's only unverified statement is which jobs have ended.
 /// </summary>
 public sealed record StudyReview(
     HospitalNode Node, StudyReader Reader, StudyLog StudyLog, StudyEntry Study, DateTimeOffset Now)
@@ -50,6 +50,9 @@ public sealed record StudyReview(
 
     /// <inheritdoc cref="DataOfficer.IsInBrowser"/>
     public bool IsInBrowser { get; init; }
+
+    /// <summary>The jobs that the hub calls ended, as in <see cref="EndedJobsFile"/>.</summary>
+    internal ImmutableHashSet<string> EndedJobs { get; init; } = [];
 
     public StudyPlan Plan => Study.Plan;
 
@@ -136,7 +139,7 @@ public sealed record StudyReview(
 
     /// <summary>The jobs whose result waits for the officer.</summary>
     public IEnumerable<JobEntry> HeldJobs =>
-        Study.Jobs.Where(job => HasApproval && job.AwaitsReview && !Study.IsOutdated(job));
+        Study.Jobs.Where(job => HasApproval && job.AwaitsReview && !Study.IsOutdated(job) && !HasEnded(job));
 
     /// <summary>The jobs that wait for the officer.</summary>
     public IEnumerable<JobEntry> WaitingJobs => Study.Jobs.Where(IsWaiting);
@@ -195,6 +198,9 @@ public sealed record StudyReview(
     {
         if (Verdict != Verdict.Approved || job.IsInBackup || Study.IsOutdated(job))
             return null;
+        // An ended job still needs a decision while another job waits for its model.
+        if (HasEnded(job) && WarmStartsFromUnseen[job.Signed.Job.Terms.Name].All(HasEnded))
+            return null;
         var status = new JobApprovalStatus(Reader, Study, job, Roster);
         if (status.FindExcess() is not null || status.AwaitsAmendment || CheckAccess(Read(job)) is not null)
             return null;
@@ -223,6 +229,9 @@ public sealed record StudyReview(
         Limits?.CheckAccess(Plan, Study.ListJobsForAccessLevel(Study.Signed, Reader).Append(job));
 
     public bool IsWaiting(JobEntry job) => ExplainWait(job) is not null;
+
+    /// <summary>Whether the hub says that the job is done, has failed or was aborted.</summary>
+    public bool HasEnded(JobEntry job) => EndedJobs.Contains(job.Name);
 
     /// <summary>
     /// A hash of what the officer has seen, which changes with each decision and each warning. An approval is valid

@@ -101,7 +101,7 @@ internal sealed class JobQueue(SchedulerMachine scheduler)
             other.OnOtherEnded(ended);
         if (_launchers.Count == 0)
             Effects.CancelTimer(new Tick());
-        scheduler.Relay.Forget(State.Find(ended.Job)!.Signed.Hash);
+        scheduler.Relay.OnJobEnded(State.Find(ended.Job)!.Signed);
         ReplyIfAllEnded();
         _awaitingNews.Reply(new SchedulerProtocol.JobUpdates());
         RequestEarlyTick();

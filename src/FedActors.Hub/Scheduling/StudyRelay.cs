@@ -31,6 +31,9 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
 
     private readonly Dictionary<HospitalId, Partner> _partners = [];
     private readonly List<WaitingPerson> _waiting = [];
+
+    // The hospitals that may not know that a job has ended, with the number of the last question before that end.
+    private readonly Dictionary<HospitalId, long> _lastOutdatedQuestions = [];
     private long _questions;
     private bool _isPolling;
 
@@ -55,11 +58,15 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
             Ask(hospital);
     }
 
-    /// <summary>Forgets all that the hospitals have said about a job that has ended.</summary>
-    public void Forget(Digest request)
+    /// <summary>Forgets all that the hospitals have said about a job that has ended. They learn of the end from
+    /// the next question, which no longer lists the job, and an offline hospital is asked when it returns.</summary>
+    public void OnJobEnded(SignedJob job)
     {
         foreach (var partner in _partners.Values)
-            partner.Forget(request);
+            partner.Forget(job.Hash);
+        foreach (var hospital in scheduler.State.FindStudy(job.Study)!.Plan.Hospitals)
+            _lastOutdatedQuestions[hospital] = _questions;
+        KeepPolling();
     }
 
     /// <summary>Each hospital's answer about the job. If it has none, its refusal of the study counts.</summary>
@@ -116,6 +123,8 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
             if (answer.Use is { Reviews: true })
                 scheduler.Record(scheduler.State.DecideReview(study.Plan.Name, scheduler.Now));
         }
+        if (answered.Number > _lastOutdatedQuestions.GetValueOrDefault(hospital))
+            _lastOutdatedQuestions.Remove(hospital);
         if (answered.Number == partner.Asked)
             partner.AwaitedSince = null;
         // After a relay, only the answer to the last question says what the hospital has kept.
@@ -166,7 +175,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     // A running job needs no questions: the hospitals answer its offers. But a hospital must have got the job.
     private SortedSet<HospitalId> ListAwaited()
     {
-        var awaited = new SortedSet<HospitalId>();
+        var awaited = new SortedSet<HospitalId>(_lastOutdatedQuestions.Keys);
         foreach (var study in scheduler.State.Studies.Where(study => !study.Plan.IsPastLastDay(scheduler.Now)))
             awaited.UnionWith(ListConcerned(study).Where(hospital => !FindPartner(hospital).Has(study.Hash)));
         foreach (var launcher in scheduler.Queue.Unfinished.Where(launcher => !launcher.Job.IsPaused))

@@ -15,6 +15,7 @@ using FedActors.Hospital.Records;
 using FedActors.Hospital.Sessions;
 using FedActors.Hospital.Setup;
 using FedActors.Node.Configuration;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
@@ -182,8 +183,8 @@ internal sealed class HospitalRole : INodeRole
                 ListDatasets = ListDatasets,
                 Trial = new RequestCostCheck(_options.Analyses, ThreadClock.Limit),
                 OnEnded = () => StudyEnded?.Invoke(),
-                OnAsked = _preparation!.OnAsked,
-                FindObstacle = _preparation.FindObstacle,
+                OnAsked = OnAsked,
+                FindObstacle = _preparation!.FindObstacle,
             },
             ReadFile = new FileStore(_options.Data).Read,
             Store = store,
@@ -201,6 +202,12 @@ internal sealed class HospitalRole : INodeRole
             HospitalAgent.Props(site), ActorNames.HospitalAgent, TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1),
             randomFactor: 0.2, maxNrOfRetries: -1);
         return system.ActorOf(BackoffSupervisor.Props(restarts), "hospital");
+    }
+
+    private void OnAsked(ImmutableArray<Digest> requests)
+    {
+        _preparation!.OnAsked(requests);
+        new EndedJobsFile(_options.Data).Update(StudyLog.Read(), requests);
     }
 
     private RollbackDetector CreateRollbackDetector(HospitalSite site)
