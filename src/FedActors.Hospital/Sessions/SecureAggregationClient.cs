@@ -135,7 +135,7 @@ internal sealed class SecureAggregationClient : ISumProtection
     }
 
     private static RoundRefusedException CreateMissingKeysException() => new(
-        DropReason.NeedsKeys, SumFaults.SecaggSecretsLost, "The hospital does not have the keys of this attempt.");
+        DropReason.NeedsKeys, SumFaults.SecaggSecretsLost, "The hospital was restarted during the job.");
 
     // The masks cover the zeros too.
     private static byte[] Pad(byte[] vector, SumShape shape)
@@ -265,7 +265,10 @@ internal sealed class SecureAggregationClient : ISumProtection
     private KeyGeneration GetGeneration(SessionContext context)
     {
         if (_generation?.HasSameMembers(context.Roster) == false)
+        {
             EndGeneration();
+            throw new RoundRefusedException(new RoundRefusal(DropReason.NeedsKeys, "The job's members have changed."));
+        }
         return _generation ?? throw CreateMissingKeysException();
     }
 

@@ -55,5 +55,7 @@ internal static class GridReport
         failure.Dropped.DistinctBy(drop => drop.Hospital).ToImmutableDictionary(drop => $"{drop.Hospital}", Explain));
 
     private static string Explain(Dropout drop) =>
-        $"{RoundDescriptions.Describe(drop.Reason).What} {drop.Detail}".TrimEnd();
+        drop.WasRestarted
+            ? $"{drop.Hospital} was restarted."
+            : $"{RoundDescriptions.Describe(drop.Reason).What} {drop.Detail}".TrimEnd();
 }

@@ -84,10 +84,10 @@ internal sealed class DropoutRecovery(
         if (possibleHelpers >= quorum && pending.Awaited.Count > 0)
             return null;
         var hasRestarted = pending.Dropped.Any(drop => drop.Reason == DropReason.NeedsKeys);
-        return new Fault(hasRestarted ? SumFaults.SecaggSecretsLost : SumFaults.SecaggTooFew,
-            $"Only {possibleHelpers} survivors help to remove the masks, but {quorum} must. "
-                + RoundDescriptions.RaisePhaseDeadline,
-            "", "");
+        var what = $"Only {possibleHelpers} survivors help to remove the masks, but {quorum} must.";
+        if (hasRestarted)
+            return new Fault(SumFaults.SecaggSecretsLost, what, "", "");
+        return new Fault(SumFaults.SecaggTooFew, $"{what} {RoundDescriptions.RaisePhaseDeadline}", "", "");
     }
 
     private void Take(Consistency consistency, DateTimeOffset now)

@@ -31,13 +31,23 @@ internal static class QuorumCheck
         var restarted = dropped.Where(drop => drop.Reason == DropReason.NeedsKeys).Select(drop => drop.Hospital)
             .ToList();
         if (restarted.Count > 0 && AreEnough([.. present, .. restarted], quorum, participants))
-            (number, reason) = (SumFaults.SecaggSecretsLost, "Hospitals need new keys.");
+            (number, reason) = (SumFaults.SecaggSecretsLost, "The round must start again.");
         return new SupervisionProtocol.RoundFailed(id, number, AddReasons(reason, dropped), dropped);
     }
 
     /// <summary>Groups the hospitals by reason, because one fault of a job may affect all of them. If there are many
-    /// reasons, the text names the first few.</summary>
+    /// reasons, the text names the first few. Restarts come first, because they explain the rest.</summary>
     public static string AddReasons(string reason, ImmutableArray<Dropout> dropped)
+    {
+        HospitalId[] restarted = [.. dropped.Where(drop => drop.WasRestarted).Select(drop => drop.Hospital)];
+        var text = AddMissing(reason, dropped.RemoveAll(drop => drop.WasRestarted));
+        if (restarted.Length == 0)
+            return text;
+        var verb = restarted.Length == 1 ? "was" : "were";
+        return $"{NameSome(restarted)} {verb} restarted. {text}";
+    }
+
+    private static string AddMissing(string reason, ImmutableArray<Dropout> dropped)
     {
         if (dropped.IsEmpty)
             return reason;

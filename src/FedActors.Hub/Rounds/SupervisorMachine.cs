@@ -333,7 +333,10 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
         var isDeferred = dropout.IsRefusal && _request.Offered.Stage == OfferStage.Asks && !_isConfirmed;
         if (isKnown || isDeferred)
             return;
-        if (dropout.IsLasting)
+        if (dropout.WasRestarted)
+            Effects.Warn("Round {RoundId}: {Hospital} was restarted, and rejoins in the next attempt or round",
+                Id, dropout.Hospital);
+        else if (dropout.IsLasting)
             Effects.Warn("Round {RoundId}: {Hospital} is out: {Reason}, {Detail} The job asks this hospital again only "
                 + "after 'job pause' and 'job resume'", Id, dropout.Hospital, dropout.Reason, dropout.Detail);
         else

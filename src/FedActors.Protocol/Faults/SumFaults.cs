@@ -90,9 +90,10 @@ public static class SumFaults
     /// returns.</remedy>
     public static readonly FaultNumber SecaggBadKey = new(5023, ExitCode.Failed);
 
-    /// <summary>A hospital does not have the keys of the job's key generation. They exist only in memory, so a restart
-    /// loses them. A hospital also wipes them when a member is revoked or has a new key.</summary>
-    /// <remedy>Nothing. The hub begins a new key generation, and the hospital takes part again.</remedy>
+    /// <summary>A hospital was restarted during a job, and has lost the job's temporary keys, which exist only in
+    /// memory. Its identity is not affected. A hospital also wipes these keys when a member is revoked or has a new
+    /// key, or when its study gets a new snapshot.</summary>
+    /// <remedy>Nothing. The hospital rejoins the job by itself. If nobody restarted it, read its log.</remedy>
     public static readonly FaultNumber SecaggSecretsLost = new(5025, ExitCode.Failed);
 
     /// <summary>The hub offered a round that does not follow from the job and its sums. For example, an exact job

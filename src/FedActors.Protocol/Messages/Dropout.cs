@@ -27,6 +27,9 @@ public sealed record Dropout(HospitalId Hospital, RoundPhase Phase, DropReason R
         || Reason is DropReason.Refused or DropReason.PrivacyRefused or DropReason.WeightAboveCap
             or DropReason.CannotCatchUp;
 
+    /// <summary>Whether the hospital has lost the job's keys, which exist only in its memory.</summary>
+    public bool WasRestarted => Reason == DropReason.NeedsKeys && Number == SumFaults.SecaggSecretsLost;
+
     /// <summary>Whether the job has no approval at the hospital now.</summary>
     public bool LacksApproval => Reason is DropReason.NotApproved or DropReason.ApprovalPending;
 

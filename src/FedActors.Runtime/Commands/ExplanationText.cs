@@ -90,6 +90,8 @@ internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffs
 
     private string Describe(DroppedHospital drop)
     {
+        if (RoundText.WasRestarted(drop))
+            return $"Dropped: {drop.Hospital} was restarted.\n     Fix: {DescribeReason(drop.Reason).Fix}";
         var silent = drop.Reason == nameof(DropReason.Silent) ? FindHospital(drop.Hospital) : null;
         var (what, fix) = silent switch
         {

@@ -1,4 +1,5 @@
 using System.Globalization;
+using FedActors.Protocol.Faults;
 using FedActors.Runtime.Api;
 
 namespace FedActors.Runtime.Commands;
@@ -36,7 +37,7 @@ public static class RoundText
     /// <summary>The text of <c>rounds show</c>.</summary>
     public static string FormatPage(CommittedRound round)
     {
-        var dropped = string.Join(", ", round.Dropped.Select(drop => $"{drop.Hospital} ({drop.Reason})"));
+        var dropped = string.Join(", ", round.Dropped.Select(FormatDropout));
         var loss = round.Loss is null
             ? "unknown" + PrefixIfNotEmpty(", because ", DescribeFailures(round))
             : FormatLoss(round);
@@ -88,6 +89,11 @@ public static class RoundText
         return $"Job {grid.Job}. #: in the sum. x: missing. -: the attempt gave no sum.\n"
             + TerminalTable.Of(["HOSPITAL", $"ROUNDS {columns[0].Round} TO {columns[^1].Round}", "LAST REASON"], rows);
     }
+
+    internal static bool WasRestarted(DroppedHospital drop) => drop.Code == SumFaults.SecaggSecretsLost.Code();
+
+    private static string FormatDropout(DroppedHospital drop) =>
+        WasRestarted(drop) ? $"{drop.Hospital} was restarted" : $"{drop.Hospital} ({drop.Reason})";
 
     private static char GetGridSymbol(RoundGrid.Attempt column, string hospital)
     {
