@@ -7,6 +7,7 @@ tests:
     input_series:
       - { series: 'up{job="fedactors"}', values: 1 0 0 1x90 }
       - { series: 'fedactors_ready', values: 0x5 1x90 }
+      - { series: 'fedactors_process_start_time_seconds', values: 0x9 600x4 900x75 }
       - { series: 'fedactors_disk_free_bytes', values: 3000000000x90 }
       - { series: 'fedactors_members_expiry_timestamp_seconds', values: 3000000x90 }
       - { series: 'fedactors_hospital_connected{hospital="berlin"}', values: 1x90 }
@@ -27,6 +28,7 @@ tests:
     input_series:
       - { series: 'up{job="fedactors", instance="hub:7076"}', values: 0x90 }
       - { series: 'fedactors_ready', values: 0x90 }
+      - { series: 'fedactors_process_start_time_seconds', values: 0x69 stale 4200 4200 stale 4400 stale 4500x14 }
       - { series: 'fedactors_disk_free_bytes{instance="hub:7076"}', values: 1073741824x90 }
       - { series: 'fedactors_members_expiry_timestamp_seconds', values: 2000000x90 }
       - { series: 'fedactors_hospital_connected{hospital="berlin"}', values: 0x90 }
@@ -44,6 +46,7 @@ tests:
         exp_samples:
           - { labels: '{alertname="FedActorsNodeDown"}', value: 1 }
           - { labels: '{alertname="FedActorsNodeNotReady"}', value: 1 }
+          - { labels: '{alertname="FedActorsNodeRestartsRepeatedly"}', value: 1 }
           - { labels: '{alertname="FedActorsDiskLow"}', value: 1 }
           - { labels: '{alertname="FedActorsMembersFileExpiresSoon"}', value: 1 }
           - { labels: '{alertname="FedActorsNoHospitalConnected"}', value: 1 }

@@ -24,6 +24,14 @@ groups:
           summary: >-
             {{ $labels.instance }} cannot do its work. Look up the numbers from /readyz in docs/reference/errors.md, or run
             'fedactors doctor'. Restart the node only if the reason says so.
+      # A node that returns within five minutes each time never counts as down.
+      - alert: FedActorsNodeRestartsRepeatedly
+        expr: changes(fedactors_process_start_time_seconds[30m]) >= 3
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} has restarted {{ $value }} times in 30 minutes. Read the last lines of its log before
+            each restart. At a hub, also run 'fedactors cluster show'.
       # 'fedactors doctor' warns at 2 GiB too. Below 200 MiB, the node is not ready.
       - alert: FedActorsDiskLow
         expr: fedactors_disk_free_bytes < 2 * 1024 ^ 3

@@ -22,6 +22,9 @@ namespace FedActors.Node.Tests;
 [Category("Slow")]
 public sealed partial class NodeHealthTests : IAsyncDisposable
 {
+    // Only an unfinished job has this metric.
+    private const string JobProgress = "fedactors_job_progress_rounds";
+
     // All nodes of a test process share its meters. No other test has hospitals with these names.
     private static readonly string[] Hospitals = ["bonn", "oslo", "riga"];
 
@@ -31,6 +34,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         "fedactors_build_info", "fedactors_certificate_expiry_timestamp_seconds", "fedactors_disk_free_bytes",
             "fedactors_hospital_connected",
         "fedactors_hub_contact_timestamp_seconds", "fedactors_members_expiry_timestamp_seconds",
+        "fedactors_hub_leader", JobProgress, "fedactors_process_start_time_seconds",
         "fedactors_privacy_epsilon_limit", "fedactors_privacy_epsilon_spent",
         "fedactors_ready", "fedactors_round_phase", "fedactors_round_phase_duration_seconds",
         "fedactors_round_traffic_bytes_total", "fedactors_rounds_total", "fedactors_waiting",
@@ -71,7 +75,8 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
             Assert.That(await Get(at, "readyz"), Is.EqualTo((HttpStatusCode.OK, "ok\n")));
         }
         var metrics = (await Get(hub, "metrics")).Text;
-        Assert.That(Metric().Matches(metrics).Select(match => match.Groups[1].Value), Is.EquivalentTo(Reviewed));
+        var names = Metric().Matches(metrics).Select(match => match.Groups[1].Value);
+        Assert.That(names.Union([JobProgress]), Is.EquivalentTo(Reviewed));
         foreach (var hospital in Hospitals)
             Assert.That(metrics, Does.Contain($"fedactors_hospital_connected{{hospital=\"{hospital}\"}} 1\n"));
         // Three hospitals leave no room for a dropout. So all attempts are direct.

@@ -47,6 +47,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private DateTimeOffset _retryAt;
     private TimeSpan _retryDelay = scheduler.Hub.FirstPause;
     private JobProgress? _progress;
+    private int? _publicRounds;
     private bool _hasAttempted;                                                 // since the job last began
     private bool _wasSentBack;                                                  // by its coordinator
 
@@ -85,7 +86,13 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         if (job.Reason.Length == 0 && !IsActive)
             job = job with { Reason = _waitReason ?? "" };
         var stage = IsActive ? JobStage.Running : job.Stage;
-        return view with { Job = job, Stage = job.IsPaused ? JobStage.Paused : stage, Progress = _progress };
+        return view with
+        {
+            Job = job,
+            Stage = job.IsPaused ? JobStage.Paused : stage,
+            Progress = _progress,
+            PublicRounds = job.IsReviewed ? null : _publicRounds,
+        };
     }
 
     /// <summary>Tells the submitter that the job is accepted. If the job cannot begin yet, the answer says why, while
@@ -318,8 +325,10 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         // The hospital's answer about the study says so too, but it can get lost.
         if (reported.HasReviewer == true && !Job.IsReviewed)
             scheduler.Record(scheduler.State.DecideReview(Terms.Study, Now));
-        if (reported.HasReviewer == false)
-            Effects.Add(new SchedulerMachine.CountAttempt(record));
+        if (reported.HasReviewer != false)
+            return;
+        _publicRounds = _progress?.Committed;
+        Effects.Add(new SchedulerMachine.CountAttempt(record));
     }
 
     private void OnAttemptFailed(JobProtocol.AttemptReported attempt)

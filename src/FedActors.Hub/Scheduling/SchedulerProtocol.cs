@@ -137,6 +137,10 @@ public static class SchedulerProtocol
         /// <summary>Null if the job has neither ended nor trained since the hub's start.</summary>
         public JobProgress? Progress { get; init; }
 
+        /// <summary>The progress that the node's metrics may show. Null unless the job is unfinished, and has committed
+        /// a round under this leader while no officer reviews it.</summary>
+        public int? PublicRounds { get; init; }
+
         /// <summary>Whether this is a researcher's view of a job whose result is under review.</summary>
         public bool HidesRounds { get; init; }
     }

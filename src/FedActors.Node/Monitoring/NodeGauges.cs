@@ -1,6 +1,8 @@
+using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using FedActors.Hub.Rounds;
+using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
@@ -14,10 +16,12 @@ namespace FedActors.Node.Monitoring;
 
 /// <summary>Measures a node for Prometheus. No number and no label comes from patients.</summary>
 /// <param name="hub">Null at a hospital.</param>
+/// <param name="hubRole">Null at a hospital.</param>
 /// <param name="hospital">Null at a hub.</param>
 internal sealed class NodeGauges(
     NodeOptions options, MemberIdentity identity, NodeHealth health, IMeterFactory meters, IAlertSource needs,
-    TimeProvider clock, HubHealthCheck? hub = null, HospitalRole? hospital = null) : IHostedService
+    TimeProvider clock, HubHealthCheck? hub = null, HubRole? hubRole = null, HospitalRole? hospital = null)
+    : IHostedService
 {
     // Finer steps would follow the rounds of a job, or the size of a hospital's snapshot.
     private const long DiskStepBytes = 100 << 20;
@@ -25,12 +29,16 @@ internal sealed class NodeGauges(
 
     private readonly Meter _meter = meters.Create(NodeMetrics.Name);
     private volatile IReadOnlyList<Alert>? _alerts;
+    private volatile SchedulerProtocol.View? _leaderView;
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
         _meter.CreateObservableGauge("fedactors.build.info", () => new Measurement<int>(1,
             Label("version", SoftwareVersion.Text), Label("role", EnumNames.Of(options.Role)),
             Label("site", identity.Name)), null, "The version of this node.");
+        var startedAt = ReadProcessStart();
+        _meter.CreateObservableGauge(
+            "fedactors.process.start.time", () => startedAt, "s", "When the node's process started.");
         _meter.CreateObservableGauge("fedactors.ready", () => health.WasReady ? 1 : 0, null,
             "1 if the node can do its work. /readyz gives the reasons if it cannot.");
         _meter.CreateObservableGauge("fedactors.disk.free",
@@ -56,9 +64,26 @@ internal sealed class NodeGauges(
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <summary>
-    /// Looks at what waits, for the next measurement. The gauges are absent while the node cannot tell.
+    /// Looks at what waits and at the hub's jobs, for the next measurement. The gauges are absent while the node cannot
+    /// tell.
     /// </summary>
-    public async Task LookAsync()
+    public Task LookAsync() => Task.WhenAll(LookAtNeedsAsync(), LookAtJobsAsync());
+
+    private async Task LookAtJobsAsync()
+    {
+        if (hubRole is null)
+            return;
+        try
+        {
+            _leaderView = await hubRole.Operators.GetCurrentViewAsync(CancellationToken.None);
+        }
+        catch (FaultException)
+        {
+            _leaderView = null;
+        }
+    }
+
+    private async Task LookAtNeedsAsync()
     {
         try
         {
@@ -75,10 +100,27 @@ internal sealed class NodeGauges(
             new Measurement<double>(measure([.. all.Where(alert => alert.Kind == kind)]), Label("kind", kind)))
         : [];
 
-    private void MeasureHub(HubHealthCheck check) => _meter.CreateObservableGauge("fedactors.hospital.connected",
-        () => check.Connections.Select(
-            connection => new Measurement<int>(connection.Value ? 1 : 0, Label("hospital", $"{connection.Key}"))),
-        null, "1 if the hospital is connected to this hub. Only the node that leads the hub knows.");
+    private void MeasureHub(HubHealthCheck check)
+    {
+        _meter.CreateObservableGauge("fedactors.hospital.connected",
+            () => check.Connections.Select(
+                connection => new Measurement<int>(connection.Value ? 1 : 0, Label("hospital", $"{connection.Key}"))),
+            null, "1 if the hospital is connected to this hub. Only the node that leads the hub knows.");
+        _meter.CreateObservableGauge("fedactors.hub.leader", () => _leaderView is null ? 0 : 1, null,
+            "1 if this node leads the hub, and its job scheduler answers.");
+        _meter.CreateObservableGauge("fedactors.job.progress.rounds", MeasureProgress, null,
+            "The training rounds that each unfinished job has committed. A job under review is left out.");
+    }
+
+    // Prometheus uses the label "job" itself.
+    private IEnumerable<Measurement<int>> MeasureProgress()
+    {
+        foreach (var job in _leaderView?.Jobs ?? [])
+        {
+            if (job.PublicRounds is { } rounds)
+                yield return new Measurement<int>(rounds, Label("name", job.Job.Name));
+        }
+    }
 
     private void MeasureHospital(HospitalRole role)
     {
@@ -93,6 +135,12 @@ internal sealed class NodeGauges(
         _meter.CreateObservableGauge("fedactors.privacy.epsilon.limit",
             () => new Measurement<double>(role.Privacy.Policy.Lifetime.Epsilon, Label("scope", scope)), null,
             "The policy's limit for all jobs.");
+    }
+
+    private static long ReadProcessStart()
+    {
+        using var process = Process.GetCurrentProcess();
+        return new DateTimeOffset(process.StartTime).ToUnixTimeSeconds();
     }
 
     private static long RoundDown(long value, long step) => value - value % step;
