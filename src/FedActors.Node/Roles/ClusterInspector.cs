@@ -37,9 +37,12 @@ internal sealed class ClusterInspector(HubNode self, HubClusterOptions? options,
         if (options is null)
             return [self];
         var members = ListMembers(Cluster.Get(system).State);
-        var missing = options.Nodes.Where(seed => !members.Any(node => Locate(node) == HubCluster.GetAddress(seed)))
-            .Select(seed => CreateMissing(self.Name, $"{seed}", ClusterRole.Coordinating));
-        return [.. members, .. missing];
+        var absent = options.Nodes.Where(seed => !members.Any(node => Locate(node) == HubCluster.GetAddress(seed)));
+        return [.. members, .. absent.Select(DescribeAbsent)];
+
+        HubNode DescribeAbsent(HostPort seed) => seed == options.Self
+            ? self with { Address = $"{seed}", Roles = options.Roles, Status = "joining", IsLeader = false }
+            : CreateMissing(self.Name, $"{seed}", ClusterRole.Coordinating);
     }
 
     /// <summary>Adds the members that were removed or never came, and asks each node whether it is ready.</summary>

@@ -80,8 +80,8 @@ internal sealed class JoinDeadline : ReceiveActor, IWithTimers
             _coordinators.Add(change.Member.UniqueAddress);
         else if (_coordinators.Remove(change.Member.UniqueAddress) && _coordinators.Count == 0)
         {
-            _log.Warning("All nodes of the hub have left the cluster, or the cluster has removed this node. Each node "
-                + "must reach every other. This node stops and must be started again");
+            _log.Warning("All nodes of the hub have left the cluster, or the cluster has removed this node. It must "
+                + "reach every seed node, and they must reach it. It stops and must be started again");
             Context.System.Terminate();
         }
     }
