@@ -85,12 +85,14 @@ Task("ManyRuns").IsDependentOn("Build").Does(() => DotNetTest(solution, new DotN
     Filter = "TestCategory=ManyRuns",
 }));
 
-// Loses the leader of a cluster in four ways, at three moments, with both kinds of hospital. It needs what step 2 needs.
+// Loses the leader of a cluster in four ways, at three moments, with both kinds of hospital. Then come blocked links,
+// database faults and a slow network. It needs what step 2 needs, and the packages vde-switch and vde-wirefilter.
 Task("Failovers").IsDependentOn("Build").Does(() => DotNetTest(endToEndTests, new DotNetTestSettings
 {
     Configuration = configuration,
     NoBuild = true,
-    Filter = "A_job_finishes_however_and_whenever_its_leader_is_lost|The_cluster_finishes_its_job_after_the_leader_is_killed",
+    Filter = "A_job_finishes_however_and_whenever_its_leader_is_lost|The_cluster_finishes_its_job_after_the_leader_is_killed"
+        + "|PartialFailureTests",
     Loggers = { "console;verbosity=detailed" },
     ArgumentCustomization = ShowOutput,
 }));

@@ -14,7 +14,7 @@ public enum LeaderFault { Killed, Stopped, Frozen, CutOff }
 [SuppressMessage("Structure", "NUnit1032", Justification = "SharedNodes disposes the server and the network.")]
 public abstract class ClusterNodes(string[] members) : SharedNodes
 {
-    private const string Leads = "This node now leads the hub";
+    public const string Leads = "This node now leads the hub";
 
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
 

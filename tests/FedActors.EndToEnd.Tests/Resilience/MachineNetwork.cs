@@ -5,7 +5,8 @@ namespace FedActors.EndToEnd.Tests.Resilience;
 
 /// <summary>
 /// Simulates machines with network namespaces. A virtual cable connects each namespace to a bridge. An unplugged cable
-/// drops all packets and resets no connection, like a failed switch. Needs root and the package iproute2.
+/// drops all packets and resets no connection, like a failed switch. Needs root and the package iproute2. Blocking a
+/// link also needs nftables, and slowing a cable needs vde-switch and vde-wirefilter.
 /// </summary>
 [SupportedOSPlatform("linux")]
 public sealed class MachineNetwork : IDisposable
@@ -14,6 +15,8 @@ public sealed class MachineNetwork : IDisposable
 
     private readonly string _name;
     private readonly int _machines;
+    private readonly HashSet<int> _filtered = [];
+    private readonly Stack<Action> _cleanups = [];
 
     public MachineNetwork(int machines)
     {
@@ -54,8 +57,66 @@ public sealed class MachineNetwork : IDisposable
 
     public void Plug(int machine) => Ip($"link set {Wire(machine)} up");
 
+    /// <summary>Makes a machine silently drop the packets that it receives from a host.</summary>
+    /// <param name="port">Drops only the packets from this TCP port, so the machine can no longer connect to it. Null
+    /// drops all packets.</param>
+    public void Block(int machine, string host, int? port = null)
+    {
+        Needs.RequireProgram("/usr/sbin/nft", "nftables");
+        var source = port is null ? host : $"{host} tcp sport {port}";
+        if (_filtered.Add(machine))
+        {
+            Nft(machine, "add table inet faults");
+            Nft(machine, "add chain inet faults input { type filter hook input priority 0; }");
+        }
+        Nft(machine, $"add rule inet faults input ip saddr {source} drop");
+    }
+
+    /// <summary>Blocks the link between two machines in both directions.</summary>
+    public void Separate(int one, int other)
+    {
+        Block(one, Hosts[other]);
+        Block(other, Hosts[one]);
+    }
+
+    /// <summary>Lifts all blocks.</summary>
+    public void Unblock()
+    {
+        foreach (var machine in _filtered)
+            Nft(machine, "delete table inet faults");
+        _filtered.Clear();
+    }
+
+    /// <summary>
+    /// From now on, the machine's cable delays and loses packets in each direction. Not every kernel has netem, so the
+    /// packets take a detour through wirefilter: cable, side bridge, near tap, wirefilter, far tap, bridge.
+    /// </summary>
+    public void Slow(int machine, int delayMilliseconds, int lossPercent)
+    {
+        Needs.RequireProgram("/usr/bin/vde_switch", "vde-switch");
+        Needs.RequireProgram("/usr/bin/wirefilter", "vde-wirefilter");
+        var (side, near, far) = ($"{_name}s{machine}", $"{_name}t{machine}", $"{_name}u{machine}");
+        AddLink(side, $"link add {side} type bridge");
+        AddLink(near, $"tuntap add dev {near} mode tap");
+        AddLink(far, $"tuntap add dev {far} mode tap");
+        Ip($"link set {side} up");
+        Ip($"link set {near} master {side} up");
+        Ip($"link set {far} master {Bridge} up");
+        var folder = Directory.CreateTempSubdirectory("fedactors-wire-");
+        _cleanups.Push(() => folder.Delete(recursive: true));
+        // wirefilter can open only one tap itself.
+        StartHelper("vde_switch", $"--hub --tap {near} --sock {folder.FullName}");
+        WaitForCarrier(near);
+        WaitUntil(() => File.Exists(Path.Combine(folder.FullName, "ctl")));
+        StartHelper("wirefilter", $"-v {folder.FullName}:tap://{far} -d {delayMilliseconds} -l {lossPercent}");
+        WaitForCarrier(far);
+        Ip($"link set {Wire(machine)} master {side}");
+    }
+
     public void Dispose()
     {
+        while (_cleanups.TryPop(out var cleanup))
+            cleanup();
         for (var machine = 0; machine < _machines; machine++)
         {
             // Deleting only the namespace would remove the link too late: the next test needs the link's name.
@@ -70,6 +131,34 @@ public sealed class MachineNetwork : IDisposable
     private string Space(int machine) => $"{_name}n{machine}";
 
     private string Wire(int machine) => $"{_name}v{machine}";
+
+    private void Nft(int machine, string command) => Ip($"netns exec {Space(machine)} nft {command}");
+
+    private void AddLink(string name, string command)
+    {
+        Ip(command);
+        _cleanups.Push(() => Ip($"link del {name}"));
+    }
+
+    // Both helpers exit when their input closes, so they never outlive the tests.
+    private void StartHelper(string program, string arguments)
+    {
+        var helper = Process.Start(
+            new ProcessStartInfo(program, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true })!;
+        _cleanups.Push(() =>
+        {
+            helper.Kill();
+            helper.WaitForExit();
+            helper.Dispose();
+        });
+    }
+
+    // A tap has a carrier once a program has opened it.
+    private static void WaitForCarrier(string tap) =>
+        WaitUntil(() => File.ReadAllText($"/sys/class/net/{tap}/carrier").Trim() == "1");
+
+    private static void WaitUntil(Func<bool> condition) =>
+        Assert.That(condition, Is.True.After(1).Minutes.PollEvery(20).MilliSeconds);
 
     private static void Ip(string arguments)
     {

@@ -4,6 +4,7 @@ using System.Runtime.Versioning;
 using FedActors.Core.Privacy.Ledgers;
 using FedActors.Core.Results;
 using FedActors.Node.Configuration;
+using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Rehearsals;
 using Microsoft.Data.Sqlite;
 using Npgsql;
@@ -46,10 +47,19 @@ public sealed class ProcessFederation(
     /// <summary>The hospitals that are members of the hub's cluster.</summary>
     public string[] Members { get; init; } = [];
 
+    /// <summary>Whether each hospital also has a machine of the network. Those follow the hub's machines.</summary>
+    public bool HasHospitalMachines { get; init; }
+
+    /// <summary>The server's replica. The hub then lists both, and hospitals keep their journals in files.</summary>
+    public Postgres? Replica { get; init; }
+
     public string[] Hubs { get; } = hubNodes == 1 ? ["hub"]
         : [.. Enumerable.Range(1, hubNodes).Select(number => $"hub{number}")];
 
     public IEnumerable<string> Nodes => _nodes.Keys;
+
+    /// <summary>The nodes that have exited, and have not been started again.</summary>
+    public string[] Exited => [.. Nodes.Where(node => Running[node].Ended.IsCompleted)];
 
     public string[] Hospitals => hospitals ?? SmallFederation.Hospitals;
 
@@ -60,6 +70,23 @@ public sealed class ProcessFederation(
     public JobBrake Brake => _files.Brake;
 
     private IReadOnlyDictionary<string, LocalNode> Running => Office.Local.Nodes;
+
+    private Postgres? Primary => Replica is { IsPrimary: true } ? Replica : server;
+
+    /// <summary>The number of a node's machine in the network; -1 if it runs on the test's own machine.</summary>
+    public int MachineOf(string node)
+    {
+        if (network is null)
+            return -1;
+        return Array.IndexOf(HasHospitalMachines ? [.. Hubs, .. Hospitals] : Hubs, node);
+    }
+
+    /// <summary>The setting <c>cluster.self</c> of a hub node or a member hospital.</summary>
+    public HostPort ClusterAddressOf(string node)
+    {
+        var file = NodeFile.Read(_nodes[node]);
+        return (file.Hub?.Cluster ?? file.Hospital!.Cluster!).Self;
+    }
 
     /// <summary>Writes all files.</summary>
     /// <param name="hub">More keys of the hub's section.</param>
@@ -110,7 +137,7 @@ public sealed class ProcessFederation(
     public void Start(string node)
     {
         _files.Study.Approve(_nodes[node]);
-        string[] machine = network is not null && Hubs.Contains(node) ? network.On(Array.IndexOf(Hubs, node)) : [];
+        string[] machine = MachineOf(node) < 0 ? [] : network!.On(MachineOf(node));
         var program = Program ?? Path.Combine(AppContext.BaseDirectory, "fedactors-node.dll");
         var launch = new NodeLaunch(node, _nodes[node])
         {
@@ -149,8 +176,9 @@ public sealed class ProcessFederation(
     public Task<string> WhoSaysAsync(string text, params IEnumerable<string> nodes) =>
         WaitForTextAsync(text, true, nodes);
 
-    /// <summary>Waits until the node logs the text. Earlier lines do not count.</summary>
-    public Task SaysNextAsync(string text, string node) => WaitForTextAsync(text, false, [node]);
+    /// <summary>Waits until one of the nodes logs the text, and returns its name. Earlier lines do not count.</summary>
+    public Task<string> SaysNextAsync(string text, params IEnumerable<string> nodes) =>
+        WaitForTextAsync(text, false, nodes);
 
     /// <summary>The logs of all nodes, each since its last start.</summary>
     public string Heard => string.Join('\n', Running.Keys.Select(node => $"== {node}\n{HeardOf(node)}"));
@@ -168,10 +196,10 @@ public sealed class ProcessFederation(
     /// <summary>Starts each node again that has ended, as systemd would. Returns their number.</summary>
     public int RestartEnded()
     {
-        var ended = Nodes.Where(node => Running[node].Ended.IsCompleted).ToList();
+        var ended = Exited;
         foreach (var node in ended)
             Start(node);
-        return ended.Count;
+        return ended.Length;
     }
 
     /// <summary>Sends a signal to the node: KILL, STOP, CONT or TERM.</summary>
@@ -250,7 +278,7 @@ public sealed class ProcessFederation(
         using DbConnection connection = server is null
             ? new SqliteConnection(
                 $"Data Source={Office.PathOf("hub", "state", "state.db")};Mode=ReadOnly;Pooling=False")
-            : new NpgsqlConnection(server.ConnectionString("hub"));
+            : new NpgsqlConnection(Primary!.ConnectionString("hub"));
         connection.Open();
         using var command = connection.CreateCommand();
         command.CommandText = $"SELECT count(*) FROM journal WHERE manifest = '{manifest}' "
@@ -298,15 +326,20 @@ public sealed class ProcessFederation(
         if (!Members.Contains(hospital))
             return "";
         var seeds = NodeFile.Read(_nodes[Hubs[0]]).Hub!.Cluster!.Nodes.Select(seed => $"\"{seed}\"");
+        var host = HasHospitalMachines ? network!.Hosts[MachineOf(hospital)] : network!.OwnHost;
         return $$"""
             attachment = member
-            cluster { nodes = [{{string.Join(", ", seeds)}}], self = "{{network!.OwnHost}}:{{FreePorts.Reserve()}}" }
+            cluster { nodes = [{{string.Join(", ", seeds)}}], self = "{{host}}:{{FreePorts.Reserve()}}" }
             """;
     }
 
     private string StorageOf(string site)
     {
+        if (Replica is not null && site != "hub")
+            return "";
         server?.CreateDatabase(site);
+        if (Replica is not null)
+            return server!.Section(site, Replica);
         // A simulated machine reaches the server through a Unix socket, which works even when its network is down.
         return server?.Section(site, network is null ? "127.0.0.1" : server.SocketFolder) ?? "";
     }
