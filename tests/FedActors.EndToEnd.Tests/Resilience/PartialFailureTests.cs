@@ -104,7 +104,10 @@ public sealed class PartialFailureTests : SharedNodes
         Assert.That(await Federation.EndAsync(Member), Is.EqualTo(1));
         Federation.Start(Member);
         Federation.Brake.Release();
-        await Federation.WhoSaysAsync(BlockedLink, Member);
+        // A hospital that cannot even reach the leader's HTTPS port finds no leader, and reports that instead.
+        var dropsHttps = dropped is not (Dropped.InboundConnections or Dropped.OutboundConnections);
+        var findsNoLeader = dropsHttps && hubs.Contains(leader);
+        await Federation.WhoSaysAsync(findsNoLeader ? "FA-7098" : BlockedLink, Member);
         WaitUntilShown(Member, "status", "removed");
         _network.Unblock();
         await job.EndsAsUndisturbedAsync();
