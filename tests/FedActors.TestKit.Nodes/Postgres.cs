@@ -113,7 +113,7 @@ public sealed class Postgres : IDisposable
               tls = off } }
         """;
 
-    /// <summary>The section <c>storage</c> of a node file that lists this server first and its replica second.</summary>
+    /// <summary>The section <c>storage</c> of a node file that lists this server, then its replica.</summary>
     public string Section(string database, Postgres replica) => $$"""
         storage { provider = postgresql, postgresql {
           host = "{{_host}}:{{Port}},{{replica._host}}:{{replica.Port}}", root-certificate = "{{RootCertificate}}"
