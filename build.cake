@@ -91,7 +91,8 @@ Task("Failovers").IsDependentOn("Build").Does(() => DotNetTest(endToEndTests, ne
 {
     Configuration = configuration,
     NoBuild = true,
-    Filter = "A_job_finishes_however_and_whenever_its_leader_is_lost|The_cluster_finishes_its_job_after_the_leader_is_killed"
+    Filter = "A_job_finishes_however_and_whenever_its_leader_is_lost"
+        + "|The_cluster_finishes_its_job_after_the_leader_is_killed"
         + "|PartialFailureTests",
     Loggers = { "console;verbosity=detailed" },
     ArgumentCustomization = ShowOutput,
