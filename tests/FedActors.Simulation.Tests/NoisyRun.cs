@@ -45,6 +45,9 @@ internal class NoisyRun
     /// <summary>Lets the hospitals answer with another step than the planned one.</summary>
     public Func<SumStep, SumStep> Tamper { get; set; } = step => step;
 
+    /// <summary>Chooses the steps that the hospitals cannot pay for. Their stages end early.</summary>
+    public Func<Step, bool> IsUnpaid { get; set; } = _ => false;
+
     /// <summary>Hears each step with its opened totals.</summary>
     public Func<SumStep, double[], Task> Observe { get; set; } = (_, _) => Task.CompletedTask;
 
@@ -78,9 +81,9 @@ internal class NoisyRun
         var state = Run.Start(Start);
         var trained = state.Weights;
         var rounds = new List<RoundRecord>();
-        while (Run.NextStep(state) is not null)
+        while (Run.NextStep(state) is { } next)
         {
-            var round = Run.PlanRound(state, _roster);
+            var round = IsUnpaid(next) ? Run.PlanEndOfStage(state, next, _roster) : Run.PlanRound(state, _roster);
             var sum = await AddAsync(round, random);
             if (round.Step is SumStep asked)
                 await Observe(asked, [.. sum.Mean.SkipLast(1).Select(mean => mean * sum.TotalWeight)]);

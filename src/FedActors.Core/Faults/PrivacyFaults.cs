@@ -54,11 +54,20 @@ public static class PrivacyFaults
     /// <remedy>Raise <c>job.participation.minimum</c>. Or leave that column out.</remedy>
     public static readonly FaultNumber HospitalsBelowPolicy = new(6016, ExitCode.Refused);
 
-    /// <summary>The job has used all its releases, including the spare ones, because too many attempts
-    /// failed.</summary>
-    /// <remedy>Raise <c>job.privacy.spare</c> and submit the job again. The hospitals then check and approve it
-    /// again.</remedy>
+    /// <summary>Failed attempts have used up the job's reserve, so its privacy budget cannot pay for the next sum. No
+    /// policy is the cause. A training that has completed a step ends early with FA-6037. Any other job fails, and its
+    /// epsilon stays spent. It has no model yet that <c>job export</c> could give you.</summary>
+    /// <remedy>Find out why the attempts failed with <c>fedactors rounds explain</c>. Then submit the job under another
+    /// name, with a higher <c>job.privacy.spare</c>. The new job costs its epsilon again, so the study may need an
+    /// amendment.</remedy>
     public static readonly FaultNumber GrantExhausted = new(6021, ExitCode.Refused);
+
+    /// <summary>A warning in a result. Failed attempts used up the reserve of a training with differential privacy, so
+    /// it left out the steps that its budget could no longer pay for. The warning counts the completed training steps,
+    /// and any corrections or evaluation sums that were cut short. The job's epsilon still holds.</summary>
+    /// <remedy>Judge the model by its evaluation, as usual. If corrections are missing, check its calibration. Give
+    /// later jobs a higher <c>job.privacy.spare</c>, which adds a little noise.</remedy>
+    public static readonly FaultNumber EndedEarly = new(6037, ExitCode.Done);
 
     /// <summary>Another process has the ledger open for writing. Two processes could spend the same budget
     /// twice.</summary>

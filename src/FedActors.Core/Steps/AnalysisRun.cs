@@ -173,11 +173,22 @@ public sealed class AnalysisRun
         return new RoundTask(this, state, step, participants, quorum.NeedingAll(participants));
     }
 
+    /// <summary>The round that ends the stage of this step instead of answering it.</summary>
+    /// <exception cref="FaultException">The job needs the step.</exception>
+    public RoundTask PlanEndOfStage(AnalysisState state, Step step, ImmutableArray<HospitalId> participants)
+    {
+        if (!Job.HasNoise || step.EarlyEnd is null)
+            throw CreateMismatchException($"The job cannot do without round {state.Sums + 1}.");
+        return PlanRound(state, new EndOfStageStep(step) { Model = step.Model }, participants);
+    }
+
     /// <summary>The state after a round.</summary>
     /// <exception cref="FaultException">The sum ends the job.</exception>
     public AnalysisState Update(RoundTask round, DecodedSum sum)
     {
         var state = round.State with { Loss = double.NaN, Figures = [] };
+        if (round.Step is EndOfStageStep end)
+            return _analysis.EndEarly(end.Unpaid.EarlyEnd!.AddTo(state)) with { Sums = state.Sums + 1 };
         if (Limits.IsExact && state.Sums == 0)
             state = state.With(new FixedHospitals([.. round.Participants.Select(hospital => $"{hospital}")]));
         var noise = round.Step.Noise;
@@ -205,6 +216,7 @@ public sealed class AnalysisRun
         var summary = new RoundSummary(this, quorum, rounds);
         var result = summary.Complete(_analysis.Finish(state, summary.Begin()));
         result = DroppedPatients.Publish(state, result);
+        result = EarlyEnd.Publish(state, result, rounds);
         return summary.WarnOfUninvited(_analysis.Review(state, result, rounds), members);
     }
 

@@ -83,6 +83,13 @@ public sealed class AnalysisSequence : IAnalysis
         return StartNextActivePart(part + 1, updatedState, state.Sums + 1);
     }
 
+    public AnalysisState EndEarly(AnalysisState state)
+    {
+        var (part, sumsBefore) = FindPosition(state);
+        var ended = _parts[part].EndEarly(state with { Sums = state.Sums - sumsBefore });
+        return StartNextActivePart(part + 1, ended, state.Sums + 1);
+    }
+
     public JobResult Finish(AnalysisState state, JobResult result) =>
         _parts.Aggregate(result, (soFar, part) => part.Finish(state, soFar));
 

@@ -47,6 +47,10 @@ public interface IAnalysis
     /// <exception cref="FaultException">The sum ends the job.</exception>
     AnalysisState Update(AnalysisState state, DecryptedSum sum);
 
+    /// <summary>The state if the job does without a <see cref="NextStep"/> that has a <see cref="Step.EarlyEnd"/>. The
+    /// <see cref="AnalysisSequence"/> around this analysis then continues with its next part.</summary>
+    AnalysisState EndEarly(AnalysisState state) => state;
+
     /// <summary>Adds the findings to the job's result. Each count passes <see cref="SmallCounts.Round"/>.</summary>
     /// <param name="state">The job's last state.</param>
     JobResult Finish(AnalysisState state, JobResult result);

@@ -117,6 +117,12 @@ public sealed class JobHistory
         return _cachedRound = Run.PlanRound(State, NextStep!, participants).FixCode(MemberCount);
     }
 
+    /// <summary>The round that the hub has offered: the next step, or the early end of its stage.</summary>
+    /// <exception cref="FaultException">The job cannot have this round.</exception>
+    public RoundTask PlanOfferedRound(RoundOffer offer) => offer.EndsStage
+        ? Run.PlanEndOfStage(State, NextStep!, offer.Participants)
+        : PlanRound(offer.Participants);
+
     /// <summary>Everything that the hospitals of a round must agree on. Masks cancel only between equal shapes.
     /// </summary>
     /// <inheritdoc cref="RoundTask.Encoding" path="/exception"/>
@@ -148,7 +154,7 @@ public sealed class JobHistory
     /// <param name="buffers">Has the memory for the next model; null for new memory.</param>
     public JobHistory? Update(SealedSum sum, ReadOnlyMemory<byte> words, JobBuffers? buffers = null)
     {
-        var round = PlanRound(sum.Offer.Participants);
+        var round = PlanOfferedRound(sum.Offer);
         var hospitals = sum.ListHospitals();
         var withoutPadding = words[..Math.Min(words.Length, round.Encoding.Bytes)];
         if (round.Encoding.Decode(withoutPadding, hospitals.Length) is not { } decoded)

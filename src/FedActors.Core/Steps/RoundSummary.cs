@@ -10,8 +10,11 @@ namespace FedActors.Core.Steps;
 
 /// <summary>The parts of a result that follow from the job and its committed rounds, whatever the analysis.</summary>
 /// <param name="quorum">For an exact job, with all its hospitals.</param>
-public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<RoundRecord> rounds)
+public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<RoundRecord> committed)
 {
+    // The end of a stage has no patients, so it does not matter which hospitals took part in it.
+    private readonly List<RoundRecord> _rounds = [.. committed.Where(round => round.Step != EndOfStageStep.StepName)];
+
     private JobContext Job => run.Job;
 
     /// <summary>The most hospitals that a round has invited. Only rounds of training count, if the job has any.
@@ -29,7 +32,7 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
         rounds.SelectMany(round => round.Included).CountBy(hospital => $"{hospital}").ToDictionary();
 
     /// <summary>The result before an analysis adds its findings.</summary>
-    public JobResult Begin() => new(Job.ShortName, Job.Settings.Analysis, ListHospitals(rounds))
+    public JobResult Begin() => new(Job.ShortName, Job.Settings.Analysis, ListHospitals(_rounds))
     {
         Revision = run.Limits.Revision,
         MinimumCount = Job.MinimumCount,
@@ -39,11 +42,11 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
     /// </summary>
     public JobResult Complete(JobResult result)
     {
-        if (rounds.Count == 0)
+        if (_rounds.Count == 0)
             return result;
 
-        var invited = CountInvited(rounds);
-        var steps = rounds.GroupBy(round => round.Step).ToList();
+        var invited = CountInvited(_rounds);
+        var steps = _rounds.GroupBy(round => round.Step).ToList();
         result = result with
         {
             Steps = [.. steps.Select(step => new StepHospitals(step.Key, step.Count(), ListHospitals(step)))],
@@ -58,7 +61,7 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
     /// <summary>Names the members that no round has invited, because they were suspended or away.</summary>
     public JobResult WarnOfUninvited(JobResult result, ImmutableArray<HospitalId> members)
     {
-        var dropped = rounds.SelectMany(round => round.Dropped).Select(drop => drop.Hospital);
+        var dropped = _rounds.SelectMany(round => round.Dropped).Select(drop => drop.Hospital);
         var uninvited = members.Except(dropped).Select(member => $"{member}").Except(result.Hospitals).ToHashSet();
 
         // A job that draws a share of the hospitals does not expect all of them.

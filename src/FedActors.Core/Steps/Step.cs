@@ -34,6 +34,10 @@ public abstract record Step(string Name)
     /// step no others.</summary>
     public PatientSets Sets { get; init; } = PatientSets.All;
 
+    /// <summary>What the step's stage has completed if it ends before this step; null if the job needs the step.
+    /// </summary>
+    public EarlyEnd? EarlyEnd { get; init; }
+
     /// <summary>The patients at all hospitals together, for the hospitals' policies; 0 if the number is unknown.
     /// </summary>
     public long Patients { get; init; }

@@ -126,6 +126,10 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
                 Reservation = null;
                 Enqueue(new SessionRequest.Mask(turn.Offer, turn.Round, trained.Update), turn.Sender);
                 break;
+            case StepExecutor.PrivacyRefused { Reason: PrivacyRefusal.GrantExhausted exhausted }:
+                var reason = turn.Round.Step.EarlyEnd is null ? DropReason.ReserveSpent : DropReason.StepUnpaid;
+                Decline(turn, RoundRefusal.Of(exhausted) with { Reason = reason });
+                break;
             case StepExecutor.PrivacyRefused { Reason: var refusal }:
                 Decline(turn, RoundRefusal.Of(refusal));
                 break;

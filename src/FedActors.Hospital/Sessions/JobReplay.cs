@@ -239,7 +239,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     {
         try
         {
-            return History!.NextStep is null ? null : History.GetSumShape(History.PlanRound(offer.Participants));
+            return History!.NextStep is null ? null : History.GetSumShape(History.PlanOfferedRound(offer));
         }
         catch (Exception e) when (e is FaultException or ArgumentException)
         {

@@ -33,6 +33,9 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
     private Sent? _lastAnswer;
     private LentWords? _leasedUpload;
 
+    // The iteration of the newest masked update. A guarded attempt uploads it in a later call.
+    private int _maskedIteration;
+
     /// <summary>Handles a request, and adds the answers to the call's effects. It never throws.</summary>
     public void Handle(object request, SessionContext context)
     {
@@ -247,12 +250,15 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
     private void DeriveStep(RoundProtocol.Offered offered, JobHistory history, Peer sender, SessionContext context)
     {
         var offer = offered.Offer;
-        if (history.NextStep is not { } step)
+        if (history.NextStep is null)
             throw new RoundRefusedException(new RoundRefusal(DropReason.Done, "The job has no further round."));
         if (_reporter.IsDue(offered, history, context) && IsUnreviewed(history, context))
             context.Effects.Send(
                 sender, new RoundProtocol.Reported(offer.Id, _reporter.Report(offered, history, context)));
         _replay.RequireOpen(context);
+
+        var round = history.PlanOfferedRound(offer);
+        var step = round.Step;
 
         // With client sampling, the hub must have drawn the hospitals for this very step.
         var samplesHospitals = context.Job.DrawsHospitals && step.FullWeight is not null;
@@ -260,7 +266,6 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
         if (offer.Draw != draw)
             throw new RoundRefusedException(
                 new RoundRefusal(DropReason.OtherDraw, "The step needs other hospitals.") { Subject = draw });
-        var round = history.PlanRound(offer.Participants);
         var last = _replay.ReadLastRelease(context);
         protection.Check(offer, round, last, context);
         if (last.Round == offer.Id.Round && ShouldCacheUpdate(context))
@@ -282,6 +287,7 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
         ClearLastAnswer();
         var shape = history.GetSumShape(mask.Round);
         _replay.RecordRelease();
+        _maskedIteration = mask.Round.Step.Iteration;
         var vector = mask.Update ?? _cachedUpdate!.Vector;
         if (ShouldCacheUpdate(context))
         {
@@ -326,7 +332,7 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
         if (answer is RoundProtocol.Upload upload)
         {
             var leased = LeaseUploadBuffer(upload);
-            answer = leased with { Iteration = _replay.History!.NextStep!.Iteration, Stored = _replay.Stored };
+            answer = leased with { Iteration = _maskedIteration, Stored = _replay.Stored };
         }
         context.Reply(answer);
         if (answer is RoundProtocol.Upload && _replay.IsStorageDue)

@@ -59,10 +59,17 @@ internal static class JobFailurePolicy
         return new Fault(number, $"{prefix} {failed.Reason}", GetSettingKey(failed.Number), ResubmitAdvice);
     }
 
+    /// <summary>Whether the attempt after this one ends the job's stage early. A direct attempt does not show whether
+    /// the other hospitals are enough, so a guarded one follows first.</summary>
+    public static bool EndsStage(FederationEvent.AttemptFailed failure) =>
+        failure.Number != HubFaults.DirectAttemptLost
+            && failure.Dropped.Any(drop => drop.Reason == DropReason.StepUnpaid);
+
     private static bool IsPending(Dropout dropout) => dropout.Reason == DropReason.ApprovalPending;
 
     private static bool IsTransientFailure(FederationEvent.AttemptFailed failure, Quorum quorum, int invited) =>
         failure.Number.IsAnyOf(SumFaults.SecaggSecretsLost, HubFaults.DirectAttemptLost)
+            || EndsStage(failure)
             || BreaksQuorum([.. failure.Dropped.Where(IsPending)], quorum, invited);
 
     private static string GetSettingKey(FaultNumber number)
@@ -89,6 +96,9 @@ internal static class JobFailurePolicy
         var first = refused.FirstOrDefault(drop => drop.Reason == DropReason.PrivacyRefused) ?? refused[0];
         var fix = first.Reason switch
         {
+            DropReason.ReserveSpent =>
+                "The job cannot continue, and its epsilon stays spent. Submit it under another name, with a higher "
+                + "job.privacy.spare. If the study has too little budget left for that, amend the study first.",
             DropReason.PrivacyRefused =>
                 "The policy and the ledger of each hospital decide, not the hub. Ask the data officers of these "
                 + "hospitals. When they have changed the policy, submit the same file again. "

@@ -113,7 +113,10 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
             && (!Signed.Outline.HasNoise || IsLossLikely(state, invited, refusals));
         return new RoundOffer(
             state.Next, generation.Id, generation.KeyId, state.Serial + 1, isGuarded, participants, invited,
-            ChooseDraw(state));
+            ChooseDraw(state))
+        {
+            EndsStage = Signed.Outline.HasNoise && state.EndsStage,
+        };
     }
 
     /// <summary>The hospitals say that they are ready before the first attempt of each start. So a job that cannot

@@ -34,7 +34,7 @@ internal abstract class GradientDescent(TrainingJob job) : IAnalysis
 
     protected int Weights => Job.Model.Layout.Length;
 
-    /// <summary>The number of steps. It is known once the patients are counted.</summary>
+    /// <summary>The planned number of steps. It is known once the patients are counted.</summary>
     public int CountSteps(AnalysisState state)
     {
         var useful = Multiple * Math.Ceiling(CountUsefulSteps(state) / Multiple);
@@ -59,7 +59,12 @@ internal abstract class GradientDescent(TrainingJob job) : IAnalysis
         var left =
             Job.Budget.Whole.Parts - SpentBudget.Read(state, HeldOutTestDecision.ChooseTraining(Job, state)) - later;
         var step = Job.Ask(state, "train", Math.Max(1, left / steps), CreateQuestion(state));
-        return step with { Iteration = state.Sums + 1, FullWeight = Job.Patients };
+        return step with
+        {
+            Iteration = state.Sums + 1,
+            FullWeight = Job.Patients,
+            EarlyEnd = EarlyEnd.AfterTraining(state.Sums, CountSteps(state)),
+        };
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
@@ -71,7 +76,7 @@ internal abstract class GradientDescent(TrainingJob job) : IAnalysis
         state = Move(state, state.Find<NoisyCounts>()!.Divide(sum), weights, memory.AsSpan(Weights..));
 
         var steps = CountSteps(state);
-        var averaged = (int)Math.Ceiling(Tail * steps);
+        var averaged = CountAveraged(steps);
         if (state.Sums >= steps - averaged)
             TensorPrimitives.MultiplyAdd(weights, 1.0 / averaged, mean, mean);
         if (!ModelBound.Holds(weights, memory))
@@ -82,7 +87,30 @@ internal abstract class GradientDescent(TrainingJob job) : IAnalysis
         return state with { Weights = next };
     }
 
+    // The mean so far divides by the planned number of models. If it has none yet, the newest model is the result.
+    public AnalysisState EndEarly(AnalysisState state)
+    {
+        var model = state.Weights.As(Job.Model.Layout);
+        var weights = model.Parameters.ToArray();
+        var steps = CountSteps(state);
+        var planned = CountAveraged(steps);
+        var averaged = planned - (steps - state.Sums);
+        if (averaged > 0)
+            TensorPrimitives.Multiply(model.State[..Weights], (double)planned / averaged, weights);
+        state = state.With(new Shortened(state.Sums, IsAveraged: averaged > 1));
+        return state with { Weights = GlobalModel.Of(weights, [], Job.Model.Element) };
+    }
+
     public JobResult Finish(AnalysisState state, JobResult result) => result;
+
+    /// <summary>The steps that the finished descent has taken, in sentences for the methods.</summary>
+    public string DescribeSteps(AnalysisState state)
+    {
+        var taken = state.Find<Shortened>() ?? new Shortened(CountSteps(state), IsAveraged: true);
+        var model = taken.IsAveraged ? "the mean of the last ones" : "that of the last step";
+        return $"It took {taken.Steps} steps on the noisy mean of all patients' clipped gradients. Their number and "
+            + $"length follow from the budget. The model is {model}.";
+    }
 
     /// <summary>The noisy count of patients, divided by the noise of a sum that takes the whole budget.</summary>
     protected double MeasureSignalToNoise(AnalysisState state)
@@ -105,6 +133,8 @@ internal abstract class GradientDescent(TrainingJob job) : IAnalysis
     protected abstract AnalysisState Move(
         AnalysisState state, NoisyMeans gradient, Span<double> weights, Span<double> memory);
 
+    private int CountAveraged(int steps) => (int)Math.Ceiling(Tail * steps);
+
     private IEnumerable<string> ListSums()
     {
         yield return FormattableString.Invariant(
@@ -112,4 +142,7 @@ internal abstract class GradientDescent(TrainingJob job) : IAnalysis
         if (Job.Model.IsNetwork)
             yield return GradientAndLoss.Sum;
     }
+
+    [StatePart("shortened-descent")]
+    private sealed record Shortened(int Steps, bool IsAveraged);
 }

@@ -54,7 +54,8 @@ internal sealed class RecalibrationStage(TrainingJob job) : IAnalysis
     {
         if (state.Sums > 0 || CountParts(job, state) is not (> 0 and var parts))
             return null;
-        return job.Ask(state, "calibrate", parts, job.CreateQuestion(state, Cells, CreateQuery));
+        var step = job.Ask(state, "calibrate", parts, job.CreateQuestion(state, Cells, CreateQuery));
+        return step with { EarlyEnd = new EarlyEnd("recalibration steps", Completed: 0, Planned: 1) };
 
         IPatientQuery CreateQuery() => new ScoreHistogram([.. ReadScore(state)], Width, state.Find<TargetScale>());
     }
@@ -71,9 +72,17 @@ internal sealed class RecalibrationStage(TrainingJob job) : IAnalysis
         return state with { Weights = GlobalModel.Of(weights, element: job.Model.Element) };
     }
 
-    public JobResult Finish(AnalysisState state, JobResult result) => result.Explain(CountParts(job, state) > 0
-        ? "One histogram with noise has recalibrated the predictions."
-        : "The patients were too few to correct the spread of the predictions (the calibration slope).");
+    public AnalysisState EndEarly(AnalysisState state) => state.With(new Unpaid());
+
+    public JobResult Finish(AnalysisState state, JobResult result)
+    {
+        const string Purpose = "to correct the spread of the predictions (the calibration slope)";
+        if (state.Find<Unpaid>() is not null)
+            return result.Explain($"No budget was left {Purpose}.");
+        return result.Explain(CountParts(job, state) > 0
+            ? "One histogram with noise has recalibrated the predictions."
+            : $"The patients were too few {Purpose}.");
+    }
 
     private static TargetScale ReadTarget(AnalysisState state) =>
         state.Find<TargetScale>() ?? new(Centre: 0, Spread: 1);
@@ -87,6 +96,9 @@ internal sealed class RecalibrationStage(TrainingJob job) : IAnalysis
         TensorPrimitives.Divide(weights, target.Spread, weights);
         return weights;
     }
+
+    [StatePart("unpaid-recalibration")]
+    private sealed record Unpaid;
 
     /// <param name="Target">Null unless the outcome is a number.</param>
     private sealed record ScoreHistogram(ImmutableArray<double> Weights, double Width, TargetScale? Target)

@@ -65,7 +65,8 @@ internal sealed class NoisyEvaluationStage(TrainingJob job)
             return null;
         var test = Plan(job, state);
         var question = ModelQuestion.CreateEvaluation(EstimatedFeatures.Complete(job, state), state.Weights, test);
-        return job.Ask(state, "evaluate", Budget.PartsPerEvaluation, question, PatientSets.HeldOut);
+        var step = job.Ask(state, "evaluate", Budget.PartsPerEvaluation, question, PatientSets.HeldOut);
+        return step with { EarlyEnd = new EarlyEnd("evaluation sums", state.Sums, Budget.EvaluationSums) };
     }
 
     private JobResult Publish(AnalysisState state, JobResult result)
@@ -98,6 +99,8 @@ internal sealed class NoisyEvaluationStage(TrainingJob job)
     {
         if (job.FindObstacleToNoisyEvaluation() is { } obstacle)
             return obstacle;
+        if (HeldOutTestDecision.Read(state))
+            return "Failed attempts have used up the budget of the held-out patients.";
         var test = Plan(job, state);
         var counts = state.Find<HeldOutCounts>()!;
         var noise = job.Model.Outcome == OutcomeKind.Binary ? counts.Noise : counts.NoiseOfTotal;

@@ -35,12 +35,9 @@ internal sealed class DpAutoTraining(TrainingJob job, GradientDescent descent) :
         var preparation = InputScalingStage.AppliesTo(job)
             ? "Noisy sums found the centres and scales of the inputs. "
             : "";
-        var steps =
-            $"{preparation}It took {descent.CountSteps(state)} steps on the noisy mean of all patients' clipped "
-            + "gradients. Their number and length follow from the budget. The model is the mean of the last ones.";
         var completed = EstimatedFeatures.Complete(job, state);
         return result.WithModel(completed).WithWeights(completed, state.Weights)
-            .Explain($"The model was trained with dp-auto. {steps}")
+            .Explain($"The model was trained with dp-auto. {preparation}{descent.DescribeSteps(state)}")
             .Explain("A patient with several rows has the same weight as a patient with one row. The weights serve for "
                 + "predictions. They are not estimates of effects.");
     }

@@ -52,7 +52,8 @@ internal sealed class MeanRiskCorrectionStage(TrainingJob job) : IAnalysis
             return null;
         var question = ModelQuestion.CreateForPredictions(
             EstimatedFeatures.Complete(job, state), state.Weights, Length, model => new RiskErrors(model));
-        return job.Ask(state, "calibrate", Parts[state.Sums], question);
+        var step = job.Ask(state, "calibrate", Parts[state.Sums], question);
+        return step with { EarlyEnd = new EarlyEnd("corrections of the mean risk", state.Sums, Parts.Length) };
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
@@ -64,28 +65,32 @@ internal sealed class MeanRiskCorrectionStage(TrainingJob job) : IAnalysis
         for (var k = 0; k < intercepts.Length; k++)
             intercepts[k] += IsBinary ? shifts[1] - shifts[0] : shifts[k];
         var uncertainty = Interval.Z975 * state.Find<NoisyCounts>()!.Divide(sum).Noise / ResidualWeight;
-        state = state.With(new MeanRisk(IsBinary ? uncertainty / Math.Sqrt(2) : uncertainty));
+        state = state.With(new MeanRisk(IsBinary ? uncertainty / Math.Sqrt(2) : uncertainty, state.Sums + 1));
         return state with { Weights = GlobalModel.Of(weights, model.State, job.Model.Element) };
     }
 
     public JobResult Finish(AnalysisState state, JobResult result)
     {
-        if (FindObstacle() is { } obstacle)
+        if (FindObstacle(state) is { } obstacle)
             return result.Warn(AnalysisFaults.NoiseCaveat,
                 $"Clipping often makes the risks too low or too high. They were not corrected, because {obstacle}.");
         if (state.Find<MeanRisk>() is not { } meanRisk)
             return result;
-        return result.Explain("Two sums with noise have moved the intercept towards the observed risk of the training "
-            + "patients (calibration in the large). Because of their noise, the mean predicted risk can still be off "
+        var sums = meanRisk.Sums == 1 ? "One sum with noise has" : "Two sums with noise have";
+        var noise = meanRisk.Sums == 1 ? "its noise" : "their noise";
+        return result.Explain($"{sums} moved the intercept towards the observed risk of the training "
+            + $"patients (calibration in the large). Because of {noise}, the mean predicted risk can still be off "
             + $"by about {Math.Ceiling(100 * meanRisk.Uncertainty):0} in 100 patients.");
     }
 
-    private string? FindObstacle()
+    private string? FindObstacle(AnalysisState state)
     {
         if (job.Model.Outcome is not (OutcomeKind.Binary or OutcomeKind.Class))
             return null;
         if (Classes > TrainingBudget.MaxCorrectedClasses)
             return $"the model has more than {TrainingBudget.MaxCorrectedClasses} classes";
+        if (Parts.Length > 0 && state.Find<MeanRisk>() is null)
+            return "no budget was left";
         return job.Model.FindIntercepts() is null ? "the network's last layer has no bias that trains" : null;
     }
 
@@ -154,5 +159,5 @@ internal sealed class MeanRiskCorrectionStage(TrainingJob job) : IAnalysis
 
     /// <param name="Uncertainty">Half the width of the 95 % interval of a mean risk, from the noise alone.</param>
     [StatePart("mean-risk")]
-    private sealed record MeanRisk(double Uncertainty);
+    private sealed record MeanRisk(double Uncertainty, int Sums);
 }

@@ -70,7 +70,13 @@ internal sealed class TrainingRounds(TrainingJob job, Func<AnalysisState, Traini
         if (IsFinished(state, trained))
             return null;
         var step = new TrainingStep(resolved, trained + 1, state.Weights);
-        return job.HasNoise ? step with { Sets = HeldOutTestDecision.ChooseTraining(job, state) } : step;
+        if (!job.HasNoise)
+            return step;
+        return step with
+        {
+            Sets = HeldOutTestDecision.ChooseTraining(job, state),
+            EarlyEnd = EarlyEnd.AfterTraining(trained, job.Rounds),
+        };
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)

@@ -25,7 +25,7 @@ public sealed record Dropout(HospitalId Hospital, RoundPhase Phase, DropReason R
     /// <summary>Whether the hospital's own rules or data do not allow the job, or it cannot follow the job.</summary>
     public bool IsRefusal => LacksApproval
         || Reason is DropReason.Refused or DropReason.PrivacyRefused or DropReason.WeightAboveCap
-            or DropReason.CannotCatchUp;
+            or DropReason.CannotCatchUp or DropReason.ReserveSpent;
 
     /// <summary>Whether the hospital has lost the job's keys, which exist only in its memory.</summary>
     public bool WasRestarted => Reason == DropReason.NeedsKeys && Number == SumFaults.SecaggSecretsLost;

@@ -65,6 +65,11 @@ public static class RoundDescriptions
         DropReason.Held => ("It does not sign or release the result yet.", "See FA-5031 in docs/reference/errors.md."),
         DropReason.BudgetReserved => ("It keeps the rest of its privacy budget for another job that asked first.",
             "Nothing was charged. The next attempt shows whether the other job has used that budget."),
+        DropReason.ReserveSpent => ("Failed attempts have used up the job's reserve at this hospital.",
+            "If the job fails, submit it under another name, with a higher job.privacy.spare."),
+        DropReason.StepUnpaid => ("It cannot pay for this step, because failed attempts have used up the reserve.",
+            "Nothing. If too few hospitals can pay for a step, the training ends early. See FA-6037 in "
+                + "docs/reference/errors.md."),
         DropReason.Ahead => ("It already took part in a later round.",
             "The hub's database was restored from an older copy. See docs/deploy/backup.md."),
         _ => throw new ArgumentOutOfRangeException(nameof(reason), reason, "No such reason."),

@@ -283,4 +283,11 @@ public enum DropReason
 
     /// <summary>The job waits for a person at the hospital, for example after a new key.</summary>
     ApprovalPending = 21,
+
+    /// <summary>Failed attempts have used up the job's reserve, and the job needs this step.</summary>
+    ReserveSpent = 22,
+
+    /// <summary>As <see cref="ReserveSpent"/>, but the job can do without this step. The hospital may still pay for
+    /// later steps, such as the evaluation.</summary>
+    StepUnpaid = 23,
 }

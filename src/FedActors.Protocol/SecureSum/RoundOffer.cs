@@ -20,10 +20,14 @@ public sealed record RoundOffer(
 {
     private static readonly ConditionalWeakTable<RoundOffer, StrongBox<Digest>> Hashes = [];
 
+    /// <summary>Whether the round ends the job's current stage early, because hospitals cannot pay for its next step.
+    /// They then send zeros.</summary>
+    public bool EndsStage { get; init; }
+
     /// <summary>Covers every field. Compare offers by it, because records do not compare their lists.</summary>
     public Digest Hash => Hashes.GetValue(this, offer => new(offer.ComputeHash())).Value;
 
-    private Digest ComputeHash() => new CanonicalWriter("FA/offer/v1")
+    private Digest ComputeHash() => new CanonicalWriter(EndsStage ? "FA/end-offer/v1" : "FA/offer/v1")
         .Text(Id.Job).Int32(Id.Round).Int32(Id.Attempt).Digest(Generation).Digest(KeyId).Int64(Serial).Flag(IsGuarded)
         .Hospitals(Participants).Hospitals(Invited).Int32(Draw).Seal();
 }

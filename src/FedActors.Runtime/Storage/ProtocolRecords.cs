@@ -47,7 +47,8 @@ public static class ProtocolRecords
         Message<Reported>("reported/1", "Id", "Progress"),
         Message<AttemptClosed>("attempt-closed/1", "Id"),
         Message<JobClosed>("job-closed/1", "Id", "IsFinal", "IsPause", "Submission"),
-        Part<RoundOffer>("Id", "Generation", "KeyId", "Serial", "IsGuarded", "Participants", "Invited", "Draw"),
+        Part<RoundOffer>(
+            "Id", "Generation", "KeyId", "Serial", "IsGuarded", "Participants", "Invited", "Draw", "EndsStage"),
         Part<SealedSum>("Offer", "Contributions", "Vector"),
         Part<Contribution>("Hospital", "Nonce", "Note"),
         Part<SealedVector>("WordBits", "Tag", "Words"),

@@ -24,6 +24,8 @@ internal abstract class ForwardingAnalysis(IAnalysis inner) : IAnalysis
 
     public virtual AnalysisState Update(AnalysisState state, DecryptedSum sum) => inner.Update(state, sum);
 
+    public AnalysisState EndEarly(AnalysisState state) => inner.EndEarly(state);
+
     public JobResult Finish(AnalysisState state, JobResult result) => inner.Finish(state, result);
 
     public virtual JobResult Review(AnalysisState state, JobResult result, IReadOnlyList<RoundRecord> rounds) =>

@@ -83,6 +83,42 @@ public sealed class OfferTests
     }
 
     [Test]
+    public void The_end_of_a_stage_costs_nothing()
+    {
+        using var hub = new PlayedHub(Noisy);
+        hub.RunRounds(1);
+
+        hub.Collect(EndStage(hub.MakeOffer(isGuarded: true)));
+
+        Assert.That(hub[0].Site.Privacy!.Ledger!.Ledger.Grants.Single().Charged, Is.EqualTo(1));
+    }
+
+    [Test]
+    public void No_training_ends_early_before_its_first_step_or_without_noise([Values] bool hasNoise)
+    {
+        using var hub = new PlayedHub(hasNoise ? Noisy : Plans.Small());
+        hub.RunRounds(hasNoise ? 0 : 1);
+
+        var answer = hub.Ask<Declined>(hub.Ids[0], EndStage(hub.MakeOffer(isGuarded: true)));
+
+        Assert.That(answer.Number, Is.EqualTo(SumFaults.SecaggPlanMismatch));
+    }
+
+    [Test]
+    public void A_hub_cannot_relabel_a_step_as_an_early_end_or_the_other_way_round([Values] bool isEnd)
+    {
+        using var hub = new PlayedHub(Noisy);
+        hub.RunRounds(1);
+        var offered = hub.MakeOffer(isGuarded: true);
+        var sum = hub.Collect(isEnd ? EndStage(offered) : offered);
+
+        hub.Sums.Add(sum with { Offer = sum.Offer with { EndsStage = !isEnd } });
+
+        Assert.That(hub.Ask<Declined>(hub.Ids[0], hub.MakeOffer(isGuarded: true)).Reason,
+            Is.EqualTo(DropReason.Rejected));
+    }
+
+    [Test]
     public void A_new_grant_costs_nothing_until_the_hub_confirms_the_offer()
     {
         using var hub = new PlayedHub(Noisy);
@@ -259,4 +295,7 @@ public sealed class OfferTests
         var lines = hub[0].Log.Where(line => line.Severity == Severity.Info).Select(line => line.Template);
         return string.Join('\n', lines.Append(answer is Upload upload ? $"{upload.Vector.Words.Length}" : $"{answer}"));
     }
+
+    private static Offered EndStage(Offered offered) =>
+        offered with { Offer = offered.Offer with { EndsStage = true } };
 }

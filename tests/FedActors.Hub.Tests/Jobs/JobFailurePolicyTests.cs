@@ -100,6 +100,34 @@ public sealed class JobFailurePolicyTests
         Assert.That(After(Job, failed with { Dropped = failed.Dropped.SetItem(0, pending) }, attempts: 3), Is.Not.Null);
     }
 
+    [Test]
+    public void A_step_that_nobody_can_pay_for_uses_up_no_attempts_but_cannot_keep_a_job_busy_for_ever()
+    {
+        var failed = Failed(Hospitals, DropReason.StepUnpaid);
+
+        Assert.That(After(Job, failed, attempts: 9), Is.Null);
+        Assert.That(After(Job, failed, attempts: 10), Is.Not.Null);
+    }
+
+    [Test]
+    public void A_stage_ends_early_only_if_a_round_cannot_do_without_the_hospitals_that_cannot_pay()
+    {
+        var failed = Failed(1, DropReason.StepUnpaid);
+        var failure = new FederationEvent.AttemptFailed(default, failed.Id, failed.Number, "", failed.Dropped);
+
+        Assert.That(JobFailurePolicy.EndsStage(failure), Is.True);
+        Assert.That(JobFailurePolicy.EndsStage(failure with { Number = HubFaults.DirectAttemptLost }), Is.False);
+        Assert.That(JobFailurePolicy.EndsStage(failure with { Dropped = [] }), Is.False);
+    }
+
+    [Test]
+    public void A_job_that_needs_a_step_beyond_its_reserve_fails_without_blaming_a_policy()
+    {
+        var fault = After(Job, Failed(Hospitals, DropReason.ReserveSpent), attempts: 1)!;
+
+        Assert.That(fault.Fix, Does.Contain("job.privacy.spare").And.Not.Contain("policy"));
+    }
+
     private static Fault? After(SignedJob job, SupervisionProtocol.RoundFailed failed, int attempts)
     {
         var failure = new FederationEvent.AttemptFailed(

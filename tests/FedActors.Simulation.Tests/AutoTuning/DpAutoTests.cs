@@ -14,6 +14,7 @@ public sealed class DpAutoTests
 {
     private const string Useless = "FA-4089";
     private const string NotEvaluated = "FA-4082";
+    private const string EndedEarly = "FA-6037";
 
     // The range of crp is twenty times too wide, and that of weight ten times.
     private const string Job = """
@@ -268,6 +269,55 @@ public sealed class DpAutoTests
         var expected = epsilon < 1 ? Math.Min(rounds, DpAuto.MinSteps) : rounds;
         Assert.That(trained.Rounds.Count(round => round.Iteration > 0), Is.EqualTo(expected));
         Assert.That(trained.Rounds.Sum(round => round.BudgetParts), Is.EqualTo(federation.Run.Budget!.Parts));
+    }
+
+    // The mean of the models begins after step 8 of a regression, and after step 14 of a perceptron.
+    [TestCase("logistic-regression", 7)]
+    [TestCase("logistic-regression", 12)]
+    [TestCase("logistic-regression", 19)]
+    [TestCase("mlp", 16, Category = "Slow")]
+    public async Task A_training_that_ends_early_keeps_a_good_model_and_evaluates_it(string kind, int steps)
+    {
+        var federation = Open(kind, "died", 1, "training.rounds=20");
+        var whole = await federation.TrainAsync(seed: 1);
+        federation.IsUnpaid = step => step.Iteration > steps;
+
+        var trained = await federation.TrainAsync(seed: 1);
+
+        Assert.That(trained.Result.Warnings.Single().Code, Is.EqualTo(EndedEarly));
+        Assert.That(trained.Result.Methods, Has.Some.Contains($"It completed {steps} of 20 training steps.")
+            .And.Some.Contains($"It took {steps} steps"));
+        Assert.That(trained.Result.Metrics!.Auroc, Is.EqualTo(whole.Metrics.Auroc!).Within(0.05));
+        Assert.That(trained.Tested.Values.ToArray().Average(),
+            Is.EqualTo(whole.Tested.Values.ToArray().Average()).Within(0.03));
+    }
+
+    [Test]
+    public async Task A_result_claims_no_correction_or_evaluation_that_the_budget_has_not_paid_for(
+        [Values("dp-auto", "dp-sgd")] string algorithm)
+    {
+        var federation = Open("logistic-regression", "died", 1, $"training.algorithm={algorithm}", "training.rounds=5");
+        federation.IsUnpaid = step => step.Name is "calibrate" or "evaluate";
+
+        var trained = await federation.TrainAsync(seed: 1);
+
+        Assert.That(trained.Codes, Does.Contain(EndedEarly).And.Contain(NotEvaluated));
+        Assert.That(trained.Result.Methods, Has.Some.Contains("5 of 5 training steps and 0 of")
+            .And.None.Contains("has recalibrated").And.None.Contains("moved the intercept"));
+        Assert.That(trained.Result.Steps.Select(step => step.Name), Has.None.AnyOf("calibrate", "evaluate", "end"));
+    }
+
+    [Test]
+    public async Task An_evaluation_that_ends_early_uses_the_sums_that_it_has()
+    {
+        var federation = Open("logistic-regression", "died", 1, "training.rounds=20");
+        var sums = 0;
+        federation.IsUnpaid = step => step.Name == "evaluate" && ++sums > 6;
+
+        var trained = await federation.TrainAsync(seed: 1);
+
+        Assert.That(trained.Result.Warnings.Single().Code, Is.EqualTo(EndedEarly));
+        Assert.That(trained.Result.Metrics!.Auroc, Is.EqualTo(trained.Metrics.Auroc!).Within(0.05));
     }
 
     private NoisyFederation Open(string kind, string target, double nominal = 1, params string[] settings) =>

@@ -64,7 +64,7 @@ internal sealed class Accomplice(FaultSimulator world)
 
         Forgeries++;
         var history = _histories[(job, offer.Id.Round)];
-        var round = history.PlanRound(offer.Participants);
+        var round = history.PlanOfferedRound(offer);
         var vector = new byte[round.Encoding.Bytes];
         round.Encoding.Encode(new double[round.Encoding.Values], weight: MadeUpData.PatientsEach, vector);
         using var key = SecretKey.Copy(loot.Key);

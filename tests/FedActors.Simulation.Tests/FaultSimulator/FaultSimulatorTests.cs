@@ -1,5 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Text;
+using FedActors.Core.Faults;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
 using FedActors.Hub.Jobs;
@@ -260,6 +262,31 @@ public sealed class FaultSimulatorTests
         Assert.That(run.Invariants.Failures, Is.Empty);
     }
 
+    [Test, Category("Slow")]
+    public void A_training_without_a_reserve_survives_a_crash_at_any_write(
+        [Values("shared-noise", "own-noise")] string name, [Values] bool killsAll)
+    {
+        var scenario = Calm with { Jobs = [Scenario.Noisy(name, rounds: 2, spare: 0)], KillsAll = killsAll };
+        var writes = Run(1, scenario).Writes;
+
+        var runs = Enumerable.Range(1, writes).Select(write => Run(1, scenario with { FatalWrite = write })).ToList();
+
+        Assert.That(runs.Select(run => run.Invariants.Ends.Values.Single().Stage), Is.All.EqualTo(JobStage.Done));
+        if (killsAll)
+            Assert.That(runs.Select(ReadResults), Has.Some.Contains("It completed 1 of 2 training steps."));
+    }
+
+    [Test, Category("Slow")]
+    public void Trainings_that_use_up_their_reserves_break_no_invariant()
+    {
+        CompiledJob[] jobs = [Scenario.Noisy("shared-noise", 6, spare: 0), Scenario.Noisy("own-noise", 6, spare: 0)];
+
+        var runs = Enumerable.Range(1, 20).Select(seed => (ulong)seed)
+            .Select(seed => Run(seed, new Scenario(Calm.Hospitals, [.. jobs], FaultRates.Draw(new Timeline(seed)))));
+
+        Assert.That(runs.Select(ReadResults).ToList(), Has.Some.Contains(PrivacyFaults.EndedEarly.Code()));
+    }
+
     [Test]
     public void A_job_whose_end_the_hospitals_have_missed_keeps_no_budget_from_another_job()
     {
@@ -396,6 +423,9 @@ public sealed class FaultSimulatorTests
         simulator.Run();
         return simulator;
     }
+
+    private static string ReadResults(FaultSimulator run) =>
+        string.Concat(run.Invariants.Results.Values.Select(result => Encoding.UTF8.GetString(result.AsSpan())));
 
     private static IEnumerable<CommittedSum> ListRounds(FaultSimulator run, string job) =>
         run.Database.Open(SchedulerMachine.NameJournal(Scenario.Qualify(job)))

@@ -403,13 +403,21 @@ internal sealed class Invariants(FaultSimulator world)
         var run = world.Scenario.Open(ended.Job);
         var isTrue = ended.Stage switch
         {
-            JobStage.Done => _committed.GetValueOrDefault(ended.Job)?.Count == run.Limits.MaxRounds,
+            JobStage.Done => HasAllRounds(ended.Job, run),
             JobStage.Aborted => journal.Events.LastOrDefault(@event =>
                 (@event as SchedulerEvent.AbortAsked)?.Job == ended.Job
                 || (@event as SchedulerEvent.JobSubmitted)?.Job == ended.Job) is SchedulerEvent.AbortAsked,
             _ => world.Liar.HasLied || IsTrueReason(ended.Fault!.Number, run.Job),
         };
         Require(isTrue, $"Job {ended.Job} is {ended.Stage} for a false reason: {ended.Reason}");
+    }
+
+    private bool HasAllRounds(string job, AnalysisRun run)
+    {
+        var rounds = _committed.GetValueOrDefault(job, []);
+        if (!rounds.Exists(round => round.Sum.Offer.EndsStage))
+            return rounds.Count == run.Limits.MaxRounds;
+        return world.Liar.HasLied || IsTrueReason(PrivacyFaults.GrantExhausted, run.Job);
     }
 
     private bool IsTrueReason(FaultNumber reason, JobContext job)

@@ -28,8 +28,8 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
 
     /// <summary>The job has made all its granted releases.</summary>
     public sealed record GrantExhausted(string Job, long Releases) : PrivacyRefusal(
-        PrivacyFaults.GrantExhausted, $"The job '{Job}' has used all its {Releases} releases.",
-        "Raise job.privacy.spare to allow more failed attempts. This adds a little noise.");
+        PrivacyFaults.GrantExhausted, $"The job '{Job}' has too few of its {Releases} releases left for this round.",
+        "Submit the job under another name, with a higher job.privacy.spare.");
 
     /// <summary>The job has its grants already, and its study pays for it only once.</summary>
     public sealed record JobRepeated(string Job) : PrivacyRefusal(
