@@ -65,9 +65,11 @@ internal sealed class MeanRiskCorrectionStage(TrainingJob job) : IAnalysis
         for (var k = 0; k < intercepts.Length; k++)
             intercepts[k] += IsBinary ? shifts[1] - shifts[0] : shifts[k];
         var uncertainty = Interval.Z975 * state.Find<NoisyCounts>()!.Divide(sum).Noise / ResidualWeight;
-        state = state.With(new MeanRisk(IsBinary ? uncertainty / Math.Sqrt(2) : uncertainty, state.Sums + 1));
+        state = state.With(new MeanRisk(IsBinary ? uncertainty / Math.Sqrt(2) : uncertainty));
         return state with { Weights = GlobalModel.Of(weights, model.State, job.Model.Element) };
     }
+
+    public AnalysisState EndEarly(AnalysisState state) => state.With(new Shortened(state.Sums));
 
     public JobResult Finish(AnalysisState state, JobResult result)
     {
@@ -76,8 +78,9 @@ internal sealed class MeanRiskCorrectionStage(TrainingJob job) : IAnalysis
                 $"Clipping often makes the risks too low or too high. They were not corrected, because {obstacle}.");
         if (state.Find<MeanRisk>() is not { } meanRisk)
             return result;
-        var sums = meanRisk.Sums == 1 ? "One sum with noise has" : "Two sums with noise have";
-        var noise = meanRisk.Sums == 1 ? "its noise" : "their noise";
+        var hasOneSum = state.Find<Shortened>() is { Sums: 1 };
+        var sums = hasOneSum ? "One sum with noise has" : "Two sums with noise have";
+        var noise = hasOneSum ? "its noise" : "their noise";
         return result.Explain($"{sums} moved the intercept towards the observed risk of the training "
             + $"patients (calibration in the large). Because of {noise}, the mean predicted risk can still be off "
             + $"by about {Math.Ceiling(100 * meanRisk.Uncertainty):0} in 100 patients.");
@@ -89,7 +92,7 @@ internal sealed class MeanRiskCorrectionStage(TrainingJob job) : IAnalysis
             return null;
         if (Classes > TrainingBudget.MaxCorrectedClasses)
             return $"the model has more than {TrainingBudget.MaxCorrectedClasses} classes";
-        if (Parts.Length > 0 && state.Find<MeanRisk>() is null)
+        if (state.Find<Shortened>() is { Sums: 0 })
             return "no budget was left";
         return job.Model.FindIntercepts() is null ? "the network's last layer has no bias that trains" : null;
     }
@@ -159,5 +162,9 @@ internal sealed class MeanRiskCorrectionStage(TrainingJob job) : IAnalysis
 
     /// <param name="Uncertainty">Half the width of the 95 % interval of a mean risk, from the noise alone.</param>
     [StatePart("mean-risk")]
-    private sealed record MeanRisk(double Uncertainty, int Sums);
+    private sealed record MeanRisk(double Uncertainty);
+
+    /// <param name="Sums">Those that the budget has paid for.</param>
+    [StatePart("shortened-mean-risk")]
+    private sealed record Shortened(int Sums);
 }
