@@ -28,9 +28,11 @@ public sealed record EarlyEnd(string Steps, int Completed, int Planned)
         if (!ends[0].IsTraining && AfterTraining(trained, planned: trained) is { } wholeTraining)
             ends = ends.Insert(0, wholeTraining);
         var counts = string.Join(" and ", ends.Select(end => $"{end.Completed} of {end.Planned} {end.Steps}"));
-        var text = $"The job ended early, because failed attempts had used up its reserve. It completed {counts}.";
+        // Hospitals sign this text, but cannot check the hub's reason.
+        var text = $"The job ended early. It completed {counts}.";
         return result.Explain(text).Warn(PrivacyFaults.EndedEarly,
-            $"{text} Its epsilon covers the failed attempts. On an unsteady network, raise privacy.spare.");
+            $"{text} According to the hub, failed attempts had used up its reserve. The job's epsilon still holds. On "
+                + "an unsteady network, raise privacy.spare.");
     }
 
     private static ImmutableArray<EarlyEnd> List(AnalysisState state) => state.Find<Ends>()?.Stages ?? [];

@@ -69,10 +69,10 @@ internal sealed record FederationState
         Rounds.Count + 1,
         FailedAttempts.GetValueOrDefault(Rounds.Count + 1) + 1);
 
-    /// <summary>Whether the next attempt ends the job's stage early. Only the last failure decides, so a false claim of
-    /// a hospital cannot block the round.</summary>
-    public bool EndsStage => Failures is [.., var last] && last.Id.Round == Next.Round
-        && JobFailurePolicy.EndsStage(last);
+    /// <summary>Whether the next attempt ends the job's stage early. The last failure must call for it, so a false
+    /// claim of a hospital cannot block the round.</summary>
+    public bool EndsStage =>
+        JobFailurePolicy.EndsStage([.. Failures.Where(failure => failure.Id.Round == Next.Round)]);
 
     private ImmutableDictionary<int, int> FailedAttempts { get; init; } = [];
 

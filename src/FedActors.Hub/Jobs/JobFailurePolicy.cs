@@ -59,9 +59,18 @@ internal static class JobFailurePolicy
         return new Fault(number, $"{prefix} {failed.Reason}", GetSettingKey(failed.Number), ResubmitAdvice);
     }
 
-    /// <summary>Whether the attempt after this one ends the job's stage early. A direct attempt does not show whether
-    /// the other hospitals are enough, so a guarded one follows first.</summary>
-    public static bool EndsStage(FederationEvent.AttemptFailed failure) =>
+    /// <summary>Whether the next attempt ends the job's stage early. If other hospitals were missing beside those that
+    /// cannot pay, they get one more chance, because they may be enough for the step.</summary>
+    /// <param name="failures">The failed attempts at the open round, in order.</param>
+    public static bool EndsStage(IReadOnlyList<FederationEvent.AttemptFailed> failures)
+    {
+        if (failures is not [.., var last] || !IsUnpaid(last))
+            return false;
+        return last.Dropped.All(drop => drop.Reason == DropReason.StepUnpaid) || failures.Count(IsUnpaid) > 1;
+    }
+
+    // A direct attempt does not show whether the other hospitals are enough, so a guarded one follows first.
+    private static bool IsUnpaid(FederationEvent.AttemptFailed failure) =>
         failure.Number != HubFaults.DirectAttemptLost
             && failure.Dropped.Any(drop => drop.Reason == DropReason.StepUnpaid);
 
@@ -69,7 +78,7 @@ internal static class JobFailurePolicy
 
     private static bool IsTransientFailure(FederationEvent.AttemptFailed failure, Quorum quorum, int invited) =>
         failure.Number.IsAnyOf(SumFaults.SecaggSecretsLost, HubFaults.DirectAttemptLost)
-            || EndsStage(failure)
+            || IsUnpaid(failure)
             || BreaksQuorum([.. failure.Dropped.Where(IsPending)], quorum, invited);
 
     private static string GetSettingKey(FaultNumber number)

@@ -78,7 +78,7 @@ internal sealed class RecalibrationStage(TrainingJob job) : IAnalysis
     {
         const string Purpose = "to correct the spread of the predictions (the calibration slope)";
         if (state.Find<Unpaid>() is not null)
-            return result.Explain($"No budget was left {Purpose}.");
+            return result.Explain($"The job ended before the step {Purpose}.");
         return result.Explain(CountParts(job, state) > 0
             ? "One histogram with noise has recalibrated the predictions."
             : $"The patients were too few {Purpose}.");

@@ -100,7 +100,7 @@ internal sealed class NoisyEvaluationStage(TrainingJob job)
         if (job.FindObstacleToNoisyEvaluation() is { } obstacle)
             return obstacle;
         if (HeldOutTestDecision.Read(state))
-            return "Failed attempts have used up the budget of the held-out patients.";
+            return "The job ended before the evaluation was complete.";
         var test = Plan(job, state);
         var counts = state.Find<HeldOutCounts>()!;
         var noise = job.Model.Outcome == OutcomeKind.Binary ? counts.Noise : counts.NoiseOfTotal;

@@ -93,7 +93,7 @@ internal sealed class MeanRiskCorrectionStage(TrainingJob job) : IAnalysis
         if (Classes > TrainingBudget.MaxCorrectedClasses)
             return $"the model has more than {TrainingBudget.MaxCorrectedClasses} classes";
         if (state.Find<Shortened>() is { Sums: 0 })
-            return "no budget was left";
+            return "the job ended early";
         return job.Model.FindIntercepts() is null ? "the network's last layer has no bias that trains" : null;
     }
 

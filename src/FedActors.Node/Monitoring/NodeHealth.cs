@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Hospital.Faults;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Faults;
@@ -28,8 +29,15 @@ internal sealed class NodeHealth(HealthCheckService checks)
     public async Task<ImmutableArray<Fault>> CheckForHubAsync(NodeRole role)
     {
         var faults = await CheckAsync(CancellationToken.None);
-        return role == NodeRole.Hub ? faults : [.. faults.Select(Redact)];
+        return role == NodeRole.Hub ? faults : RedactForHub(faults);
     }
+
+    /// <summary>An incident can depend on a patient, so the hub does not even learn that there is one.</summary>
+    internal static ImmutableArray<Fault> RedactForHub(ImmutableArray<Fault> faults) =>
+    [
+        .. faults.Where(fault => !fault.Number.IsAnyOf(HospitalFaults.IncidentOpen, HospitalFaults.FitSteered))
+            .Select(Redact),
+    ];
 
     private static Fault Redact(Fault fault)
     {

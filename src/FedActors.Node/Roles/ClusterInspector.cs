@@ -17,8 +17,6 @@ internal sealed class ClusterInspector(HubNode self, HubClusterOptions? options,
 {
     private const string Missing = "missing", Removed = "removed";
 
-    private static readonly TimeSpan AnswerTimeout = NodeMonitor.CheckTimeout + TimeSpan.FromSeconds(2);
-
     /// <summary>The members of the cluster. The oldest seed node that is up leads, as in the cluster's singleton. An
     /// unreachable node may still be up and lead, but this node cannot know.</summary>
     public static ImmutableArray<HubNode> ListMembers(ClusterEvent.CurrentClusterState cluster)
@@ -110,8 +108,8 @@ internal sealed class ClusterInspector(HubNode self, HubClusterOptions? options,
         var target = options is null ? monitor : HubCluster.ResolveMonitor(address, system);
         try
         {
-            return await target.Ask<object>(new NodeProtocol.ReadinessRequested(), AnswerTimeout)
-                as NodeProtocol.ReadinessReport;
+            return await monitor.Ask<NodeProtocol.ReadinessReport>(
+                new NodeMonitor.Inquire(target), NodeMonitor.AnswerTimeout);
         }
         catch (AskTimeoutException)
         {

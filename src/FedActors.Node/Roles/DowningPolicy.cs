@@ -6,7 +6,7 @@ namespace FedActors.Node.Roles;
 /// <param name="MayLead">Whether it is a seed node of the hub.</param>
 /// <param name="IsUp">False while it is still joining.</param>
 /// <param name="SilentFor">How long this node has missed its heartbeats; zero while they arrive.</param>
-/// <param name="SeesGossip">Whether it has seen the newest gossip. A silent member that has is alive, and reaches this
+/// <param name="SeesGossip">Whether it still sees new gossip although it is silent. It is then alive, and reaches this
 /// node through others.</param>
 internal sealed record ObservedMember(bool MayLead, bool IsUp, TimeSpan SilentFor, bool SeesGossip = false)
 {

@@ -12,12 +12,16 @@ internal delegate Task<ImmutableArray<Fault>> ReadinessCheck();
 
 /// <summary>
 /// Tells the hub's nodes whether this node is ready (<see cref="NodeProtocol"/>), and remembers the members that Akka
-/// has forgotten. Parent: the node's system. Children: none.
+/// has forgotten. Parent: the node's system. Children: one for each open question.
 /// </summary>
 internal sealed class NodeMonitor : ReceiveActor
 {
     /// <summary>This node → its monitor. The answer is <see cref="Departures"/>.</summary>
     public sealed record DeparturesRequested : INoSerializationVerificationNeeded;
+
+    /// <summary>This node → its monitor. The answer is the other monitor's report. There is none if that is silent.
+    /// </summary>
+    public sealed record Inquire(IActorRef Monitor) : INoSerializationVerificationNeeded;
 
     /// <param name="Removed">The members that have left the cluster and have not returned.</param>
     /// <param name="Reasons">What hub nodes have said when they left.</param>
@@ -27,6 +31,9 @@ internal sealed class NodeMonitor : ReceiveActor
 
     /// <summary>How long an answer may take. A check of a database that does not answer takes much longer.</summary>
     public static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>How long a node waits for another's answer.</summary>
+    public static readonly TimeSpan AnswerTimeout = CheckTimeout + TimeSpan.FromSeconds(2);
 
     private readonly StorageHealth _storage = StorageHealth.Of(Context.System);
     private Departures _departures = new([], []);
@@ -52,6 +59,7 @@ internal sealed class NodeMonitor : ReceiveActor
         Receive<ClusterEvent.MemberUp>(change =>
             _departures = new Departures(ListOthers(change.Member), _departures.Reasons.Remove(change.Member.Address)));
         Receive<DeparturesRequested>(_ => Sender.Tell(_departures));
+        Receive<Inquire>(question => Context.ActorOf(Akka.Actor.Props.Create<Inquiry>(question.Monitor, Sender)));
     }
 
     public static Props Props(ReadinessCheck check) => Akka.Actor.Props.Create<NodeMonitor>(check);
@@ -71,5 +79,20 @@ internal sealed class NodeMonitor : ReceiveActor
                 "Start the database server, or repair this node's connection to it.");
         return new Fault(
             JobFaults.HubNotReady, "The node's health check is taking too long.", "", "Read the node's log.");
+    }
+
+    // Unlike Ask, this checks who answers. So a hospital cannot report in the name of another node.
+    private sealed class Inquiry : ReceiveActor, IWithTimers
+    {
+        public Inquiry(IActorRef monitor, IActorRef asker)
+        {
+            monitor.Tell(new NodeProtocol.ReadinessRequested(), Self);
+            Receive<NodeProtocol.ReadinessReport>(_ => Sender.Path.Address == monitor.Path.Address, asker.Tell);
+        }
+
+        public ITimerScheduler Timers { get; set; } = null!;
+
+        protected override void PreStart() =>
+            Timers.StartSingleTimer(nameof(Inquiry), PoisonPill.Instance, AnswerTimeout);
     }
 }

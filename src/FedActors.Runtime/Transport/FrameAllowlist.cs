@@ -24,7 +24,7 @@ internal static partial class FrameAllowlist
     private const string HeartbeatReceiver = "/system/cluster/heartbeatReceiver";
     private const string Singleton = $"/user/{HubCluster.SingletonName}";
     private const string Monitor = $"/user/{HubCluster.MonitorName}";
-    private const string Asker = @"/temp/[\w$+~]+";
+    private const string Anonymous = @"[\w$+~]+";
     private const string JoinManifest = "Akka.Cluster.InternalClusterAction+Join, Akka.Cluster";
     private const int MaxGossipEntryBytes = 320;
 
@@ -62,14 +62,14 @@ internal static partial class FrameAllowlist
         // inside signed envelopes.
         new(From: Role.Hospital, To: Role.Hub, $"/user/{HubCluster.GatewayName}", WireSerializer.Id,
             ["hello/1", "posted/1", "mail-wanted/1"]),
-        new(From: Role.Hub, To: Role.Hospital, Asker, WireSerializer.Id,
+        new(From: Role.Hub, To: Role.Hospital, $"/temp/{Anonymous}", WireSerializer.Id,
             ["challenge/1", "version-refused/1", "heard/1", "mail/1", "broken/1", "not-leading/1"]),
         new(From: Role.Hub, To: Role.Hub, "/user/.+", WireSerializer.Id,
             ["hello/1", "challenge/1", "envelope/1", "pulse/1"]),
 
         // Whether a node is ready.
         new(From: Role.Hub, To: null, Monitor, WireSerializer.Id, ["readiness-wanted/1"]),
-        new(From: null, To: Role.Hub, Asker, WireSerializer.Id, ["readiness/1"]),
+        new(From: null, To: Role.Hub, $"{Monitor}/{Anonymous}", WireSerializer.Id, ["readiness/1"]),
         new(From: Role.Hub, To: Role.Hub, Monitor, WireSerializer.Id, ["readiness/1"]),
     ];
 

@@ -31,7 +31,7 @@ public sealed partial class DeploymentTests
         var unit = File.ReadAllText(Systemd);
 
         Assert.That(unit, Does.Contain("ExecStart=/usr/bin/fedactors-node --config /var/lib/fedactors/node.conf"));
-        Assert.That(unit, Does.Match("RestrictAddressFamilies=.*AF_NETLINK"), "Akka needs AF_NETLINK to start.");
+        Assert.That(unit, Does.Match("RestrictAddressFamilies=.*AF_NETLINK"), "It lists the network interfaces.");
         var folder = "/var/lib/" + StateDirectory().Match(unit).Groups[1].Value;
         foreach (var file in (string[])["coordinator.conf", "hospital.conf"])
             Assert.That(File.ReadAllText(Path.Combine(Fedactors.Root, "hocon", file)),

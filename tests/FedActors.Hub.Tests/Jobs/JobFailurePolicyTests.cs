@@ -115,9 +115,13 @@ public sealed class JobFailurePolicyTests
         var failed = Failed(1, DropReason.StepUnpaid);
         var failure = new FederationEvent.AttemptFailed(default, failed.Id, failed.Number, "", failed.Dropped);
 
-        Assert.That(JobFailurePolicy.EndsStage(failure), Is.True);
-        Assert.That(JobFailurePolicy.EndsStage(failure with { Number = HubFaults.DirectAttemptLost }), Is.False);
-        Assert.That(JobFailurePolicy.EndsStage(failure with { Dropped = [] }), Is.False);
+        Assert.That(JobFailurePolicy.EndsStage([failure]), Is.True);
+        var restarted = failure.Dropped[0] with { Reason = DropReason.NeedsKeys };
+        var mixed = failure with { Dropped = failure.Dropped.Add(restarted) };
+        Assert.That(JobFailurePolicy.EndsStage([mixed]), Is.False);
+        Assert.That(JobFailurePolicy.EndsStage([mixed, mixed]), Is.True);
+        Assert.That(JobFailurePolicy.EndsStage([failure with { Number = HubFaults.DirectAttemptLost }]), Is.False);
+        Assert.That(JobFailurePolicy.EndsStage([failure, failure with { Dropped = [] }]), Is.False);
     }
 
     [Test]

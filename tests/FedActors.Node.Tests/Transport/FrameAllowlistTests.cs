@@ -54,6 +54,8 @@ public sealed class FrameAllowlistTests
         yield return Case("joining as both", Berlin, Hub, Daemon, JoinAs(Berlin, "named-berlin", "coordinator"));
         yield return Case("joining under another name", Berlin, Hub, Daemon, JoinAs(Berlin, "named-rome"));
         yield return Case("joining at another address", Berlin, Hub, Daemon, JoinAs(Rome, "named-berlin"));
+        yield return Case("a report for any open question", Berlin, Hub, "/temp/$a",
+            Payload(new NodeProtocol.ReadinessReport([])));
         yield return Case("asking a peer's readiness", Berlin, Rome, "/user/monitor",
             Payload(new NodeProtocol.ReadinessRequested()));
         yield return Case("gossip with a long role", Berlin, Hub, Daemon, Payload(
