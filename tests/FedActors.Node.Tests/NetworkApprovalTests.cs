@@ -77,8 +77,9 @@ public sealed class NetworkApprovalTests : IDisposable
         var page = CreatePage(Plan with { UnplannedJobs = unplanned, Explore = new(["validate"], exploring) });
 
         Assert.That(FindNetworkRisk(page), warns ? Does.Contain("not to attack through timing") : Is.Null);
+        // A study that explores has the level trusted, whose summary promises nothing.
         Assert.That(page.Sections[0].Paragraphs[0].Contains("through timing", StringComparison.Ordinal),
-            Is.EqualTo(warns));
+            Is.EqualTo(warns && exploring == 0));
     }
 
     [Test]

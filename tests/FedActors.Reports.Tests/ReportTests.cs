@@ -164,7 +164,7 @@ public sealed class ReportTests
     [Test]
     public void The_page_shows_how_to_repeat_the_run_and_where_the_data_come_from() =>
         Assert.That(PageText.Read(Page), Does.Contain("fedactors simulate job.conf --seed 1")
-            .And.Contain(MadeUpRun.Model.Sha256).And.Contain("CC BY 4.0").And.Contain("its version 4.").And.Contain(
+            .And.Contain(MadeUpRun.Model.Sha256).And.Contain("CC BY 4.0").And.Contain("its version 5.").And.Contain(
                 "breast-tumour, 1"));
 
     [Test]

@@ -29,9 +29,13 @@ public sealed class ClusterHubClient(HubClient https, ActorSystem system, Action
         $"Ask the hub's operator to add '{hospital}' to that list, and to restart the hub's nodes one after another, "
             + "the leader last. Or remove attachment and cluster from this hospital's node file, and restart it.");
 
-    public Task<IWireMessage> AskAsync(
-        SessionProtocol.ISessionQuestion question, TimeSpan timeout, CancellationToken cancellationToken) =>
-        https.AskAsync(call => AskGatewayAsync(call, question), timeout, cancellationToken);
+    public async Task<IWireMessage> AskAsync(
+        SessionProtocol.ISessionQuestion question, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        if (!_hasJoined)
+            await CheckLinksAsync(question.Hospital, cancellationToken);
+        return await https.AskAsync(call => AskGatewayAsync(call, question), timeout, cancellationToken);
+    }
 
     public Task FetchAsync(Download file, CancellationToken cancellationToken) =>
         https.FetchAsync(file, cancellationToken);
@@ -44,16 +48,20 @@ public sealed class ClusterHubClient(HubClient https, ActorSystem system, Action
 
     // A seed node would soon remove a member that it cannot reach. So the hospital stays offline until all of them
     // answer, instead of dropping out of one round after another.
-    private async Task CheckLinksAsync(LeaderCall call, HospitalId hospital)
+    private async Task CheckLinksAsync(HospitalId hospital, CancellationToken cancellationToken)
     {
+        // If the link to the leader is the blocked one, a standby gives the list.
+        using var call = await https.Leader.BeginAsync(cancellationToken);
         var hello = new SessionProtocol.SessionHello(hospital, default) { Version = SoftwareVersion.Text };
         var nodes = (call.Status.ClusterNodes ?? []).Select(HostPort.TryParse).OfType<HostPort>();
         var answers = nodes.Distinct().ToDictionary(node => node,
             Task (node) => HubCluster.ResolveGateway(node, system).Ask<IWireMessage>(hello, LinkTimeout, call.Token));
         await Task.WhenAll(answers.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var silent = answers.Keys.Where(node => !answers[node].IsCompletedSuccessfully).ToList();
-        if (silent.Count > 0)
-            throw CreateSilenceException(hospital, silent);
+        if (silent.Count == 0)
+            return;
+        https.Leader.Invalidate();
+        throw CreateSilenceException(hospital, silent);
     }
 
     private async Task<IWireMessage> AskGatewayAsync(LeaderCall call, SessionProtocol.ISessionQuestion question)
@@ -61,8 +69,6 @@ public sealed class ClusterHubClient(HubClient https, ActorSystem system, Action
         if (call.Status.ParseCluster() is not { } node)
             throw new HubException(ExplainUnlisted(question.Hospital, call.Address));
         ClusterAdmission.Of(system).AllowHospitals(call.Status.ClusterHospitals ?? []);
-        if (!_hasJoined)
-            await CheckLinksAsync(call, question.Hospital);
         if (!Interlocked.Exchange(ref _hasJoined, true))
             join();
 

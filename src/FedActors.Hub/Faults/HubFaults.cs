@@ -23,8 +23,10 @@ public static class HubFaults
     public static readonly FaultNumber HospitalRequired = new(4002, ExitCode.Failed);
 
     /// <summary>The hospitals have taken part in later rounds than the hub's journal contains, because the hub's
-    /// database was restored from an older backup. Hospitals do not train again for a committed round: the difference
-    /// between two sums over the same patients could reveal one hospital's update.</summary>
+    /// database was restored from an older backup, or an [asynchronous
+    /// standby](../deploy/high-availability.md#database-failover) was promoted. Hospitals do not train again for a
+    /// committed round: the difference between two sums over the same patients could reveal one hospital's
+    /// update.</summary>
     /// <remedy>Submit the job under another name, and set <c>job.start-from</c> to the old name. The new job starts
     /// from the newest model in the backup. If the backup has no round of the job, only change the name. The privacy
     /// budget of the lost rounds stays spent.</remedy>

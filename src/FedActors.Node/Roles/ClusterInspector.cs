@@ -58,9 +58,9 @@ internal sealed class ClusterInspector(HubNode self, HubClusterOptions? options,
         async Task<ImmutableArray<Fault>> AskAsync(HubNode node)
         {
             if (await AskReadinessAsync(node) is { } answer)
-                return answer.Faults.IsEmpty && node.Status is Missing or Removed ? [ExplainAbsence()] : answer.Faults;
+                return answer.Faults.IsEmpty && node.Status is Missing or Removed ? [ExplainAbsence(node)] : answer.Faults;
             if (Locate(node) is not { } address)
-                return [ExplainAbsence()];
+                return [ExplainAbsence(node)];
             if (departures.Reasons.TryGetValue(address, out var reasons))
                 return reasons;
             return [HubCluster.ExplainSilence($"{self.Name} at {options?.Self}", $"{node.Name} at {node.Address}")];
@@ -94,8 +94,14 @@ internal sealed class ClusterInspector(HubNode self, HubClusterOptions? options,
     private static Address? Locate(HubNode node) =>
         HostPort.TryParse(node.Address) is { } address ? HubCluster.GetAddress(address) : null;
 
-    private static Fault ExplainAbsence() => new(RuntimeFaults.ClusterLinkBroken, "It has not joined the cluster.", "",
-        "Check that the node runs, and read its log. A hospital that connects over HTTPS does not need to be listed.");
+    private static Fault ExplainAbsence(HubNode node)
+    {
+        if (node.Status == Removed)
+            return new Fault(RuntimeFaults.ClusterLinkBroken, "It runs, but has not rejoined the cluster yet.", "",
+                "Ask again in half a minute. If a link is blocked, the node will then name it.");
+        return new Fault(RuntimeFaults.ClusterLinkBroken, "It has not joined the cluster.", "",
+            "Check that the node runs, and read its log. A hospital that uses HTTPS does not need to be listed.");
+    }
 
     private IEnumerable<HubNode> ListOtherSeedNodes() =>
         ListNodes().Where(node => node.IsRunningSeedNode && Locate(node) != Cluster.Get(system).SelfAddress);

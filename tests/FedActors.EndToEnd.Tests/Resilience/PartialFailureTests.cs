@@ -104,10 +104,7 @@ public sealed class PartialFailureTests : SharedNodes
         Assert.That(await Federation.EndAsync(Member), Is.EqualTo(1));
         Federation.Start(Member);
         Federation.Brake.Release();
-        // A hospital that cannot even reach the leader's HTTPS port finds no leader, and reports that instead.
-        var dropsHttps = dropped is not (Dropped.InboundConnections or Dropped.OutboundConnections);
-        var findsNoLeader = dropsHttps && hubs.Contains(leader);
-        await Federation.WhoSaysAsync(findsNoLeader ? "FA-7098" : BlockedLink, Member);
+        await Federation.WhoSaysAsync(BlockedLink, Member);
         WaitUntilShown(Member, "status", "removed");
         _network.Unblock();
         await job.EndsAsUndisturbedAsync();
