@@ -13,8 +13,8 @@ public sealed class DowningPolicyTests
     [Test]
     public void The_majority_removes_a_dead_seed_node_but_not_before_its_time()
     {
-        Assert.That(Decide(self: 1, Silent(Seed, 6), Seed, Seed), Is.Empty);
-        Assert.That(Decide(self: 1, Silent(Seed, 7), Seed, Seed), Is.EqualTo([0]));
+        Assert.That(Decide(self: 0, Seed, Silent(Seed, 6), Seed), Is.Empty);
+        Assert.That(Decide(self: 0, Seed, Silent(Seed, 7), Seed), Is.EqualTo([1]));
     }
 
     [Test]
@@ -28,17 +28,15 @@ public sealed class DowningPolicyTests
     public void In_a_tie_the_leader_stays()
     {
         Assert.That(Decide(self: 0, Seed, Silent(Seed, 7)), Is.EqualTo([1]));
-        Assert.That(Decide(self: 1, Silent(Seed, 7), Seed), Is.EqualTo([1]));
+        Assert.That(Decide(self: 1, Silent(Seed, 10), Seed), Is.EqualTo([1]));
     }
 
     [Test]
     public void If_only_the_link_between_two_seed_nodes_is_broken_the_older_one_decides_first()
     {
-        var beyondTheLink = Silent(Seed, 7) with { SeesGossip = true };
-
-        Assert.That(Decide(self: 0, Seed, beyondTheLink, Seed), Is.EqualTo([1]));
-        Assert.That(Decide(self: 1, beyondTheLink, Seed, Seed), Is.Empty);
-        Assert.That(Decide(self: 1, Silent(beyondTheLink, 14), Seed, Seed), Is.EqualTo([0]));
+        Assert.That(Decide(self: 0, Seed, Silent(Seed, 7), Seed), Is.EqualTo([1]));
+        Assert.That(Decide(self: 1, Silent(Seed, 9), Seed, Seed), Is.Empty);
+        Assert.That(Decide(self: 1, Silent(Seed, 10), Seed, Seed), Is.EqualTo([0]));
     }
 
     [Test]
@@ -47,24 +45,24 @@ public sealed class DowningPolicyTests
         Is.EqualTo([1, 2]));
 
     [Test]
-    public void A_seed_node_removes_a_hospital_that_it_cannot_reach_although_others_can() =>
-        Assert.That(Decide(self: 2, Seed, Seed, Seed, Silent(Hospital, 7) with { SeesGossip = true }), Is.EqualTo([3]));
+    public void Any_seed_node_removes_a_hospital_that_it_cannot_reach() =>
+        Assert.That(Decide(self: 2, Seed, Seed, Seed, Silent(Hospital, 7)), Is.EqualTo([3]));
 
     [Test]
     public void A_hospital_stops_when_it_has_lost_most_of_the_hub() =>
-        Assert.That(Decide(self: 3, Silent(Seed, 7), Silent(Seed, 7), Seed, Hospital), Is.EqualTo([3]));
+        Assert.That(Decide(self: 3, Silent(Seed, 10), Silent(Seed, 10), Seed, Hospital), Is.EqualTo([3]));
 
     [Test]
     public void No_fault_in_the_links_of_hospitals_removes_a_seed_node() => Gen.Select(
-            Gen.Select(Gen.Bool, Gen.Bool, Gen.Int[0, 20], Gen.Bool).Array[1, 9], Gen.Int[0, 8])
+            Gen.Select(Gen.Bool, Gen.Bool, Gen.Int[0, 20]).Array[1, 9], Gen.Int[0, 8])
         .Sample((drawn, chosen) =>
         {
             var self = chosen % drawn.Length;
             var members = drawn.Select((member, index) =>
             {
-                var (mayLead, isUp, seconds, seesGossip) = member;
+                var (mayLead, isUp, seconds) = member;
                 var isHealthyLink = index == self || (mayLead && drawn[self].Item1);
-                return new ObservedMember(mayLead, isUp, TimeSpan.FromSeconds(isHealthyLink ? 0 : seconds), seesGossip);
+                return new ObservedMember(mayLead, isUp, TimeSpan.FromSeconds(isHealthyLink ? 0 : seconds));
             }).ToArray();
 
             return Decide(self, members).All(index => !members[index].MayLead);

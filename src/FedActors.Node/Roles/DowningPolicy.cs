@@ -6,9 +6,7 @@ namespace FedActors.Node.Roles;
 /// <param name="MayLead">Whether it is a seed node of the hub.</param>
 /// <param name="IsUp">False while it is still joining.</param>
 /// <param name="SilentFor">How long this node has missed its heartbeats; zero while they arrive.</param>
-/// <param name="SeesGossip">Whether it still sees new gossip although it is silent. It is then alive, and reaches this
-/// node through others.</param>
-internal sealed record ObservedMember(bool MayLead, bool IsUp, TimeSpan SilentFor, bool SeesGossip = false)
+internal sealed record ObservedMember(bool MayLead, bool IsUp, TimeSpan SilentFor)
 {
     public bool IsSilent => SilentFor > TimeSpan.Zero;
 }
@@ -21,6 +19,9 @@ internal sealed record ObservedMember(bool MayLead, bool IsUp, TimeSpan SilentFo
 /// <remarks>A wrong decision costs only time: the term in the database keeps two leaders from both writing.</remarks>
 internal static class DowningPolicy
 {
+    // Longer than two nodes can differ in noticing a broken link, plus the time that gossip needs.
+    private static readonly TimeSpan HeadStart = TimeSpan.FromSeconds(3);
+
     /// <summary>The indices of the members to remove now, which may be the node itself.</summary>
     /// <param name="members">All members, from the oldest to the youngest.</param>
     /// <param name="self">The index of the deciding node.</param>
@@ -30,8 +31,8 @@ internal static class DowningPolicy
         var voters = members.Where(IsVoter).ToList();
         var silentVoters = voters.FindAll(voter => voter.IsSilent);
         // If only the link between two seed nodes is broken, both have a majority. The older one then decides first.
-        var yields = members.Take(self).Any(older => IsVoter(older) && older is { IsSilent: true, SeesGossip: true });
-        var patience = yields ? 2 * stableAfter : stableAfter;
+        var yields = members.Take(self).Any(older => IsVoter(older) && older.IsSilent);
+        var patience = yields ? stableAfter + HeadStart : stableAfter;
         if (silentVoters.Exists(voter => voter.SilentFor < patience))
             return [];
         if (silentVoters.Count > 0 && !HasMajority(voters.Count, silentVoters.Count, hearsOldest: !voters[0].IsSilent))

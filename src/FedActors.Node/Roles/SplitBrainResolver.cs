@@ -16,18 +16,12 @@ internal sealed class SplitBrainResolver : ReceiveActor, IWithTimers
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
 
-    // After this time, the gossip that a dead member has seen is out of date.
-    private static readonly TimeSpan GossipDelay = TimeSpan.FromSeconds(2);
-
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly TimeSpan _stableAfter;
 
     // Counted in ticks, so that a node that was frozen does not take its own pause for the silence of the others.
     private ImmutableDictionary<UniqueAddress, TimeSpan> _silentFor = [];
-
-    // Each change of the gossip resets who has seen it, so this remembers the silent members that are alive.
-    private ImmutableHashSet<UniqueAddress> _alive = [];
 
     public SplitBrainResolver(TimeSpan stableAfter)
     {
@@ -52,12 +46,10 @@ internal sealed class SplitBrainResolver : ReceiveActor, IWithTimers
         if (self < 0)
             return;
         CountSilence(members, members[self]);
-        _alive = [.. _silentFor.Keys.Where(node => _silentFor[node] >= GossipDelay
-            && (_alive.Contains(node) || state.SeenBy.Contains(node.Address)))];
 
         var observed = members.Select(member => new ObservedMember(
             MayLead(member), member.Status is MemberStatus.Up or MemberStatus.Leaving,
-            _silentFor.GetValueOrDefault(member.UniqueAddress), _alive.Contains(member.UniqueAddress)));
+            _silentFor.GetValueOrDefault(member.UniqueAddress)));
         foreach (var index in DowningPolicy.Decide([.. observed], self, _stableAfter))
         {
             if (index == self)
