@@ -58,7 +58,10 @@ internal sealed class ClusterInspector(HubNode self, HubClusterOptions? options,
         async Task<ImmutableArray<Fault>> AskAsync(HubNode node)
         {
             if (await AskReadinessAsync(node) is { } answer)
-                return answer.Faults.IsEmpty && node.Status is Missing or Removed ? [ExplainAbsence(node)] : answer.Faults;
+            {
+                var isOutsideCluster = node.Status is Missing or Removed;
+                return isOutsideCluster && answer.Faults.IsEmpty ? [ExplainAbsence(node)] : answer.Faults;
+            }
             if (Locate(node) is not { } address)
                 return [ExplainAbsence(node)];
             if (departures.Reasons.TryGetValue(address, out var reasons))
@@ -97,7 +100,7 @@ internal sealed class ClusterInspector(HubNode self, HubClusterOptions? options,
     private static Fault ExplainAbsence(HubNode node)
     {
         if (node.Status == Removed)
-            return new Fault(RuntimeFaults.ClusterLinkBroken, "It runs, but has not rejoined the cluster yet.", "",
+            return new Fault(RuntimeFaults.ClusterLinkBroken, "It is running, but has not rejoined the cluster.", "",
                 "Ask again in half a minute. If a link is blocked, the node will then name it.");
         return new Fault(RuntimeFaults.ClusterLinkBroken, "It has not joined the cluster.", "",
             "Check that the node runs, and read its log. A hospital that uses HTTPS does not need to be listed.");

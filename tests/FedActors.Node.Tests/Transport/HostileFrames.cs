@@ -1,4 +1,5 @@
 using Akka.Actor;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Transport;
 using static FedActors.Node.Tests.Transport.AkkaFrames;
@@ -11,13 +12,14 @@ internal sealed class HostileFrames(Random random, Address from, Address to, Add
     private static readonly string[] Actors =
     [
         Daemon, "/system/cluster/heartbeatReceiver", "/user/hospitals", "/user/hub", "/user/turn", "/user/*",
-        "/temp/$a", "/temp/../user/hospital", "/remote", "/system/*/..",
+        "/temp/$a", "/temp/../user/hospital", "/remote", "/system/*/..", "/user/monitor", "/user/monitor/$a",
     ];
 
     private static readonly string[] Manifests =
     [
         NestedArrays, new('\u001b', 100_000), "System.Diagnostics.Process, System", "K", "PP", "A", "HB", "HBR", Gossip,
         Action("InitJoin"), Action("Welcome"), "hello/1", "mail/1", "posted/1", "envelope/1", "",
+        "readiness/1", "readiness-wanted/1",
     ];
 
     /// <summary>Some frames that may pass, and then one that probably does not.</summary>
@@ -35,11 +37,12 @@ internal sealed class HostileFrames(Random random, Address from, Address to, Add
     }
 
     // These make the receiver answer, log, or read a body that makes no sense.
-    private byte[] DrawAllowed() => random.Next(4) switch
+    private byte[] DrawAllowed() => random.Next(5) switch
     {
         0 => Tell("/system/cluster/heartbeatReceiver", Heartbeat(from)),
         1 => Tell(Daemon, Payload(Cluster, Action("ExitingConfirmed"), WriteUnique(from))),
         2 when to == hub => Tell("/user/hospitals", Payload(CreateHello())),
+        3 when to == hub => Tell("/user/monitor/$a", Payload(CreateReport())),
         _ => Tell(Daemon, Payload(Cluster, Gossip, Field(1, WriteUnique(from)), Field(2, WriteUnique(to)),
             Field(3, DrawBytes()))),
     };
@@ -63,6 +66,9 @@ internal sealed class HostileFrames(Random random, Address from, Address to, Add
         Version = new string('x', random.Next(10_000)),
         Protocol = random.Next(),
     };
+
+    private NodeProtocol.ReadinessReport CreateReport() =>
+        new([new Fault(JobFaults.HubNotReady, new string('\u001b', random.Next(10_000)), "", "")]);
 
     private byte[] Tell(string actor, byte[] payload) => Envelope($"{from}/temp/$b", $"{to}{actor}", payload);
 
