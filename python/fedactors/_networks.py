@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import base64
 import hashlib
+import json
 from pathlib import Path
-from typing import Any, Callable, Mapping, Sequence, Union
+from typing import Any, Callable, Mapping, Optional, Sequence, Union
 
 import numpy as np
 
@@ -18,18 +20,38 @@ Describe = Callable[[Mapping[str, Any]], Mapping[str, Any]]
 """Sends a job to ``fedactors notebook terms``, which answers with its terms, its outcome and its classes."""
 
 
-def read_image(path: PathLike, column: Union[Image, Mask]) -> np.ndarray:
-    """Returns the float32 array that a network gets for a file, or for a folder with a DICOM series.
+def read_image(path: PathLike, column: Union[Image, Mask], *, image: Optional[PathLike] = None) -> np.ndarray:
+    """Returns the float32 array that a network receives for a file, or for a folder with a DICOM series.
 
-    :raises ValueError: a hospital would lose the row of this file.
+    :param image: For a mask, the path of its row's first image. The mask is then read onto that image's grid, as it is
+        at a hospital.
+    :raises ValueError: a hospital would skip the row of this file. The message says why.
     """
-    from .networks.images import decode  # a node runs that module as a program
+    from .networks.images import decode_image, decode_mask, read_grid  # a node runs that module as a program
 
     if column.shape is None:
         raise ValueError("Give the mask its shape, as in fa.Mask('mask', shape=(1, 64, 64)).")
-    files = sorted(Path(path).glob("[!.]*")) if Path(path).is_dir() else [Path(path)]
-    window = column.window if isinstance(column, Image) else None
-    return decode([file.read_bytes() for file in files], column.shape, window, isinstance(column, Mask))
+    if isinstance(column, Image):
+        return decode_image(_read_files(path), column.shape, column.window)[0]
+    grid = None if image is None else read_grid(_read_files(image))
+    return decode_mask(_read_files(path), column.shape, column.list_classes(), grid)
+
+
+def restore_masks(cells: Sequence[Any], grids: Sequence[Any], shape: Sequence[int]) -> Any:
+    """Puts each predicted mask onto the grid of its row's first image. A row without a prediction is filled with NaN.
+
+    :param cells: The network's probabilities for each row, as base64.
+    :returns: One array if all rows have the same size, or else a list of arrays.
+    """
+    from .networks.images import Grid, restore
+
+    masks = {
+        row: restore(np.frombuffer(base64.b64decode(cell), "<f4").reshape(shape), Grid(**json.loads(grid)))
+        for row, (cell, grid) in enumerate(zip(cells, grids)) if isinstance(grid, str)}
+    sizes = {mask.shape for mask in masks.values()}
+    missing = np.full(next(iter(sizes)) if len(sizes) == 1 else shape, np.nan, np.float32)
+    rows = [masks.get(row, missing) for row in range(len(cells))]
+    return np.stack(rows) if len(sizes) == 1 else rows
 
 
 def is_module(model: Any) -> bool:
@@ -98,6 +120,11 @@ def write(path: Path, content: bytes) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     with replaced(path) as file:
         file.write(content)
+
+
+def _read_files(path: PathLike) -> list[bytes]:
+    files = sorted(Path(path).glob("[!.]*")) if Path(path).is_dir() else [Path(path)]
+    return [file.read_bytes() for file in files]
 
 
 def _to_list(inputs: Inputs) -> list[Union[str, Image]]:

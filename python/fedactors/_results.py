@@ -12,10 +12,9 @@ import warnings
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Callable, Literal, Mapping, Optional, Sequence
 
-import numpy as np
-
 from . import _frames
 from ._command import JobError, PathLike, call, locate
+from ._networks import restore_masks
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -237,7 +236,9 @@ class Result:
         """Applies the model on this machine. A row with a missing value gets NaN from a regression.
 
         A model of classes gives the most probable class. For a model of your own script, this call runs that script.
-        The answer is a Series. For a mask, it is an array with each row's probability of each pixel.
+        The answer is a Series. For a mask, each row has an array of probabilities with one channel for each class,
+        followed by the size and axes of the row's first image. The rows are stacked if they have the same size, and
+        are otherwise returned as a list.
 
         :param frame: The new patients. Default: those of the simulation.
         :param which: ``mean`` is the risk, the count or the number. For a Cox model, it is the hazard relative to a
@@ -247,8 +248,7 @@ class Result:
         """
         columns = self._predict(frame, files)
         if "mask" in columns and which == "mean":
-            pixels = [np.frombuffer(base64.b64decode(cell), "<f4") for cell in columns["mask"]]
-            return np.reshape(pixels, (-1, *self.json["model"]["network"]["mask"]["shape"]))
+            return restore_masks(columns["mask"], columns["grid"], self.json["model"]["network"]["mask"]["shape"])
         name = {"mean": "response", "linear": "link"}.get(which)
         if name not in columns:
             raise ValueError(

@@ -54,14 +54,16 @@ def export(
     _check_module(model)
     shapes = [list(map(int, image.shape)) for image in images]
     output_shape = [classes] if outcome == "class" else [1]
+    if mask and not images:
+        raise ExportError("A mask is read onto the grid of an image. Add an fa.Image to the inputs.")
     if mask:
-        output_shape = list(map(int, mask.shape or (1, *shapes[0][1:])))
+        output_shape = list(map(int, mask.shape or (mask.count_channels(), *shapes[0][1:])))
     description = {
         "format": FORMAT,
         "images": [
             {"column": image.column, "shape": shape, "window": image.window and list(map(float, image.window))}
             for image, shape in zip(images, shapes)],
-        "mask": mask and {"column": mask.column, "shape": output_shape},
+        "mask": mask and {"column": mask.column, "shape": output_shape, "labels": mask.list_classes()},
         "terms": list(terms),
         "outcome": outcome,
         "outputs": prod(output_shape),

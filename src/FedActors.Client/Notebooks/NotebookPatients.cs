@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.InteropServices;
 using FedActors.Client.Connection;
 using FedActors.Client.Results;
 using FedActors.Core.Dictionaries;
@@ -34,8 +35,8 @@ public static class NotebookPatients
 
     /// <summary>The column <c>response</c>, with one prediction for each row. A regression also gives <c>link</c>.
     /// A model of classes or labels gives the probability of each, in a column such as <c>p:AML</c>. A Cox model
-    /// gives the risk until each of its times, in a column such as <c>p:60</c>. A network that outlines gives
-    /// only <c>mask</c>.</summary>
+    /// gives the risk until each of its times, in a column such as <c>p:60</c>. A network that segments gives
+    /// only <c>mask</c> and <c>grid</c>.</summary>
     /// <param name="request">Its folder holds a result.</param>
     /// <exception cref="FaultException">FA-4008: the result predicts nothing. Or the patients do not fit it.
     /// </exception>
@@ -62,7 +63,7 @@ public static class NotebookPatients
         foreach (var note in isRegression ? patients.RowNotes : patients.Notes)
             progress.Note(note);
         if (patients.Network?.Masks is [_, ..] masks)
-            return [new("mask", [.. masks])];
+            return [new("mask", [.. masks.Select(ToBytes)]), new("grid", [.. masks.Select(mask => mask?.Grid)])];
         if (model.Facts.Outcome == OutcomeKind.Class)
             return [.. ListColumns(model.Facts, patients.RawOutputs)];
         var response = new NotebookColumn("response", patients.ListPredictions());
@@ -74,6 +75,9 @@ public static class NotebookPatients
                 new NotebookColumn("response", [.. link.Select(object (linearPredictor) => Math.Exp(linearPredictor))]);
         return [new("link", [.. link.Cast<object>()]), response, .. patients.Risks.Select(ToColumn)];
     }
+
+    private static byte[]? ToBytes(PredictedMask? mask) =>
+        mask is null ? null : MemoryMarshal.AsBytes(mask.Probabilities.AsSpan()).ToArray();
 
     private static NotebookColumn ToColumn(RisksUntil risks) =>
         new($"p:{NumberText.Of(risks.Time)}", [.. risks.Risks.Cast<object>()]);

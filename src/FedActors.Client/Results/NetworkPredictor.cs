@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
-using System.Text;
 using FedActors.Client.Files;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
@@ -11,6 +10,12 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Client.Results;
 
+/// <summary>A network's output for one row.</summary>
+/// <param name="ImageName">The row's first image, as the table has it.</param>
+/// <param name="Grid">That image's <see cref="DecodedFile.Grid"/>.</param>
+/// <param name="Probabilities">For each class and pixel, in the network's own shape.</param>
+public sealed record PredictedMask(string ImageName, string Grid, float[] Probabilities);
+
 /// <summary>Applies a trained network to one table on this machine.</summary>
 /// <param name="folders">Where the patients' files lie.</param>
 public sealed class NetworkPredictor(TrainedModel model, ImmutableArray<string> folders)
@@ -18,8 +23,8 @@ public sealed class NetworkPredictor(TrainedModel model, ImmutableArray<string> 
     /// <summary>Why rows have no prediction, one sentence each.</summary>
     public List<string> Notes { get; } = [];
 
-    /// <summary>For each row: the probability of each pixel, as binary32. Empty unless the network outlines.</summary>
-    public byte[][] Masks { get; private set; } = [];
+    /// <summary>One for each row, or null if the row has no prediction. Empty unless the network segments.</summary>
+    public PredictedMask?[] Masks { get; private set; } = [];
 
     private NetworkDescription Network => field ??= model.Facts.Network!;
 
@@ -27,8 +32,8 @@ public sealed class NetworkPredictor(TrainedModel model, ImmutableArray<string> 
     /// <exception cref="FaultException">The table does not fit, or no row has a prediction.</exception>
     public double[] Predict(Table table, CancellationToken cancellationToken)
     {
-        if (Network.Mask is { } mask)
-            Masks = [.. Enumerable.Repeat(Pack(Enumerable.Repeat(double.NaN, mask.Length)), table.Rows)];
+        if (Network.Mask is not null)
+            Masks = new PredictedMask?[table.Rows];
         var numbers =
             model.Predict(table, records => ComputeAsync(records, cancellationToken).GetAwaiter().GetResult());
         var lost = numbers.Count(double.IsNaN) / model.Facts.Layout.Outputs;
@@ -41,26 +46,36 @@ public sealed class NetworkPredictor(TrainedModel model, ImmutableArray<string> 
         return numbers;
     }
 
-    /// <summary>Writes the <see cref="Masks"/> as one array, in NumPy's format 1.0.</summary>
-    /// <exception cref="FaultException">FA-3001: the file cannot be written.</exception>
-    public void WriteMasks(string path) => OutputFile.Write(path, () =>
+    /// <summary>Writes each of the <see cref="Masks"/> on the grid of its image, as NIfTI or PNG.</summary>
+    /// <param name="tablePath">The files are written beside this one. Their names add the row and the image's name to
+    /// its own, as in <c>answers-07-scan.nii.gz</c>.</param>
+    /// <returns>For each row, the name of its file, or null if it has no prediction.</returns>
+    /// <exception cref="FaultException">FA-3001: a file cannot be written.</exception>
+    public async Task<string?[]> WriteMasksAsync(string tablePath, CancellationToken cancellationToken)
     {
-        const byte HeaderBytes = 118;
-        var shape = string.Join(", ", Network.Mask!.Shape.Prepend(Masks.Length));
-        var header = $"{{'descr': '<f4', 'fortran_order': False, 'shape': ({shape})}}".PadRight(HeaderBytes - 1);
-        using var file = File.Create(path);
-        file.Write([0x93, .. "NUMPY"u8, 1, 0, HeaderBytes, 0, .. Encoding.ASCII.GetBytes($"{header}\n")]);
-        foreach (var mask in Masks)
-            file.Write(mask);
-    });
+        await using var local = OpenRunner(note: _ => { });
+        var names = new string?[Masks.Length];
+        foreach (var (row, mask) in Masks.Index())
+        {
+            if (mask is null)
+                continue;
+            var file = await local.Runner.EncodeMaskAsync(mask.Probabilities, mask.Grid, cancellationToken);
+            var number = $"{row + 1}".PadLeft($"{Masks.Length}".Length, '0');
+            var path = $"{Path.ChangeExtension(tablePath, null)}-{number}-{GetStem(mask.ImageName)}{file.Extension}";
+            OutputFile.Write(path, () => File.WriteAllBytes(path, file.Content));
+            names[row] = Path.GetFileName(path);
+        }
+        return names;
+    }
 
-    private static byte[] Pack(IEnumerable<double> pixels) =>
-        MemoryMarshal.AsBytes(pixels.Select(pixel => (float)pixel).ToArray().AsSpan()).ToArray();
+    private static string GetStem(string name) => Path.GetFileName(name.TrimEnd('/', '\\')).Split('.')[0];
+
+    private LocalRunner OpenRunner(Action<string> note) =>
+        new(model.Graph, path => new RunnerJob(Network, path, folders) { Trains = false }, note);
 
     private async Task<double[]> ComputeAsync(PatientRecords records, CancellationToken cancellationToken)
     {
-        await using var local =
-            new LocalRunner(model.Graph, path => new RunnerJob(Network, path, folders) { Trains = false }, Notes.Add);
+        await using var local = OpenRunner(Notes.Add);
         var weights = MemoryMarshal.Cast<byte, float>(model.Weights.ParameterBytes().Span).ToArray();
         var numbers = new List<double>();
         await foreach (var answer in new NetworkModel(local.Runner, model.Facts)
@@ -71,8 +86,13 @@ public sealed class NetworkPredictor(TrainedModel model, ImmutableArray<string> 
                 numbers.AddRange(answer);
                 continue;
             }
-            Masks[records.Rows[numbers.Count]] = Pack(answer);
+            var row = records.Rows[numbers.Count];
             numbers.Add(answer.Average(probability => Math.Round(probability)));
+            if (double.IsNaN(numbers[^1]))
+                continue;
+            var image = FileReference.Find(Network, index: 0, records.Table, row)!.Value;
+            var decoded = await local.Runner.ReadAsync(image, cancellationToken);
+            Masks[row] = new PredictedMask(image.Name, decoded.Grid!, Array.ConvertAll(answer, value => (float)value));
         }
         return [.. numbers];
     }

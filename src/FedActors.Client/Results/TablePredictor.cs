@@ -25,6 +25,9 @@ public sealed record RisksUntil(double Time, double[] Risks);
 /// <summary>Applies a trained model to a user's local table.</summary>
 public sealed class TablePredictor
 {
+    /// <summary>The column that names each row's predicted mask.</summary>
+    public const string MaskColumn = "predicted_mask";
+
     private const string PredictionColumn = "prediction";
 
     private readonly TrainedModel _model;
@@ -123,15 +126,17 @@ public sealed class TablePredictor
     }
 
     /// <summary>Repeats the person's table with one more column. Several times add a column for each.</summary>
-    public void WriteCsv(TextWriter writer) => WriteCsv(writer, ReadAsWritten());
+    public void WriteCsv(TextWriter writer) => WriteCsv(writer, ReadAsWritten(), maskFiles: null);
 
-    /// <summary>As <see cref="WriteCsv(TextWriter)"/>. The file may be the table's own.</summary>
+    /// <summary>As <see cref="WriteCsv(TextWriter)"/>. The file may be the table's own. Predicted masks are
+    /// written beside it, and a further column has their names.</summary>
     /// <exception cref="FaultException">FA-3001: the file cannot be written.</exception>
-    public void WriteCsv(string path)
+    public async Task WriteFilesAsync(string path)
     {
         var table = ReadAsWritten();
-        using var file = OutputFile.Create(path);
-        WriteCsv(file, table);
+        var maskFiles = Network is { Masks: [_, ..] } ? await Network.WriteMasksAsync(path, _cancellationToken) : null;
+        await using var file = OutputFile.Create(path);
+        WriteCsv(file, table, maskFiles);
     }
 
     /// <summary>Validates the columns that expressions read. A value outside the declared range only adds a note,
@@ -163,13 +168,15 @@ public sealed class TablePredictor
         };
     }
 
-    private void WriteCsv(TextWriter writer, Table table)
+    private void WriteCsv(TextWriter writer, Table table, string?[]? maskFiles)
     {
         using var csv = CsvWriter.Create(writer, new CsvWriterOptions { NewLine = "\n" }, leaveOpen: true);
         var addedColumns = new OrderedDictionary<string, object?[]>(StringComparer.OrdinalIgnoreCase);
         foreach (var (time, risks) in Risks.Count > 1 ? Risks : [])
             addedColumns[$"risk_{NumberText.Of(time)}"] = ListAnswers(_model.Facts, risks);
         addedColumns[PredictionColumn] = ListPredictions();
+        if (maskFiles is not null)
+            addedColumns[MaskColumn] = [.. maskFiles];
         // The table can be the result of an earlier prediction.
         var columns = table.Columns.RemoveAll(item => addedColumns.ContainsKey(item.Name));
         csv.WriteRecord(columns.Select(column => column.Name).Concat(addedColumns.Keys).ToArray());

@@ -2,11 +2,11 @@ using System.Collections.Immutable;
 using FedActors.Core.Privacy.Clipping;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Learning.Networks;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
+using FedActors.Tables.Groups;
 using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.Evaluation;
@@ -20,8 +20,8 @@ internal sealed class NoisyCountStage(TrainingJob job) : IAnalysis
     // A count is used only if it exceeds this many standard deviations of its noise.
     private const double MinSignalToNoise = 4;
 
-    // A network's job stops if it has lost more than this share of its patients, by this many standard deviations.
-    private const double MaxLostShare = 0.2;
+    // A network's job stops if it has lost too many of its patients, by this many standard deviations.
+    private const double MaxLostShare = SkippedFiles.MaxShare;
     private const double CriticalValue = 3;
 
     // A patient is complete, or lacks a value, or has lost some of her files.
@@ -78,7 +78,8 @@ internal sealed class NoisyCountStage(TrainingJob job) : IAnalysis
             Events: null, []);
         if (counts.WithLostFiles > 0)
             result = result.Warn(AnalysisFaults.RowsLeftOut, $"About {counts.WithLostFiles:#,0} patients trained "
-                + "without some of their rows, because a file is missing or unreadable.", Files);
+                + "without some of their rows, because an image or mask is missing or unusable. Each hospital's log "
+                + "gives the reason.", Files);
         var noise = Math.Ceiling(counts.Noise * Math.Sqrt(Cells.Length));
         return result with { Patients = patients with { Noise = noise } };
 
@@ -100,11 +101,12 @@ internal sealed class NoisyCountStage(TrainingJob job) : IAnalysis
         var excess = KeptShare * lost - MaxLostShare * used;
         var standardError = noise * Math.Sqrt(KeptShare * KeptShare + Cells.Length * MaxLostShare * MaxLostShare);
         if (excess > CriticalValue * standardError)
-            throw new FaultException(new Fault(NetworkFaults.TooManyLost,
-                $"About {lost:#,0} of {lost + Math.Max(0, used):#,0} selected patients have no readable file, or no "
-                + "outcome. The job has stopped before its first step of training.", "job.inputs",
-                "The hospitals' logs say why files are unreadable. Select the patients who have an outcome with "
-                + "job.where. Then submit the job under another name."));
+            throw new FaultException(new Fault(AnalysisFaults.TooManyLost,
+                $"About {lost:#,0} of {lost + Math.Max(0, used):#,0} selected patients have no usable image or mask, "
+                + "or no outcome. The job has stopped before its first step of training.", "job.inputs",
+                "Each hospital's log says why it skipped files, such as a mask that does not fit its image or has "
+                + "undeclared labels. Correct that, or exclude those patients with job.where, and then submit the job "
+                + "under another name."));
     }
 
     // Unlike other queries, this query keeps rows that lack a file. The last values of a row indicate which files it

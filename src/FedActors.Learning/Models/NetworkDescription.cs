@@ -11,6 +11,10 @@ public sealed record ImageColumn(string Column, ImmutableArray<int> Shape, Immut
 {
     private const int MaxLength = 1 << 26;
 
+    /// <summary>For each channel of a mask, the values that belong to it. If this is null, several channels stand for
+    /// the values 1, 2, 3 and so on, and a single channel for the only value besides 0.</summary>
+    public ImmutableArray<ImmutableArray<int>>? Labels { get; init; }
+
     /// <summary>The numbers in one image.</summary>
     public int Length => Shape.Aggregate((product, size) => product * size);
 
@@ -21,9 +25,14 @@ public sealed record ImageColumn(string Column, ImmutableArray<int> Shape, Immut
     {
         if (Shape.Length is not (3 or 4) || Shape.Any(size => size < 1))
             return false;
+        if (Labels is { } labels && (labels.Length != Shape[0] || !labels.All(IsClass)))
+            return false;
         var hasWindow = Window is null || Window is [var low, var high] && low < high && double.IsFinite(high - low);
         return hasWindow && Shape.Aggregate(1.0, (product, size) => product * size) <= MaxLength;
     }
+
+    private static bool IsClass(ImmutableArray<int> values) =>
+        !values.IsDefaultOrEmpty && values.All(value => value is >= 0 and <= ushort.MaxValue);
 }
 
 /// <summary>What a signed job says about its PyTorch network. Each hospital compares it with the network's file.
@@ -71,7 +80,7 @@ public sealed record NetworkDescription(
             return false;
         return Outcome switch
         {
-            OutcomeKind.Nothing => Mask?.Length == Outputs,
+            OutcomeKind.Nothing => Mask?.Length == Outputs && !Images.IsEmpty,
             OutcomeKind.Class => Mask is null && Outputs > 1,
             OutcomeKind.Binary or OutcomeKind.Real => Mask is null && Outputs == 1,
             _ => false,

@@ -21,10 +21,8 @@ public interface INetworkRunner : IAsyncDisposable
     /// <summary>Checks the network with made-up rows, unless that has happened.</summary>
     ValueTask<RunnerShapes> StartAsync(CancellationToken cancellationToken);
 
-    /// <summary>The numbers that stand for a file in a row; null if it cannot be read. Do not change them.</summary>
-    /// <param name="file">An index of <see cref="NetworkDescription.Files"/>.</param>
-    /// <param name="name">As the table has it.</param>
-    ValueTask<float[]?> ReadAsync(int file, string name, CancellationToken cancellationToken);
+    /// <summary>Decodes one file. A file that cannot be used gives a <see cref="DecodedFile.Defect"/>.</summary>
+    ValueTask<DecodedFile> ReadAsync(FileReference file, CancellationToken cancellationToken);
 
     /// <param name="block">Has <see cref="RunnerShapes.BlockSize"/> rows.</param>
     /// <param name="outputs">Receives the numbers of each row.</param>

@@ -26,10 +26,4 @@ public static class NetworkFaults
     /// <remedy>Check the machine's free memory. Raise <c>memory</c> or <c>timeout</c> of the environment, or use a
     /// smaller network.</remedy>
     public static readonly FaultNumber RunnerFailed = new(4153, ExitCode.Failed);
-
-    /// <summary>The noisy count shows beyond chance that more than a fifth of the selected patients have no usable
-    /// row. The job stopped before its first step of training.</summary>
-    /// <remedy>Each hospital's log says why files cannot be read. Leave out patients without an outcome with
-    /// <c>where</c>. Then submit the job under another name.</remedy>
-    public static readonly FaultNumber TooManyLost = new(4154, ExitCode.Failed);
 }

@@ -21,24 +21,27 @@ public sealed class NetworkModel(INetworkRunner runner, ModelMetadata model)
 
     private NetworkDescription Network => model.Network!;
 
-    /// <summary>Reads the files of some rows. An unreadable one becomes a missing value, so it costs only its row.
-    /// </summary>
+    /// <summary>Reads the files of some rows. An unusable one becomes a missing value that remembers its defect, so it
+    /// costs only its row.</summary>
     /// <returns>The same table if all are readable.</returns>
     public async ValueTask<Table> RemoveUnreadableAsync(
-        Table table, IEnumerable<int> rows, CancellationToken cancellationToken)
+        Table table, int[] rows, CancellationToken cancellationToken)
     {
         foreach (var (file, image) in Network.Files.Index())
         {
             if (table.Find(image.Column) is not { IsText: true } column)
                 continue;
-            var unreadable = new HashSet<string>();
-            foreach (var name in rows.Select(column.Text).OfType<string>())
+            var defects = new Dictionary<int, FileDefect>();
+            foreach (var row in rows)
             {
-                if (await runner.ReadAsync(file, name, cancellationToken) is null)
-                    unreadable.Add(name);
+                if (FileReference.Find(Network, file, table, row) is not { } reference)
+                    continue;
+                var decoded = await runner.ReadAsync(reference, cancellationToken);
+                if (decoded.Defect != FileDefect.None)
+                    defects[row] = decoded.Defect;
             }
-            if (unreadable.Count > 0)
-                table = table.WithTexts(item => item == column, item => item.WithMissingValues(unreadable));
+            if (defects.Count > 0)
+                table = table.WithTexts(item => item == column, item => item.WithDefects(defects));
         }
         return table;
     }

@@ -13,8 +13,6 @@ internal sealed record NetworkRows(
     INetworkRunner Runner, RunnerShapes Shapes, ModelMetadata Model, NetworkPass Pass, PatientRecords Records,
     Func<int, PatientRow> GetRow)
 {
-    private readonly Column?[] _columns = [.. Model.Network!.Files.Select(file => Records.Table.Find(file.Column))];
-
     /// <summary>Whether a row's files are read only so that it takes as long as any other.</summary>
     public Func<int, bool> IsStandIn { get; init; } = _ => false;
 
@@ -79,6 +77,10 @@ internal sealed record NetworkRows(
         return numbers is not null;
     }
 
-    private ValueTask<float[]?> ReadAsync(int file, int row, CancellationToken cancellationToken) =>
-        _columns[file]?.Text(Records.Rows[row]) is { } name ? Runner.ReadAsync(file, name, cancellationToken) : default;
+    private async ValueTask<float[]?> ReadAsync(int file, int row, CancellationToken cancellationToken)
+    {
+        if (FileReference.Find(Network, file, Records.Table, Records.Rows[row]) is not { } reference)
+            return null;
+        return (await Runner.ReadAsync(reference, cancellationToken)).Values;
+    }
 }

@@ -1,20 +1,23 @@
 using System.Collections.Immutable;
 using FedActors.Learning.Models;
+using FedActors.Learning.Networks;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
 using FedActors.Runners.Processes;
 using FedActors.Runners.Scripts.Folders;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Runners.Networks;
 
 /// <summary>Reads patients' files, and lets another process decode them. A file that crashes it costs only itself. Not
 /// thread-safe.</summary>
 /// <param name="folders">Where the files and their zip archives lie. The first folder that has a file wins.</param>
-/// <param name="log">Hears each reason for an unreadable file once. It gets no name and no value.</param>
+/// <param name="log">Hears each reason for a skipped file once. It gets no name and no value.</param>
 internal sealed class ImageReader(PythonEnvironment environment, ImmutableArray<string> folders, Action<string> log)
     : IAsyncDisposable
 {
     private const int MaxBytes = 1 << 30;
+    private const string NotFound = "The file is missing, larger than 1 GB, or outside the dataset's folder.";
 
     private readonly ZippedFiles _zipped = new(folders);
     private readonly OpenArchives _archives = new();
@@ -35,23 +38,39 @@ internal sealed class ImageReader(PythonEnvironment environment, ImmutableArray<
         throw new FaultException(EnvironmentRules.Refuse(environment, reply.Error));
     }
 
-    /// <summary>The pixels of a file, or of the DICOM series in a folder; null if they cannot be read.</summary>
+    /// <summary>Decodes a file, or the DICOM series in a folder.</summary>
+    /// <param name="grid">For a mask, the <see cref="DecodedFile.Grid"/> of its image. Null for an image.</param>
     /// <inheritdoc cref="StartAsync" path="/exception"/>
-    public async ValueTask<float[]?> ReadAsync(
-        ImageColumn image, bool isMask, string name, CancellationToken cancellationToken)
+    public async ValueTask<DecodedFile> ReadAsync(
+        ImageColumn image, string name, string? grid, CancellationToken cancellationToken)
     {
         var pixels = new float[image.Length];
-        var error = "The file is missing, larger than 1 GB, or outside the dataset's folder.";
+        var reply = new WorkerReply { Error = NotFound };
         if (ReadContents(name) is [_, ..] contents)
         {
             var sizes = contents.Select(content => content.Length);
-            var request = new { type = "read", shape = image.Shape, window = image.Window, mask = isMask, sizes };
-            error = await DecodeAsync(request, [.. contents], pixels, cancellationToken);
+            var request = new { type = "read", image.Shape, image.Window, image.Labels, grid, sizes };
+            reply = await AskAsync(request, [.. contents], [pixels], cancellationToken);
         }
-        if (error is not null && _logged.Add($"{image.Column} {error}"))
-            log($"Some rows are left out, because their file in '{image.Column}' is unreadable: "
-                + $"{UntrustedText.Safe(error)}");
-        return error is null ? pixels : null;
+        if (reply.Error is null)
+            return DecodedFile.FromPixels(pixels) with { Grid = reply.Grid };
+        if (_logged.Add($"{image.Column} {reply.Error}"))
+            log($"Some rows are skipped because of their file in '{image.Column}'. {UntrustedText.Safe(reply.Error)}");
+        var isKnown = Enum.TryParse(reply.Defect, out FileDefect defect) && defect != FileDefect.None;
+        return DecodedFile.Skip(isKnown ? defect : FileDefect.Unreadable);
+    }
+
+    /// <inheritdoc cref="PythonRunner.EncodeMaskAsync"/>
+    public async ValueTask<MaskFile> EncodeMaskAsync(
+        ImageColumn mask, float[] probabilities, string grid, CancellationToken cancellationToken)
+    {
+        var request = new { type = "write", mask.Shape, mask.Labels, grid };
+        var reply = await AskAsync(request, [probabilities], outputs: null, cancellationToken);
+        if (reply.Error is not null)
+            throw new FaultException(new Fault(NetworkFaults.RunnerFailed,
+                $"A predicted mask cannot be written. {UntrustedText.Safe(reply.Error)}", environment.Where,
+                "Check the machine's free memory."));
+        return new MaskFile(reply.Body, reply.Extension == ".png" ? ".png" : ".nii.gz");
     }
 
     /// <summary>Ends the decoder until it is needed again.</summary>
@@ -64,20 +83,20 @@ internal sealed class ImageReader(PythonEnvironment environment, ImmutableArray<
     }
 
     // Earlier files may have worn the process out. So only the crash of a new one is this file's own.
-    private async ValueTask<string?> DecodeAsync(
-        object request, Array[] body, float[] pixels, CancellationToken cancellationToken)
+    private async ValueTask<WorkerReply> AskAsync(
+        object request, Array[] body, float[][]? outputs, CancellationToken cancellationToken)
     {
         for (var isNew = false; ; isNew = true)
         {
             try
             {
                 var decoder = await StartAsync(cancellationToken);
-                return (await decoder.AskAsync(request, body, [pixels], cancellationToken)).Error;
+                return await decoder.AskAsync(request, body, outputs, cancellationToken);
             }
             catch (WorkerException e)
             {
                 if (isNew)
-                    return $"The decoder {e.Message}.";
+                    return new WorkerReply { Error = $"The decoder {e.Message}." };
             }
         }
     }

@@ -6,6 +6,7 @@ using FedActors.Learning.Networks;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
 using FedActors.Runners.Processes;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Runners.Networks;
 
@@ -20,6 +21,10 @@ public sealed record RunnerJob(NetworkDescription Network, string GraphPath, Imm
     /// <summary>False if it only predicts.</summary>
     public bool Trains { get; init; } = true;
 }
+
+/// <summary>A predicted mask as PNG or NIfTI.</summary>
+/// <param name="Extension">With its leading dot.</param>
+public sealed record MaskFile(byte[] Content, string Extension);
 
 /// <summary>Runs a neural network in a sandboxed Python worker. The worker processes start on demand, and stop when
 /// idle. Concurrent calls are serialised.</summary>
@@ -40,7 +45,8 @@ public sealed class PythonRunner : INetworkRunner
     private readonly SemaphoreSlim _weightsLock = new(1);
     private readonly SemaphoreSlim _requestLock = new(1);
 
-    private readonly ConcurrentDictionary<(int File, string Name), float[]?> _cache = [];
+    private readonly ConcurrentDictionary<FileReference, DecodedFile> _cache = [];
+    private readonly ConcurrentDictionary<string, string> _grids = [];
     private long _freeCacheBytes;
     private WorkerProcess? _process;
     private RunnerShapes? _shapes;
@@ -70,27 +76,32 @@ public sealed class PythonRunner : INetworkRunner
     }
 
     /// <inheritdoc/>
-    public async ValueTask<float[]?> ReadAsync(int file, string name, CancellationToken cancellationToken)
+    public async ValueTask<DecodedFile> ReadAsync(FileReference file, CancellationToken cancellationToken)
     {
-        if (_cache.TryGetValue((file, name), out var values))
-            return values;
+        if (_cache.TryGetValue(file, out var decoded))
+            return decoded;
         await StartAsync(cancellationToken);
-        var isMask = file == _job.Network.Images.Length;
-        values = await RunExclusivelyAsync(
-            linkedCancellation =>
-                _reader.ReadAsync(_job.Network.Files[file], isMask, name, linkedCancellation), cancellationToken);
-        if (values is not null && _encodedLengths.ElementAtOrDefault(file) is > 0 and var length)
+        decoded = await DecodeAsync(file, cancellationToken);
+        if (decoded.Values is { } pixels && _encodedLengths.ElementAtOrDefault(file.Index) is > 0 and var length)
         {
-            var pixels = values;
-            values = new float[length];
+            decoded = decoded with { Values = new float[length] };
             await RunExclusivelyAsync(EnsureLoadedAsync, cancellationToken);
-            await AskAsync(new { type = "encode", image = file }, [pixels], [values], cancellationToken);
+            await AskAsync(new { type = "encode", image = file.Index }, [pixels], [decoded.Values], cancellationToken);
         }
         // A full cache only means decoding again.
-        if (values is null || Interlocked.Add(ref _freeCacheBytes, -sizeof(float) * values.LongLength) >= 0)
-            _cache[(file, name)] = values;
-        return values;
+        var bytes = sizeof(float) * (decoded.Values?.LongLength ?? 0);
+        if (bytes == 0 || Interlocked.Add(ref _freeCacheBytes, -bytes) >= 0)
+            _cache[file] = decoded;
+        return decoded;
     }
+
+    /// <summary>Turns the probabilities of a predicted mask into a file of labels on the grid of its image.</summary>
+    /// <param name="grid">The <see cref="DecodedFile.Grid"/> of the row's first image.</param>
+    /// <exception cref="FaultException">The decoder fails.</exception>
+    public ValueTask<MaskFile> EncodeMaskAsync(
+        float[] probabilities, string grid, CancellationToken cancellationToken) =>
+        RunExclusivelyAsync(
+            linked => _reader.EncodeMaskAsync(_job.Network.Mask!, probabilities, grid, linked), cancellationToken);
 
     /// <inheritdoc/>
     public async ValueTask ComputeAsync(
@@ -133,6 +144,22 @@ public sealed class PythonRunner : INetworkRunner
         await _idleTimer.DisposeAsync();
         await _reader.DisposeAsync();
         _cache.Clear();
+        _grids.Clear();
+    }
+
+    private async ValueTask<DecodedFile> DecodeAsync(FileReference file, CancellationToken cancellationToken)
+    {
+        string? grid = null;
+        if (file.ImageName is { } image && !_grids.TryGetValue(image, out grid))
+        {
+            grid = (await ReadAsync(new FileReference(0, image), cancellationToken)).Grid;
+            if (grid is null)
+                return DecodedFile.Skip(FileDefect.Unreadable);
+            // The cache may have no room for the image, which would then be decoded again for each use of its mask.
+            _grids[image] = grid;
+        }
+        return await RunExclusivelyAsync(
+            linked => _reader.ReadAsync(_job.Network.Files[file.Index], file.Name, grid, linked), cancellationToken);
     }
 
     private async ValueTask SendWeightsAsync(float[] weights, CancellationToken cancellationToken)

@@ -6,6 +6,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using FedActors.Runners.Processes;
 
 namespace FedActors.Runners.Networks;
@@ -63,10 +64,11 @@ internal sealed class WorkerProcess : IAsyncDisposable
 
     /// <summary>Sends one request. After an exception, the process has ended.</summary>
     /// <param name="body">Arrays of numbers, which are sent one after the other.</param>
-    /// <param name="outputs">Receive the body of a reply that is no error.</param>
+    /// <param name="outputs">Receive the body of a reply that is no error. If this is null, the reply has a
+    /// <see cref="WorkerReply.Body"/> of any length instead.</param>
     /// <exception cref="WorkerException">There is no fitting reply.</exception>
     public async Task<WorkerReply> AskAsync(
-        object message, Array[] body, float[][] outputs, CancellationToken cancellationToken)
+        object message, Array[] body, float[][]? outputs, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -107,7 +109,7 @@ internal sealed class WorkerProcess : IAsyncDisposable
 
     private static void WriteFrame(Stream pipe, object message, Array[] body)
     {
-        var json = JsonSerializer.SerializeToUtf8Bytes(message);
+        var json = JsonSerializer.SerializeToUtf8Bytes(message, JsonSerializerOptions.Web);
         uint[] lengths = [(uint)json.Length, checked((uint)body.Sum(part => (long)AsBytes(part).Length))];
         pipe.Write([.. MemoryMarshal.AsBytes(lengths.AsSpan()), .. json]);
         foreach (var part in body)
@@ -115,16 +117,19 @@ internal sealed class WorkerProcess : IAsyncDisposable
         pipe.Flush();
     }
 
-    private static WorkerReply ReadFrame(Stream pipe, float[][] outputs)
+    private static WorkerReply ReadFrame(Stream pipe, float[][]? outputs)
     {
         Span<uint> lengths = stackalloc uint[2];
         pipe.ReadExactly(MemoryMarshal.AsBytes(lengths));
         var json = new byte[Math.Min(lengths[0], MaxMessageBytes)];
         pipe.ReadExactly(json);
         var reply = JsonSerializer.Deserialize<WorkerReply>(json, JsonSerializerOptions.Web);
-        var expected = reply?.Error is null ? outputs : [];
-        var bytes = expected.Sum(output => sizeof(float) * output.LongLength);
-        if (reply is null || lengths[0] != json.Length || lengths[1] != bytes)
+        if (reply is null || lengths[0] != json.Length)
+            throw new JsonException();
+        if (outputs is null)
+            reply = reply with { Body = new byte[Math.Min(lengths[1], Array.MaxLength)] };
+        Array[] expected = reply.Error is null ? [.. outputs ?? [], reply.Body] : [];
+        if (lengths[1] != expected.Sum(output => (long)AsBytes(output).Length))
             throw new JsonException();
         foreach (var output in expected)
             pipe.ReadExactly(AsBytes(output));
@@ -172,9 +177,33 @@ internal sealed class WorkerProcess : IAsyncDisposable
 }
 
 /// <summary>The fields of all replies. Each request reads its own.</summary>
-/// <param name="Error">Null if the request has succeeded.</param>
-/// <param name="Block">The rows in each block.</param>
-/// <param name="Encoded">For each image: the numbers after its frozen first layers, or 0.</param>
-/// <param name="Sizes">As <see cref="Learning.Models.NetworkDescription.ListSizes"/>, by the runner's reading.</param>
-internal sealed record WorkerReply(
-    string? Error, int Block, int[]? Encoded, int[]? Sizes, double Loss, long Used, string? Versions);
+internal sealed record WorkerReply
+{
+    /// <summary>Null if the request has succeeded.</summary>
+    public string? Error { get; init; }
+
+    /// <summary>The name of the <see cref="Tables.Patients.FileDefect"/> that has caused the error.</summary>
+    public string? Defect { get; init; }
+
+    /// <summary>The rows in each block.</summary>
+    public int Block { get; init; }
+
+    /// <summary>For each image: the numbers after its frozen first layers, or 0.</summary>
+    public int[]? Encoded { get; init; }
+
+    /// <summary>As <see cref="Learning.Models.NetworkDescription.ListSizes"/>, by the runner's reading.</summary>
+    public int[]? Sizes { get; init; }
+
+    public double Loss { get; init; }
+
+    public long Used { get; init; }
+
+    public string? Versions { get; init; }
+
+    public string? Grid { get; init; }
+
+    public string? Extension { get; init; }
+
+    [JsonIgnore]
+    public byte[] Body { get; init; } = [];
+}

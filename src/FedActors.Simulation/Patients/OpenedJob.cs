@@ -14,6 +14,7 @@ using FedActors.Protocol.SecureSum;
 using FedActors.Runners.Networks;
 using FedActors.Runners.Scripts.Folders;
 using FedActors.Simulation.Federation;
+using FedActors.Tables.Groups;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Patients;
@@ -79,11 +80,8 @@ public sealed record OpenedJob(
         await runner.StartAsync(cancellationToken);
         int[] rows = [.. Cohort.OfHospitals.Append(Cohort.OfNoHospital).SelectMany(records => records.Rows)];
         var table = await new NetworkModel(runner, model).RemoveUnreadableAsync(Cohort.Table, rows, cancellationToken);
-        if (model.Design.Files.FirstOrDefault(name => rows.All(table.Find(name)!.IsMissing)) is { } lost)
-            throw new FaultException(new Fault(InputFaults.DataFileMissing,
-                $"No selected row has a readable file in '{lost}'.", Source.Folders[0],
-                "Name the folder of the images with --data, or in Python with files=. The column must have paths "
-                + "relative to that folder. fedactors.read_image says why a file cannot be read."));
+        foreach (var image in model.Network!.Files)
+            RequireUsableFile(image.Column, new PatientRecords(table, rows, rows));
 
         var cohort = Cohort with
         {
@@ -92,6 +90,22 @@ public sealed record OpenedJob(
             Table = table,
         };
         return this with { Cohort = cohort, Runner = runner };
+    }
+
+    // With differential privacy, the job's own count could not tell the user why every row is skipped.
+    private void RequireUsableFile(string column, PatientRecords records)
+    {
+        var files = records.Table.Find(column)!;
+        if (!records.Rows.All(files.IsMissing))
+            return;
+        var broken = SkippedFiles.ListRules(column).SkipLast(1)
+            .Where(rule => rule.Keeps.Filter(records).Count < records.Count).ToList();
+        if (broken.Count > 0)
+            throw SkippedFiles.Refuse("every selected row", broken);
+        throw new FaultException(new Fault(InputFaults.DataFileMissing,
+            $"No selected row has a readable file in '{column}'.", Source.Folders[0],
+            "Name the folder of the images with --data, or in Python with files=. The column must have paths "
+            + "relative to that folder. fedactors.read_image says why a file cannot be read."));
     }
 
     /// <summary>Patients for the job's script.</summary>

@@ -87,9 +87,7 @@ public sealed class DesignMatrix
                 variable => variable.Name == category.Name) is { } categoryVariable)
                 selection.LeaveOutLevels(categoryVariable.Value, category.Small);
         }
-        foreach (var column in _design.Files)
-            selection.Keep(
-                $"the file in '{column}' is missing or unreadable", TargetRows.HasValue(column), warns: true);
+        selection.RequireFiles(_design.Files);
         return RequireTerms(selection);
     }
 

@@ -71,7 +71,7 @@ public static class TargetRows
     private static Expression ReadNumber(string name) =>
         Expression.FromColumn(new DeclaredColumn(name, ColumnType.Number));
 
-    private static Expression Test(string name, Func<Column, int, bool> holds)
+    internal static Expression Test(string name, Func<Column, int, bool> holds)
     {
         return new Expression(ValueKind.Condition, Open) { Columns = [name] };
 

@@ -130,6 +130,13 @@ public static class AnalysisFaults
     /// time.</remedy>
     public static readonly FaultNumber RowsLeftOut = new(4093, ExitCode.Done);
 
+    /// <summary>More than a fifth of a network's selected rows have an image or mask that cannot be used, so the job
+    /// stopped before it trained or evaluated anything. With differential privacy, a noisy count showed that more than
+    /// a fifth of the patients have no usable row, which includes patients without an outcome.</summary>
+    /// <remedy>Each hospital's log says why it skipped files. Have the files corrected, declare the mask's
+    /// <c>labels</c>, or exclude the rows with <c>where</c>. Then submit the job under another name.</remedy>
+    public static readonly FaultNumber TooManyLost = new(4154, ExitCode.Failed);
+
     /// <summary>A warning in a result. The hospitals' program gave a declared metric for only some held-out patients,
     /// or it gave one mean for a whole hospital. In the first case, the mean leaves the other patients out. In the
     /// second case, the mean has no interval. The warning also names a range that is too wide for its values, and

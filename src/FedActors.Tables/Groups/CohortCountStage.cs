@@ -152,6 +152,7 @@ public sealed class CohortCountStage : IAnalysis
     {
         var counts = new CohortCounts(Selection, [.. sum.Totals]);
         SmallGroupRule.CheckSelected(_job, counts.Selected);
+        SkippedFiles.RequireFew(Selection, counts, new SmallCounts(_job.MinimumCount));
         if (counts.Used < _job.MinimumCount)
             throw SmallGroupRule.RefuseCohort(DescribeExclusions(counts), _job.MinimumCount);
         if (Array.FindIndex(counts.Violations, patients => patients > 0) is >= 0 and var violatedRule)
@@ -231,18 +232,19 @@ public sealed class CohortCountStage : IAnalysis
             var rows = smallCounts.WriteRounded(smallCounts.Round(loss.LostRows));
             var patients = smallCounts.WriteRounded(smallCounts.Round(loss.PatientsWithLostRows));
             Warn(loss.Rule.Keeps, $"The job left out {rows} rows of {patients} patients: {Shorten(loss.Rule.Reason)}. "
-                + "Their other rows count, but an event in a lost row does not. This can bias the result.");
+                + "Their other rows count, but an event in a lost row does not. This can bias the result. "
+                + loss.Rule.Advice);
         }
         foreach (var rule in counts.Losses.Where(loss => loss.Rule.Warns && loss.Patients > 0)
             .Select(ruleLoss => ruleLoss.Rule))
-            Warn(rule.Keeps, $"Some patients are left out, because {rule.Reason}. {rule.Advice}".TrimEnd());
+            Warn(rule.Keeps, $"Some patients are left out, because {rule.Reason}. {rule.Advice}");
         foreach (var (value, _) in Selection.Required.Zip(counts.Uncomputable).Where(item => item.Second > 0))
             Warn(value, $"'{Shorten(value.Name)}' has no value for some patients who have all its columns, as with "
                 + "the logarithm of 0, or a category that a model does not know. These rows are left out.");
         return result;
 
         void Warn(Expression value, string text) =>
-            result = result.Warn(AnalysisFaults.RowsLeftOut, text, value.Columns);
+            result = result.Warn(AnalysisFaults.RowsLeftOut, text.TrimEnd(), value.Columns);
     }
 
     [StatePart("cohort-totals")]

@@ -80,7 +80,10 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     public double[] Violations => numbers[ViolationsAt..CellsAt];
 
     /// <inheritdoc cref="Selection.AdditionalCounts"/>
-    public double[] AdditionalCounts => numbers[FurtherAt..HoldersAt];
+    public double[] AdditionalCounts => numbers[FurtherAt..FileRowsAt];
+
+    /// <summary>The selected rows, and then those without a usable file. Empty unless the job reads files.</summary>
+    internal double[] FileRows => numbers[FileRowsAt..HoldersAt];
 
     private int UncomputableAt => LossesAt + CountsOfRule * selection.RowRules.Count;
 
@@ -90,7 +93,9 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
 
     private int FurtherAt => CellsAt + selection.Cells;
 
-    private int HoldersAt => FurtherAt + selection.AdditionalCounts.Length;
+    private int FileRowsAt => FurtherAt + selection.AdditionalCounts.Length;
+
+    private int HoldersAt => FileRowsAt + (selection.Files.IsEmpty ? 0 : 2);
 
     private int WatchedAt => HoldersAt + selection.Partial.Count;
 
@@ -121,6 +126,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
             .. selection.ValueRules.Select(rule => rule.IsViolated.Filter(used).Count),
             .. CountGroupings(selection, used),
             .. selection.AdditionalCounts.Count(used),
+            .. SkippedFiles.Count(selection, candidates, heldOut, patients.Validation),
             .. selection.Partial.Select(value => Array.TrueForAll(value.Evaluate(used), double.IsNaN) ? 0 : 1),
             .. watched.SelectMany(counts => counts),
         ];

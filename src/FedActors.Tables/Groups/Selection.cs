@@ -93,6 +93,9 @@ public sealed class Selection
     /// <summary>Whether held-out patients count like all others, as in a description.</summary>
     public bool UsesHeldOut { get; init; }
 
+    /// <summary>The columns of images and masks that a network reads.</summary>
+    public ImmutableArray<string> Files { get; private set; } = [];
+
     /// <summary>Every column of values that the job reads, as the dictionary declares it.</summary>
     public ImmutableArray<DeclaredColumn> Watched { get; private set; } = [];
 
@@ -202,6 +205,13 @@ public sealed class Selection
     /// <summary>Adds a rule that excludes the rows for which the condition is not true.</summary>
     public void Keep(string reason, Expression condition, bool warns = false) =>
         _rowRules.Add(new RowRule(reason, condition, warns));
+
+    /// <summary>Excludes the rows that lack a usable file in one of these columns.</summary>
+    public void RequireFiles(ImmutableArray<string> columns)
+    {
+        Files = columns;
+        _rowRules.AddRange(columns.SelectMany(SkippedFiles.ListRules));
+    }
 
     /// <summary>Leaves out the patients of each hospital at which the other rules keep only a small group.</summary>
     public void LeaveOutSmallHospitals(int minimum)

@@ -85,6 +85,7 @@ public sealed partial class Column
     private readonly double[][]? _numbers;
     private readonly int[] _codes = [];
     private double[]? _numbersOfWords;
+    private FileDefect[]? _defects;
     private bool _isGuessedText;
     private Tuple<double, double>? _range;
 
@@ -276,6 +277,7 @@ public sealed partial class Column
         var codes = Array.ConvertAll(rows, row => Math.Max(-1, Array.BinarySearch(used, Code(row))));
         return new Column(Name, codes, [.. used.Select(code => DistinctValues[code])])
         {
+            _defects = _defects is null ? null : Array.ConvertAll(rows, GetDefect),
             _isGuessedText = _isGuessedText,
             Declared = Declared,
             HoldsDates = HoldsDates,
@@ -283,12 +285,21 @@ public sealed partial class Column
         };
     }
 
-    /// <summary>The same column, in which these words are missing.</summary>
-    public Column WithMissingValues(IReadOnlySet<string> words)
+    /// <summary>The same column of files, in which the rows with these defects have a missing value.</summary>
+    public Column WithDefects(IReadOnlyDictionary<int, FileDefect> defectsByRow)
     {
-        var codes = Array.ConvertAll(_codes, code => code < 0 || words.Contains(DistinctValues[code]) ? -1 : code);
-        return new Column(Name, codes, DistinctValues) { Declared = Declared };
+        int[] codes = [.. _codes];
+        FileDefect[] defects = [.. _defects ?? new FileDefect[codes.Length]];
+        foreach (var (row, defect) in defectsByRow)
+        {
+            codes[row] = -1;
+            defects[row] = defect;
+        }
+        return new Column(Name, codes, DistinctValues) { Declared = Declared, _defects = defects };
     }
+
+    /// <summary>Why the file of a row has become a missing value.</summary>
+    public FileDefect GetDefect(int row) => _defects?[row] ?? FileDefect.None;
 
     /// <summary>The same column with other words.</summary>
     /// <param name="map">Two words can become one. Null stands for a missing value.</param>

@@ -42,8 +42,8 @@ public sealed class PythonRunnerTests : IDisposable
         File.WriteAllText(Path.Combine(_folder, "smith"), "0.5");
         await using var runner = Open();
 
-        Assert.That(await runner.ReadAsync(0, "miller", default), Is.Null);
-        Assert.That(await runner.ReadAsync(0, "smith", default), Is.EqualTo([0.5f]));
+        Assert.That(await ReadAsync(runner, "miller"), Is.Null);
+        Assert.That(await ReadAsync(runner, "smith"), Is.EqualTo([0.5f]));
         Assert.That(_log.Single(), Does.Contain("decoder ended").And.Not.Contain("miller"));
     }
 
@@ -54,9 +54,9 @@ public sealed class PythonRunnerTests : IDisposable
         File.WriteAllText(path, $"os.path.exists('{path}')");
         await using var runner = Open();
 
-        Assert.That(await runner.ReadAsync(0, "scan", default), Is.EqualTo([0f]));
+        Assert.That(await ReadAsync(runner, "scan"), Is.EqualTo([0f]));
         foreach (var name in (string[])[path, $"../{Path.GetFileName(_folder)}/scan", ".", "absent"])
-            Assert.That(await runner.ReadAsync(0, name, default), Is.Null, name);
+            Assert.That(await ReadAsync(runner, name), Is.Null, name);
     }
 
     [Test]
@@ -68,7 +68,7 @@ public sealed class PythonRunnerTests : IDisposable
             Path.Combine(_folder, "links"), $"os.system('ln -s / {link}; ln -sf / {python} 2> /dev/null') != 0");
         await using var runner = Open();
 
-        Assert.That(await runner.ReadAsync(0, "links", default), Is.EqualTo([1f]));
+        Assert.That(await ReadAsync(runner, "links"), Is.EqualTo([1f]));
         Assert.That(Path.Exists(link), Is.False);
         Assert.That(new FileInfo(python).LinkTarget, Is.Null);
     }
@@ -82,6 +82,9 @@ public sealed class PythonRunnerTests : IDisposable
             async () => await runner.ComputeAsync(NetworkPass.Prediction, [0], new RowBlock(1, 1), [[0]], default),
             Throws.InstanceOf<FaultException>().With.Message.Contain("FA-4153").And.Message.Contain("more memory"));
     }
+
+    private static async Task<float[]?> ReadAsync(PythonRunner runner, string name) =>
+        (await runner.ReadAsync(new FileReference(0, name), default)).Values;
 
     private PythonRunner Open()
     {

@@ -12,8 +12,8 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Tests.Neighbours;
 
-/// <summary>Stands for the runner of a linear network on images of two pixels. An image's name is its first pixel. As
-/// a crafted graph can, it sees the place of a row, and gives NaN for a stand-in.</summary>
+/// <summary>Stands for the runner of a linear network on images of two pixels. An image's name is its first pixel, or
+/// its defect. As a crafted graph can, it sees the place of a row, and gives NaN for a stand-in.</summary>
 /// <param name="drift">How far the place and the seed of a row move its logits.</param>
 internal sealed class MadeUpNetwork(NetworkDescription network, float drift) : INetworkRunner
 {
@@ -67,10 +67,12 @@ internal sealed class MadeUpNetwork(NetworkDescription network, float drift) : I
     public ValueTask<RunnerShapes> StartAsync(CancellationToken cancellationToken) =>
         new(new RunnerShapes(BlockSize, [.. network.Files.Select(file => file.Length)]));
 
-    public ValueTask<float[]?> ReadAsync(int file, string name, CancellationToken cancellationToken)
+    public ValueTask<DecodedFile> ReadAsync(FileReference file, CancellationToken cancellationToken)
     {
-        Read.Add(name);
-        return new(float.TryParse(name, CultureInfo.InvariantCulture, out var pixel) ? [pixel, 1] : null);
+        Read.Add(file.Name);
+        if (float.TryParse(file.Name, CultureInfo.InvariantCulture, out var pixel))
+            return new(DecodedFile.FromPixels([pixel, 1]));
+        return new(DecodedFile.Skip(Enum.TryParse(file.Name, out FileDefect defect) ? defect : FileDefect.Unreadable));
     }
 
     public ValueTask ComputeAsync(

@@ -102,7 +102,7 @@ internal static class DataCommands
             + "the probability, the number, the class, or the risk until the last of the model's times.",
             "fedactors predict out/breast-tumour --data new.csv --out answers.csv")
         { result, data, query, output, report };
-        command.SetAction((parsed, cancellationToken) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
             var model = ResultFolder.ReadModel(parsed.GetValue(result)!);
             var dataPaths = parsed.GetValue(data) ?? [];
@@ -132,29 +132,23 @@ internal static class DataCommands
             var path = parsed.GetValue(output);
             if (path is not null)
             {
-                predictor.WriteCsv(path);
+                await predictor.WriteFilesAsync(path);
                 terminal.ProgressText.WriteLine(
                     $"{predictor.Table.Rows:#,0} rows and their predictions are in {path}.");
             }
-            if (predictor.Network is { Masks: [_, ..] } network)
-                terminal.Notes([$"A prediction is the mask's share of all pixels. {WriteMasks(network, path)}"]);
+            if (predictor.Network is { Masks: [_, ..] })
+                terminal.Notes([$"A prediction is the share of pixels inside the mask. {DescribeMasks(path)}"]);
             if (parsed.GetValue(json))
                 terminal.OutputText.WriteLine(ToJson(model, predictor));
             else if (path is null)
                 predictor.WriteCsv(terminal.OutputText);
-            return Task.CompletedTask;
         });
         return command;
     }
 
-    private static string WriteMasks(NetworkPredictor network, string? table)
-    {
-        if (table is null)
-            return "To get the masks too, add --out FILE.csv.";
-        var path = Path.ChangeExtension(table, ".masks.npy");
-        network.WriteMasks(path);
-        return $"The probabilities of all pixels are in {path}.";
-    }
+    private static string DescribeMasks(string? table) => table is null
+        ? "To get the masks too, add --out FILE.csv."
+        : $"The masks are beside {table}, whose column {TablePredictor.MaskColumn} has their names.";
 
     private static string ToJson(TrainedModel model, TablePredictor predictor)
     {

@@ -1,0 +1,228 @@
+"""Opens PNG, JPEG, DICOM and NIfTI files. The content decides the format."""
+
+from __future__ import annotations
+
+import gzip
+import io
+import math
+from dataclasses import replace
+from typing import Any, Optional, Sequence
+
+import numpy as np
+
+from ._scans import Grid, ImageError, LabelError, Scan
+
+MAX_PIXELS = 2**26  # of one slice
+MAX_VALUES = 2**28  # of all slices and channels
+_MAX_HEADER_BYTES = 2**24
+_PNG = b"\x89PNG\r\n\x1a\n"
+_JPEG = b"\xff\xd8\xff"
+_GZIP = b"\x1f\x8b"
+_DEFLATED_DICOM = b"1.2.840.10008.1.2.1.99"
+_DICOM_TO_NIFTI = np.diag([-1, -1, 1, 1])  # NIfTI counts to the right and to the front
+
+
+def open_scan(files: Sequence[bytes], is_mask: bool = False) -> Scan:
+    """Decodes one file, or the files of one DICOM series. A mask keeps its stored labels."""
+    if files and all(file[128:132] == b"DICM" for file in files):
+        scan = _read_dicom(files, is_mask)
+    elif len(files) != 1:
+        raise ImageError("A folder must hold the DICOM files of one series, and nothing else.")
+    elif files[0].startswith((_PNG, _JPEG)):
+        scan = _read_picture(files[0], is_mask)
+    else:
+        scan = _read_nifti(files[0])
+    if not np.isfinite(scan.values).all() or not np.isfinite(scan.grid.affine or 0).all():
+        raise ImageError("The file has values that are not finite.")
+    return scan
+
+
+def check_size(height: int, width: int, planes: int) -> None:
+    if min(height, width, planes) < 1:
+        raise ImageError("The file has no pixels.")
+    if height * width > MAX_PIXELS or height * width * planes > MAX_VALUES:
+        raise ImageError("The image is too large.")
+
+
+def _read_picture(file: bytes, is_mask: bool) -> Scan:
+    from PIL import ImageOps
+    from PIL.JpegImagePlugin import JpegImageFile
+    from PIL.PngImagePlugin import PngImageFile
+
+    is_jpeg = file.startswith(_JPEG)
+    reader = JpegImageFile if is_jpeg else PngImageFile
+    picture = reader(io.BytesIO(file))
+    check_size(picture.height, picture.width, 1)
+    reader(io.BytesIO(file)).verify()
+    picture = ImageOps.exif_transpose(picture)
+    grid = Grid("picture", (1, picture.height, picture.width), is_flat=True)
+    bits = 8 if is_jpeg else file[24]
+    white = 65535 if bits == 16 else 255
+    if picture.mode.startswith("I") or (is_mask and picture.mode == "P"):
+        return Scan(np.asarray(picture, np.float32)[None, None], grid, white)
+    is_colour = picture.mode not in ("1", "L", "LA")
+    *colours, alpha = np.moveaxis(np.asarray(picture.convert("RGBA" if is_colour else "LA")), -1, 0)
+    values = np.array(colours, np.float32)[:, None]
+    if not is_mask:
+        values *= alpha / np.float32(255) * (white // 255)  # Pillow keeps only the upper byte of 16-bit colours
+        return Scan(values, grid, white, is_colour)
+    values *= alpha > 0
+    if is_jpeg:
+        if 0 < values.max() < 128:
+            raise LabelError("A JPEG mask must be white on black. Save labels as PNG instead.")
+        return Scan((values.max(0, keepdims=True) >= 128).astype(np.float32), grid, is_bilevel=True)
+    if bits == 16 or (not values.any() and alpha.min() < alpha.max()):
+        raise LabelError("The mask has 16-bit colours, or only transparency. Save its labels as a greyscale PNG.")
+    values /= 255 // (2**bits - 1)  # Pillow stretches fewer than 8 bits to the full range
+    return Scan(values, grid, is_colour=is_colour, is_bilevel=bits == 1)
+
+
+def _read_nifti(file: bytes) -> Scan:
+    import nibabel
+
+    stream = gzip.open(io.BytesIO(file)) if file.startswith(_GZIP) else io.BytesIO(file)
+    start = stream.read(348)
+    if b"n+1\0" != start[344:] and b"n+2\0" != start[4:8]:
+        raise ImageError("The file is not a PNG, JPEG, DICOM or NIfTI file.")
+    kind = nibabel.Nifti2Header if start[4:8] == b"n+2\0" else nibabel.Nifti1Header
+    header = kind(start + stream.read(kind.sizeof_hdr - len(start)))
+    width, height, depth, *channels = *header.get_data_shape(), 1, 1
+    check_size(height, width, depth * math.prod(channels))
+    if header.get_data_offset() > _MAX_HEADER_BYTES:
+        raise ImageError("The image is too large.")
+    is_colour = header.get_data_dtype().names == ("R", "G", "B")
+    if not is_colour and header.get_data_dtype().kind not in "iuf":
+        raise ImageError("The file's type of numbers is not supported.")
+    stored = header.data_from_fileobj(stream)
+    stream.read(_MAX_HEADER_BYTES)  # gzip checks its sum at the end
+    if is_colour:
+        stored = np.stack([stored[colour] for colour in "RGB"], -1)
+    values = stored.reshape(width, height, depth, -1).T.astype(np.float32)
+    affine = header.get_best_affine().tolist() if header["sform_code"] or header["qform_code"] else None
+    grid = Grid("nifti", values.shape[1:], affine, is_flat=len(header.get_data_shape()) < 3)
+    return Scan(values, grid, 255 if stored.dtype == np.uint8 else None, is_colour)
+
+
+def _read_dicom(files: Sequence[bytes], is_mask: bool) -> Scan:
+    import pydicom
+
+    if any(_DEFLATED_DICOM in file for file in files):  # pydicom would inflate it without a limit
+        raise ImageError("A deflated DICOM file is not supported.")
+    datasets = [pydicom.dcmread(io.BytesIO(file)) for file in files]
+    kinds = {(one.get("SeriesInstanceUID"), one.Rows, one.Columns, one.PhotometricInterpretation) for one in datasets}
+    if len(kinds) > 1:
+        raise ImageError("The folder holds several DICOM series.")
+    first = datasets[0]
+    check_size(first.Rows, first.Columns, sum(_count_frames(one) * one.SamplesPerPixel for one in datasets))
+    values = np.stack([frame for one in datasets for frame in _read_frames(one, is_mask)], 1)
+    scan = _arrange(values, _Frames(datasets), is_mask)
+    interpretation = first.PhotometricInterpretation
+    scale = _find_group(first, 0, "PixelValueTransformationSequence")
+    is_rescaled = scale.get("RescaleSlope", 1) != 1 or scale.get("RescaleIntercept", 0) != 0
+    has_bytes = first.BitsStored == 8 and first.PixelRepresentation == 0 and "ModalityLUTSequence" not in first
+    white = 255 if has_bytes and not is_rescaled and interpretation != "PALETTE COLOR" else None
+    return replace(scan, white=white, is_colour=len(values) == 3, is_inverted=interpretation == "MONOCHROME1")
+
+
+def _count_frames(dataset: Any) -> int:
+    return max(1, int(dataset.get("NumberOfFrames") or 1))
+
+
+def _read_frames(dataset: Any, is_mask: bool) -> list[np.ndarray]:
+    from pydicom import pixels
+
+    if not pixels.get_decoder(dataset.file_meta.TransferSyntaxUID).is_available:
+        raise ImageError("The compression of this DICOM file needs the Python package pylibjpeg or gdcm.")
+    frames = []
+    for index in range(_count_frames(dataset)):
+        frame = pixels.pixel_array(dataset, index=index)
+        if dataset.PhotometricInterpretation == "PALETTE COLOR" and not is_mask:
+            frame = pixels.apply_color_lut(frame, dataset)
+        frame = pixels.apply_modality_lut(frame, _find_group(dataset, index, "PixelValueTransformationSequence"))
+        frames.append(np.moveaxis(np.atleast_3d(frame), -1, 0).astype(np.float32))
+    return frames
+
+
+def _find_group(dataset: Any, frame: int, name: str) -> Any:
+    """An enhanced DICOM file keeps a frame's attributes in functional groups. Any other file has them at its top."""
+    own = dataset.get("PerFrameFunctionalGroupsSequence", [])[frame:frame + 1]
+    for groups in [*own, *dataset.get("SharedFunctionalGroupsSequence", [])]:
+        if groups.get(name):
+            return groups[name][0]
+    return dataset
+
+
+class _Frames:
+    """The attributes of all frames of a DICOM series, in the order of its files."""
+
+    def __init__(self, datasets: Sequence[Any]) -> None:
+        frames = [(one, index) for one in datasets for index in range(_count_frames(one))]
+
+        def read(group: str, name: str) -> Optional[np.ndarray]:
+            found = [_find_group(*frame, group).get(name) for frame in frames]
+            return np.array(found, float) if all(found) else None
+
+        self.is_one_file = len(datasets) == 1
+        self.numbers = np.array([(one.get("InstanceNumber") or 0) + index for one, index in frames], float)
+        self.positions = read("PlanePositionSequence", "ImagePositionPatient")
+        if any(index > 0 and "PerFrameFunctionalGroupsSequence" not in one for one, index in frames):
+            self.positions = None  # an older multi-frame file has one position for all its frames
+        self.planes = read("PlaneOrientationSequence", "ImageOrientationPatient")
+        self.segments = read("SegmentIdentificationSequence", "ReferencedSegmentNumber")
+        measures = _find_group(datasets[0], 0, "PixelMeasuresSequence")
+        self.pixel_spacing = np.array(measures.get("PixelSpacing") or [1, 1], float)
+        self.thickness = abs(float(measures.get("SpacingBetweenSlices") or measures.get("SliceThickness") or 1e-3))
+
+
+def _arrange(values: np.ndarray, frames: _Frames, is_mask: bool) -> Scan:
+    """Sorts slices by their positions, or else by their numbers. The names of files say nothing."""
+    has_coordinates = frames.positions is not None and frames.planes is not None
+    if has_coordinates:
+        if not np.allclose(frames.planes, frames.planes[0], atol=0.01):
+            raise ImageError("The slices of the DICOM series are not parallel.")
+        along_width, along_height = frames.planes[0].reshape(2, 3)
+        normal = np.cross(along_width, along_height)
+        if frames.is_one_file and (frames.positions[-1] - frames.positions[0]) @ normal < 0:
+            normal = -normal  # a predicted mask then has the file's own order of frames
+        heights = frames.positions @ normal
+    else:
+        heights = frames.numbers if frames.positions is None else frames.positions[:, 2]
+    levels, firsts, slices = np.unique(heights.round(3), return_index=True, return_inverse=True)
+    is_layered = is_mask and frames.segments is not None
+    may_omit_slices = is_mask and has_coordinates
+    if (len(levels) < len(heights) and not is_layered) or not (may_omit_slices or _is_evenly_spaced(levels)):
+        raise ImageError("The DICOM series lacks a slice, repeats one, or does not give their order.")
+    values = _stack_segments(values[0], frames.segments, slices) if is_layered else values[:, firsts]
+    grid = Grid("dicom", values.shape[1:], is_flat=len(levels) == 1)
+    if not has_coordinates:
+        return Scan(values, grid, is_layered=is_layered)
+
+    origin, last = frames.positions[firsts[[0, -1]]]
+    span = levels[-1] - levels[0]
+    along_depth = (last - origin) / span if span else normal  # a tilted gantry shifts each slice within its plane
+    step = span / (len(levels) - 1) if span and not is_mask else np.diff(levels).min(initial=frames.thickness)
+    affine = np.eye(4)
+    row_spacing, column_spacing = frames.pixel_spacing
+    affine[:3] = np.transpose([along_width * column_spacing, along_height * row_spacing, along_depth * step, origin])
+    grid = replace(grid, affine=(_DICOM_TO_NIFTI @ affine).tolist())
+    return Scan(values, grid, is_layered=is_layered, slices=(levels - levels[0]) / step if is_mask else None)
+
+
+def _is_evenly_spaced(levels: np.ndarray) -> bool:
+    if len(levels) < 3:
+        return True
+    gaps = np.diff(levels)
+    drift = np.abs(levels - np.linspace(levels[0], levels[-1], len(levels)))
+    return bool(gaps.max() < 1.5 * gaps.min() and drift.max() < gaps.mean() / 2)
+
+
+def _stack_segments(frames: np.ndarray, segments: np.ndarray, slices: np.ndarray) -> np.ndarray:
+    """Gives each segment of a DICOM segmentation its own layer, with the segment's number as the label."""
+    if ((frames > 0) & (frames < frames.max())).any():
+        raise LabelError("The DICOM segmentation holds fractions. Save it as a binary segmentation.")
+    numbers, layers = np.unique(segments, return_inverse=True)
+    check_size(*frames.shape[1:], len(numbers) * (slices.max() + 1))
+    stacked = np.zeros((len(numbers), slices.max() + 1, *frames.shape[1:]), np.float32)
+    for frame, layer, index in zip(frames, layers, slices):
+        stacked[layer, index][frame > 0] = numbers[layer]
+    return stacked

@@ -1,0 +1,73 @@
+using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
+using FedActors.Tables.Designs;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Tables.Groups;
+
+/// <summary>The rules for rows whose images or masks a network cannot use.</summary>
+public static class SkippedFiles
+{
+    /// <summary>A job stops if it loses more than this share of its rows.</summary>
+    public const double MaxShare = 0.2;
+
+    /// <summary>One rule for each <see cref="FileDefect"/>. The last one also covers rows that name no file.</summary>
+    public static IEnumerable<RowRule> ListRules(string column)
+    {
+        yield return Exclude(FileDefect.WrongShape, $"the file in '{column}' has other channels or dimensions",
+            "Check the shape that the job declares for this column.");
+        yield return Exclude(FileDefect.MisalignedMask, $"the mask in '{column}' does not fit its image",
+            "A mask needs the coordinates of its image, or the same proportions if either file has no coordinates.");
+        yield return Exclude(FileDefect.UnexpectedLabels, $"the mask in '{column}' has unexpected values",
+            $"Declare the values to segment, as in fa.Mask(\"{column}\", labels=[1, 2, 4]), and store them as whole "
+            + "numbers in a PNG, NIfTI or DICOM file.");
+        yield return new RowRule($"the file in '{column}' is missing or unreadable", TargetRows.HasValue(column), true);
+
+        RowRule Exclude(FileDefect defect, string reason, string advice) =>
+            new(reason, TargetRows.Test(column, (files, row) => files.GetDefect(row) != defect), Warns: true)
+            {
+                Advice = advice,
+            };
+    }
+
+    /// <summary>The error for a job that has lost too many rows.</summary>
+    /// <param name="rows">Says how many, as in "120 of 400 selected rows".</param>
+    /// <param name="broken">The rules that these rows break.</param>
+    public static FaultException Refuse(string rows, IReadOnlyList<RowRule> broken)
+    {
+        var reasons = string.Join(", or ", broken.Select(rule => rule.Reason));
+        var remedies = broken.Select(rule => rule.Advice).Where(advice => advice.Length > 0).Distinct()
+            .Append("Each hospital's log has the details. Once the files are corrected, or job.where excludes their "
+                + "rows, submit the job under another name.");
+        return new FaultException(new Fault(AnalysisFaults.TooManyLost,
+            $"The job has stopped, because it would skip {rows}, which is more than a fifth: {reasons}.", "job.inputs",
+            string.Join(' ', remedies)));
+    }
+
+    /// <summary>Counts one hospital's selected rows, and then those that lack a usable file.</summary>
+    internal static double[] Count(Selection selection, params PatientRecords[] sets)
+    {
+        if (selection.Files.IsEmpty)
+            return [];
+        var skipped = sets.Sum(records =>
+        {
+            var columns = selection.Files.Select(name => records.Table.Find(name)!).ToList();
+            return records.Rows.Count(row => columns.Exists(column => column.IsMissing(row)));
+        });
+        return [sets.Sum(records => records.Rows.Length), skipped];
+    }
+
+    /// <exception cref="FaultException">FA-4154: the totals show too many skipped rows.</exception>
+    internal static void RequireFew(Selection selection, CohortCounts counts, SmallCounts smallCounts)
+    {
+        if (counts.FileRows is not [var selected, var skipped] || skipped <= MaxShare * selected)
+            return;
+        var broken = counts.Losses.Where(loss => loss.Patients + loss.LostRows > 0).Select(loss => loss.Rule)
+            .Where(rule => rule.Warns && rule.Keeps.Columns.Any(selection.Files.Contains));
+        throw Refuse($"{Write(skipped)} of {Write(selected)} selected rows", [.. broken]);
+
+        string Write(double rows) => smallCounts.WriteRounded(smallCounts.Round(rows));
+    }
+}

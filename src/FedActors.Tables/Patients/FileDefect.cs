@@ -1,0 +1,21 @@
+namespace FedActors.Tables.Patients;
+
+/// <summary>Why a network cannot use a row's file. A result reports these kinds, and a hospital's log has the details.
+/// </summary>
+public enum FileDefect : byte
+{
+    /// <summary>The file is usable, or has not been read.</summary>
+    None,
+
+    /// <summary>The file is missing, damaged, too large, or in an unsupported format.</summary>
+    Unreadable,
+
+    /// <summary>The file has other channels or dimensions than the job.</summary>
+    WrongShape,
+
+    /// <summary>The mask does not fit the grid of its row's first image.</summary>
+    MisalignedMask,
+
+    /// <summary>The mask has values whose meaning the job does not declare.</summary>
+    UnexpectedLabels,
+}
