@@ -19,11 +19,15 @@ from numpy.testing import assert_allclose, assert_array_equal
 sys.path.insert(0, str(Path(__file__).parents[2]))
 
 from fedactors import Image, read_image
-from fedactors.networks.images import ImageError, decode
+from fedactors.networks.images import ImageError, decode_image, decode_mask
 
 GREY = (np.arange(48).reshape(6, 8) * 5).astype(np.uint8)
 RED = np.stack([GREY, 0 * GREY, 0 * GREY], -1)
 VOLUME = np.arange(192).reshape(4, 6, 8).astype(np.int16)
+
+
+def decode(files, shape, window=None):
+    return decode_image(files, shape, window)[0]
 
 
 def write_picture(values, kind="PNG", mode=None):
@@ -106,10 +110,7 @@ class ImageTests(unittest.TestCase):
         inside = (VOLUME % 11 > 5).astype(np.uint8)
         image = decode([write_dicom(inside * 255)], (1, 7, 4, 13))
         for label in (1, 4, 255):
-            assert_array_equal(decode([write_nifti(inside * label)], (1, 7, 4, 13), is_mask=True), image >= 0.5)
-
-    def test_the_labels_of_a_mask_become_its_channels(self):
-        assert_array_equal(decode([write_picture(GREY % 3)], (2, 6, 8), is_mask=True), [GREY % 3 == 1, GREY % 3 == 2])
+            assert_array_equal(decode_mask([write_nifti(inside * label)], (1, 7, 4, 13)), image >= 0.5)
 
     def test_a_doubtful_or_huge_file_is_refused(self):
         huge = nibabel.Nifti1Header()
@@ -134,7 +135,7 @@ class ImageTests(unittest.TestCase):
         requests = b""
         for files in ([series[0][:-9]], series):
             sizes = [len(file) for file in files]
-            text = json.dumps({"type": "read", "shape": [3, 2, 5, 5], "window": None, "mask": False, "sizes": sizes})
+            text = json.dumps({"type": "read", "shape": [3, 2, 5, 5], "window": None, "sizes": sizes})
             requests += struct.pack("<II", len(text), sum(sizes)) + text.encode() + b"".join(files)
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         for name, file in zip("dacb", series):

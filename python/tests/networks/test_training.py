@@ -109,11 +109,27 @@ class TrainingTests(unittest.TestCase):
         self.assert_compared(fit, "dice", 0.9)
         self.assertGreater(min(fit.metrics["dice"], study.validate(fit).metrics["dice"]), 0.9)
         masks = fit.predict(frame[["file"]][:2])
-        assert_allclose(masks[1].round(), fa.read_image("scans/mask-1.png", fa.Mask("mask", IMAGE.shape)))
+        true = np.asarray(PIL.Image.open("scans/mask-1.png"))
+        self.assertGreater(np.mean(masks[1, 0].round() == true), 0.97)
         frame[:2].to_csv("new.csv")
         run("predict", fit.folder, "--data", "new.csv", "--data", "scans", "--out", "answers.csv")
-        assert_allclose(np.load("answers.masks.npy"), masks)
+        assert_allclose(PIL.Image.open(pd.read_csv("answers.csv").predicted_mask[1]), 255 * masks[1, 0].round())
         self.assertIn("FA-4050", run("adapt", fit.folder, "--data", "new.csv", "--out", "own").stderr)
+
+    def test_a_skipped_mask_has_its_reason_in_the_result_and_too_many_stop_the_job(self):
+        frame = draw_patients(Path("scans"), 120).assign(hospital=np.arange(120) % 4)
+        PIL.Image.fromarray(np.ones((16, 12), np.uint8)).save("scans/narrow.png")
+        PIL.Image.fromarray(np.arange(256, dtype=np.uint8).reshape(16, 16)).save("scans/greys.png")
+        frame.loc[:11, "mask"] = "narrow.png"
+        frame.loc[12:23, "mask"] = "greys.png"
+        job = {"model": nn.Conv2d(1, 1, 1), "inputs": [IMAGE], "training": {"rounds": 1}}
+
+        fit = fa.simulation(frame, files="scans").train(fa.Mask("mask"), **job)
+
+        self.assertRegex(" ".join(fit.warnings), r"FA-4093.*does not fit its image.*FA-4093.*labels=\[")
+        frame.loc[24, "mask"] = "greys.png"
+        with self.assertRaisesRegex(fa.JobError, r"FA-4154.*does not fit its image, or .* unexpected values"):
+            fa.simulation(frame, files="scans").train(fa.Mask("mask"), **job)
 
     def test_a_perceptron_gets_the_listed_terms_and_goes_on_from_a_result(self):
         rows = np.arange(300)

@@ -160,7 +160,9 @@ public sealed class StudyDescription(
         {
             var size = $"{ResultText.Plural(image.Shape[0], "channel")} of {string.Join(" × ", image.Shape.Skip(1))}";
             var window = image.FindWindow() is var (low, high) ? $", in the window from {low} to {high}" : "";
-            return $"{describer.DescribeName(image.Column)}, as {size}{window}";
+            var classes = image.Labels?.Select(values => string.Join(" or ", values));
+            var labels = classes is null ? "" : $", for the labels {string.Join("; ", classes)}";
+            return $"{describer.DescribeName(image.Column)}, as {size}{window}{labels}";
         }
     }
 
