@@ -20,11 +20,11 @@ internal sealed class NoisyCountStage(TrainingJob job) : IAnalysis
     // A count is used only if it exceeds this many standard deviations of its noise.
     private const double MinSignalToNoise = 4;
 
-    // A network's job stops if it has lost too many of its patients, by this many standard deviations.
+    // A network's job stops if it has lost too many of its rows, by this many standard deviations.
     private const double MaxLostShare = SkippedFiles.MaxShare;
     private const double CriticalValue = 3;
 
-    // A patient is complete, or lacks a value, or has lost some of her files.
+    // A patient's rows share a weight of 1. Each is complete, lacks a value, or is skipped because of a file.
     private const int CompleteAt = 0, MissingAt = 1, LostFilesAt = 2;
 
     public AnalysisLimits Limits => field ??= job.Budget!.Disclose(Sum, rounds: 1, Parts);
@@ -50,8 +50,7 @@ internal sealed class NoisyCountStage(TrainingJob job) : IAnalysis
     {
         var unbiased = Cells.Sum(cell => sum.Totals[cell]);
         if (job.Model.IsNetwork)
-            RequireFewLostPatients(
-                unbiased, DroppedPatients.Read(state, HeldOutTestDecision.ChooseTraining(job, state)), sum.Noise);
+            RequireFewLostRows(sum, DroppedPatients.Read(state, HeldOutTestDecision.ChooseTraining(job, state)));
         var training = sum.Totals[CompleteAt] + GetIfSignificant(MissingAt) + GetIfSignificant(LostFilesAt);
         return state.With(new NoisyCounts(training, sum.Noise, sum.Noise * Math.Sqrt(Parts), sum.Decoded.TotalWeight)
         {
@@ -77,9 +76,9 @@ internal sealed class NoisyCountStage(TrainingJob job) : IAnalysis
             Total: PublishedCount.Hidden, RoundOrSuppress(counts.Unbiased), PublishedCount.Unrounded(heldOut),
             Events: null, []);
         if (counts.WithLostFiles > 0)
-            result = result.Warn(AnalysisFaults.RowsLeftOut, $"About {counts.WithLostFiles:#,0} patients trained "
-                + "without some of their rows, because an image or mask is missing or unusable. Each hospital's log "
-                + "gives the reason.", Files);
+            result = result.Warn(AnalysisFaults.RowsLeftOut,
+                $"About {100 * counts.WithLostFiles / counts.Patients:0}% of the training patients' rows were skipped, "
+                + "because an image or mask is missing or unusable. Each hospital's log gives the reason.", Files);
         var noise = Math.Ceiling(counts.Noise * Math.Sqrt(Cells.Length));
         return result with { Patients = patients with { Noise = noise } };
 
@@ -95,17 +94,21 @@ internal sealed class NoisyCountStage(TrainingJob job) : IAnalysis
             yield return LostFilesAt;
     }
 
-    private void RequireFewLostPatients(double used, double lost, double noise)
+    // Every patient counts equally, however many rows they have. Those without any usable row have been dropped.
+    private void RequireFewLostRows(DecryptedSum sum, double dropped)
     {
         const double KeptShare = 1 - MaxLostShare;
-        var excess = KeptShare * lost - MaxLostShare * used;
-        var standardError = noise * Math.Sqrt(KeptShare * KeptShare + Cells.Length * MaxLostShare * MaxLostShare);
-        if (excess > CriticalValue * standardError)
+        List<double> lostCounts = Files.IsEmpty ? [dropped] : [dropped, sum.Totals[LostFilesAt]];
+        var usedCounts = Cells.Where(cell => cell != LostFilesAt).Select(cell => sum.Totals[cell]).ToList();
+        var lost = lostCounts.Sum();
+        var used = usedCounts.Sum();
+        var variance = lostCounts.Count * KeptShare * KeptShare + usedCounts.Count * MaxLostShare * MaxLostShare;
+        if (KeptShare * lost - MaxLostShare * used > CriticalValue * sum.Noise * Math.Sqrt(variance))
             throw new FaultException(new Fault(AnalysisFaults.TooManyLost,
-                $"About {lost:#,0} of {lost + Math.Max(0, used):#,0} selected patients have no usable image or mask, "
-                + "or no outcome. The job has stopped before its first step of training.", "job.inputs",
+                $"About {100 * lost / (lost + Math.Max(0, used)):0}% of the selected patients' rows have no usable "
+                + "image or mask, or no outcome. The job has stopped before its first step of training.", "job.inputs",
                 "Each hospital's log says why it skipped files, such as a mask that does not fit its image or has "
-                + "undeclared labels. Correct that, or exclude those patients with job.where, and then submit the job "
+                + "undeclared labels. Correct that, or exclude those rows with job.where, and then submit the job "
                 + "under another name."));
     }
 
@@ -127,20 +130,16 @@ internal sealed class NoisyCountStage(TrainingJob job) : IAnalysis
     {
         public void Write(PatientRows patient, Span<double> vector)
         {
-            var readable = 0.0;
-            var lost = 0.0;
+            var hasUsableRow = false;
             foreach (var row in patient)
             {
-                vector[CountsMissing && row.Values.Count(double.NaN) > 0 ? MissingAt : CompleteAt] += row.Weight;
-                if (row.Values[^Files..].Contains(0))
-                    lost += row.Weight;
-                else
-                    readable += row.Weight;
+                var isSkipped = row.Values[^Files..].Contains(0);
+                var cell = CountsMissing && row.Values.Count(double.NaN) > 0 ? MissingAt : CompleteAt;
+                vector[isSkipped ? LostFilesAt : cell] += row.Weight;
+                hasUsableRow |= !isSkipped && row.Weight > 0;
             }
-            if (lost == 0)
-                return;
-            vector.Clear();
-            vector[LostFilesAt] = readable > 0 ? 1 : double.NaN;
+            if (Files > 0 && !hasUsableRow && vector[LostFilesAt] > 0)
+                vector[LostFilesAt] = double.NaN;
         }
     }
 }

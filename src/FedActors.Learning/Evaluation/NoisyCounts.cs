@@ -14,8 +14,8 @@ internal sealed record NoisyCounts(double Training, double Noise, double NoiseOf
     /// <summary>The training patients that lack a number; 0 unless they stand out from the noise.</summary>
     public double WithMissing { get; init; }
 
-    /// <summary>Those who train without some of their rows, because a file is unreadable; 0 unless they stand out.
-    /// </summary>
+    /// <summary>The share of each training patient's rows that lack a usable file, added over the patients; 0 unless it
+    /// stands out from the noise.</summary>
     public double WithLostFiles { get; init; }
 
     /// <summary>The number for readers. It has all patients with missing values, and the noise of their count.

@@ -131,8 +131,8 @@ public static class AnalysisFaults
     public static readonly FaultNumber RowsLeftOut = new(4093, ExitCode.Done);
 
     /// <summary>More than a fifth of a network's selected rows have an image or mask that cannot be used, so the job
-    /// stopped before it trained or evaluated anything. With differential privacy, a noisy count showed that more than
-    /// a fifth of the patients have no usable row, which includes patients without an outcome.</summary>
+    /// stopped before it trained or evaluated anything. With differential privacy, a noisy count showed this beyond
+    /// chance. It weights every patient equally, and includes patients without an outcome.</summary>
     /// <remedy>Each hospital's log says why it skipped files. Have the files corrected, declare the mask's
     /// <c>labels</c>, or exclude the rows with <c>where</c>. Then submit the job under another name.</remedy>
     public static readonly FaultNumber TooManyLost = new(4154, ExitCode.Failed);

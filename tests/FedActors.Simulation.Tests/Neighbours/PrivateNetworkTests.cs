@@ -49,19 +49,21 @@ public sealed class PrivateNetworkTests : IDisposable
     [Test]
     public async Task A_damaged_file_costs_only_its_row_and_the_result_tells_of_it()
     {
-        var run = Open("binary", "", isLost: row => row % 20 is 0 or 1 or 2 or 4);
+        var run = Open("binary", "", isLost: row => row % 20 is 0 or 1 or 2);
 
         var (result, _, _) = await run.RunAsync(seed: 1);
 
         Assert.That(result.Patients!.Dropped, Is.EqualTo(150).Within(5));
         Assert.That(
-            result.Warnings.Select(warning => warning.Text), Has.One.Match(@"About 2\d\d patients trained without"));
+            result.Warnings.Select(warning => warning.Text), Has.One.Match("About [56]% of the training patients' rows"));
     }
 
-    [Test]
-    public void A_job_that_has_lost_over_a_fifth_of_its_patients_stops_before_its_first_step()
+    // In the second case, every patient keeps one of their two rows.
+    [TestCase(20, 6)]
+    [TestCase(4, 1)]
+    public void A_job_that_has_lost_over_a_fifth_of_its_rows_stops_before_its_first_step(int period, int lost)
     {
-        var run = Open("binary", "", isLost: row => row % 20 < 6);
+        var run = Open("binary", "", isLost: row => row % period < lost);
 
         Assert.That(() => run.RunAsync(seed: 1), Throws.TypeOf<FaultException>().With.Message.Contain("FA-4154"));
         Assert.That(_runner.Blocks, Is.Zero);
