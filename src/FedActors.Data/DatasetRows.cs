@@ -67,8 +67,8 @@ public sealed record DatasetRows(Table Table, PatientSource Source, DataDictiona
         var table = declared.Table;
         List<string> notes = [.. whole.Notes, .. ColumnChecks.ListUselessColumnWarnings(declared.Hospitals[0].Train)];
         notes.AddRange(table.Columns.Select(column => NumberChecks.FindWarning(column, table.Rows)).OfType<string>());
-        if (!whole.HasPatientIds)
-            notes.AddRange(HospitalChecks.ListRepeatedIdWarnings(whole.Table));
+        notes.AddRange(HospitalChecks.ListSharedIds(whole, whole.Table)
+            .Select(column => HospitalChecks.DescribeSharedId(column, isFrame: false)));
         if (whole.Table.Columns.Except(table.Columns).Select(column => column.Name).ToList() is [_, ..] hidden)
             notes.Add($"No job can reach these columns, because they are not declared: {TruncatedList.Of(hidden)}.");
         return notes;

@@ -143,6 +143,22 @@ public sealed class SimulatedFederationTests : IDisposable
         Assert.That(done.Result.Patients!.Dropped, Is.LessThan(Patients / 4));
     }
 
+    [TestCase("", true)]
+    [TestCase("where = \"visit == 0\"", false)]
+    public async Task An_unused_id_column_gives_a_warning_if_the_selected_rows_repeat_it(string keys, bool warns)
+    {
+        var rows = ListRows(hospitals: 4).Select(
+            (row, index) => new { row.Hospital, row.Age, SubjectId = index % 100, Visit = index / 100 });
+
+        var done = await SimulatedFederation.FromRows(rows).WithOutputFolder(_folder.FullName)
+            .RunAsync(Job($"analysis = describe, inputs = [age], {keys}"));
+
+        var stored = JobResult.Parse(await File.ReadAllBytesAsync(Path.Combine(_folder.FullName, "result.json")));
+        var columns = stored.Warnings.Where(warning => warning.Code == "FA-4109").Select(item => item.Columns?[0]);
+        Assert.That(columns, warns ? Is.EqualTo(["subject_id"]) : Is.Empty);
+        Assert.That(done.Result.Warnings, Has.Length.EqualTo(stored.Warnings.Length));
+    }
+
     private static string Job(string keys) => $"job {{ name = library, {keys} }}";
 
     private static IEnumerable<Row> ListRows(int hospitals)

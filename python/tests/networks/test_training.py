@@ -69,6 +69,7 @@ class TrainingTests(unittest.TestCase):
     def test_a_private_network_predicts_as_its_module_and_a_damaged_file_costs_its_row(self):
         frame = draw_patients(Path("scans"), 900)
         Path("scans/0.png").write_bytes(Path("scans/0.png").read_bytes()[:60])
+        Path("scans/10.png").write_bytes(Path("scans/4.png").read_bytes())
 
         fit = fa.simulation(frame, files="scans").train("sick", model=self.cnn, inputs=[IMAGE], privacy=PRIVACY)
 
@@ -76,6 +77,7 @@ class TrainingTests(unittest.TestCase):
         self.assertIn("federated without differential privacy", fit.tables["comparison"].model.tolist())
         self.assertIn("better alone than the private model", str(fit.summary()))
         self.assertIn("1 patient is left out", self.progress.getvalue())
+        self.assertIn("FA-4109: h1: 'file' has the same image", " ".join(fit.warnings))
         self.cnn.load_state_dict(fit.state_dict())
         Path("scans").rename("others")
         own = self.cnn(torch.from_numpy(fa.read_image("others/1.png", IMAGE))[None]).sigmoid().item()
@@ -130,6 +132,21 @@ class TrainingTests(unittest.TestCase):
         frame.loc[24, "mask"] = "greys.png"
         with self.assertRaisesRegex(fa.JobError, r"FA-4154.*does not fit its image, or .* unexpected values"):
             fa.simulation(frame, files="scans").train(fa.Mask("mask"), **job)
+
+    def test_twelve_bit_images_and_shared_images_are_found_in_training_and_in_validation(self):
+        frame = draw_patients(Path("scans"), 120)
+        for name in frame.file[frame.hospital == "h2"]:
+            PIL.Image.fromarray(16 * np.asarray(PIL.Image.open(f"scans/{name}"), np.uint16)).save(f"scans/{name}")
+        Path("scans/3.png").write_bytes(Path("scans/9.png").read_bytes())
+        study = fa.simulation(frame, files="scans")
+
+        fit = study.train("sick", model=self.cnn, inputs=[IMAGE], training={"rounds": 1, "epochs": 1})
+
+        self.assertIn("h2: 'file' has images that are much darker", self.progress.getvalue())
+        for result in fit, study.validate(fit):
+            found = [(one["code"], one.get("columns")) for one in result.json["warnings"]]
+            self.assertIn(("FA-4108", ["file"]), found)
+            self.assertIn(("FA-4109", ["file"]), found)
 
     def test_a_perceptron_gets_the_listed_terms_and_goes_on_from_a_result(self):
         rows = np.arange(300)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Cryptography;
+using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Models;
@@ -59,6 +60,10 @@ public sealed record NetworkDescription(
 
     /// <summary>The images, and then the mask.</summary>
     public ImmutableArray<ImageColumn> Files => Mask is null ? Images : Images.Add(Mask);
+
+    /// <summary>The <see cref="Files"/>, as the checks between hospitals see them.</summary>
+    public ImmutableArray<WatchedImages> ListWatchedImages() =>
+        [.. Files.Select((file, index) => new WatchedImages(file.Column, IsMask: index == Images.Length))];
 
     /// <summary>The number of values that one row has in each input, then in the target, then in the output.</summary>
     public IEnumerable<int> ListSizes()

@@ -23,15 +23,17 @@ public sealed class NetworkModel(INetworkRunner runner, ModelMetadata model)
 
     /// <summary>Reads the files of some rows. An unusable one becomes a missing value that remembers its defect, so it
     /// costs only its row.</summary>
-    /// <returns>The same table if all are readable.</returns>
+    /// <returns>The table, whose <see cref="Table.Images"/> describe the usable files of these rows.</returns>
     public async ValueTask<Table> RemoveUnreadableAsync(
         Table table, int[] rows, CancellationToken cancellationToken)
     {
-        foreach (var (file, image) in Network.Files.Index())
+        var images = new List<ImageSummaries>();
+        foreach (var (file, image) in Network.ListWatchedImages().Index())
         {
-            if (table.Find(image.Column) is not { IsText: true } column)
+            if (table.Find(image.Name) is not { IsText: true } column)
                 continue;
             var defects = new Dictionary<int, FileDefect>();
+            var summaries = new Dictionary<int, ImageSummary>();
             foreach (var row in rows)
             {
                 if (FileReference.Find(Network, file, table, row) is not { } reference)
@@ -39,11 +41,14 @@ public sealed class NetworkModel(INetworkRunner runner, ModelMetadata model)
                 var decoded = await runner.ReadAsync(reference, cancellationToken);
                 if (decoded.Defect != FileDefect.None)
                     defects[row] = decoded.Defect;
+                else
+                    summaries[row] = new ImageSummary(decoded.Mean, image.IsMask ? null : decoded.Fingerprint);
             }
+            images.Add(new ImageSummaries(image.Name, summaries));
             if (defects.Count > 0)
                 table = table.WithTexts(item => item == column, item => item.WithDefects(defects));
         }
-        return table;
+        return table with { Images = [.. images] };
     }
 
     /// <summary>For each record: its probabilities, also of each pixel, or its number in the units of the model. They

@@ -27,6 +27,9 @@ public sealed record ModelPatients(PatientRecords Train, PatientRecords Test, IT
     /// duration depends on the selected patients, so it must not delay a noisy sum.</summary>
     public Action<Action> Defer { get; init; } = _ => { };
 
+    /// <summary>Receives the table each time that the files of a set of patients have been read.</summary>
+    public Action<Table> OnFilesRead { get; init; } = _ => { };
+
     public override async ValueTask AnswerAsync(
         IQuestion question, Memory<double> answer, CancellationToken cancellationToken)
     {
@@ -68,6 +71,7 @@ public sealed record ModelPatients(PatientRecords Train, PatientRecords Test, IT
             return known;
         int[] rows = [.. Train.Rows, .. Test.Rows, .. Validation.Rows];
         var table = await trainer.Network.RemoveUnreadableAsync(Train.Table, rows, cancellationToken);
+        OnFilesRead(table);
         return Readable.GetOrAdd(this, (ModelPatients)With(Move(Train), Move(Test), Move(Validation)));
 
         PatientRecords Move(PatientRecords records) => records with { Table = table };

@@ -129,6 +129,7 @@ public sealed record TrainingJob(
     public EvaluationGoal Goal => new(Model.Design.Target with { Kind = Model.Outcome, Classes = Model.Classes })
     {
         Specificity = Evaluation.Specificity,
+        ReadsFiles = !Model.IsBuiltIn && Reached.Columns.Any(name => Job.Columns.Find(name)?.Type == ColumnType.File),
     };
 
     /// <summary>The columns and variables that the job reads. A script also gets all files.</summary>

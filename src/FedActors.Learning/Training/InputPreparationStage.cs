@@ -62,6 +62,7 @@ internal sealed class InputPreparationStage(TrainingJob job)
         // No limit is needed: the design has limited the groups of a formula, and plain inputs have only declared
         // levels.
         var selection = target.SelectRows(new Selection { MaxCells = int.MaxValue }, dictionary);
+        selection.Images = job.Model.Network?.ListWatchedImages() ?? [];
         foreach (var name in target.Time.Length > 0 ? [target.Event] : target.Columns)
         {
             var outcome = new Variable(Expression.FromColumn(dictionary.Find(name)!));

@@ -95,6 +95,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
         else
             AddTarget(selection);
         _design.Matrix.SelectRows(selection);
+        selection.Images = _job.Model.Network?.ListWatchedImages() ?? [];
     }
 
     public Predictor CreatePredictor(AnalysisState state, Selection selection) =>

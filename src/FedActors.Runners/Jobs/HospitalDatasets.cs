@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
@@ -105,15 +106,23 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         var emptyView = Open(hospital, run, snapshot.WithoutPatients());
         var logged = new HashSet<string>();
         Action? deferred = null;
-        return emptyView with { ReadLater = ReadAfterCharge, Close = () => RunDeferredAsync(deferred) };
+        Action? checkImages = null;
+        return emptyView with { ReadLater = ReadAfterCharge, Close = () => RunDeferredAsync(deferred + checkImages) };
 
         JobPatients ReadAfterCharge()
         {
             var patients = WithFindingHandlers(Read(hospital, run, snapshot), run.Job, hash);
             LocalChecks.Run(run, patients);
-            patients = patients with { OnFinding = Log, Defer = work => deferred = work };
-            // With differential privacy, a trainer holds no patients. Each sum takes them from its step's view.
-            return patients with { Trainer = emptyView.Trainer };
+            var tables = new ConcurrentQueue<Table>();
+            checkImages = () => LocalChecks.ReportSharedImages(patients, tables.SelectMany(table => table.Images));
+            return patients with
+            {
+                OnFinding = Log,
+                OnFilesRead = tables.Enqueue,
+                Defer = work => deferred = work,
+                // With differential privacy, a trainer holds no patients. Each sum takes them from its step's view.
+                Trainer = emptyView.Trainer,
+            };
         }
 
         // A single patient can cause a finding, and a disk write would show in the round's duration. So the finding is

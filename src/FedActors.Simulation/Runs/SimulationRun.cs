@@ -1,8 +1,10 @@
 using System.Collections.Concurrent;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
+using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Data.Queries;
+using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Reports;
@@ -10,6 +12,8 @@ using FedActors.Reports.Sections;
 using FedActors.Runners.Processes;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;
+using FedActors.Tables.Checks;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Runs;
 
@@ -139,12 +143,36 @@ public sealed class SimulationRun
             var finished = await federation.RunAsync(Follow, cancellationToken);
             foreach (var warning in _scriptWarnings.Distinct())
                 finished = finished with { Result = finished.Result.Warn(TrainingFaults.ScriptRemembers, warning) };
-            return finished;
+            return finished with { Result = WarnOfSharedImages(WarnOfSharedIds(finished.Result)) };
         }
         finally
         {
             UntrustedFiles.DeleteFolder(scratch.FullName);
         }
+    }
+
+    // No sum can find these columns, because a job need not read them. A real node tells its own operator.
+    private JobResult WarnOfSharedIds(JobResult result)
+    {
+        foreach (var column in HospitalChecks.ListSharedIds(_job.Cohort, _job.Opened.Dataset.Table))
+        {
+            var text = HospitalChecks.DescribeSharedId(column, isFrame: _options.Frame is not null);
+            result = result.Warn(CheckFaults.IdentifierShared, text, column);
+        }
+        return result;
+    }
+
+    // With differential privacy, no sum reports shared images. The user of a simulation holds all the data, though.
+    private JobResult WarnOfSharedImages(JobResult result)
+    {
+        if (!_job.Run.Job.HasNoise)
+            return result;
+        var findings = new FindingNotes();
+        foreach (var own in _job.Cohort.Hospitals)
+            LocalChecks.ReportSharedImages(findings.Watch(own, new TabularTrainer(own)), _job.Cohort.Table.Images);
+        foreach (var note in findings.List())
+            result = result.Warn(CheckFaults.IdentifierShared, note);
+        return result;
     }
 
     private void Follow(FederationProgress progress)

@@ -11,6 +11,9 @@ public sealed record EvaluationGoal(TargetPlan Target)
 {
     public const double DefaultSpecificity = 0.9;
 
+    /// <summary>Whether the model reads files, which a warning about its predictions should then mention.</summary>
+    public bool ReadsFiles { get; init; }
+
     /// <summary>For yes or no: the probability from which a case counts as positive.</summary>
     public double Threshold { get; init; } = 0.5;
 

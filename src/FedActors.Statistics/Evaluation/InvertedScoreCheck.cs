@@ -20,26 +20,29 @@ internal static class InvertedScoreCheck
     {
         if (rows.Truth.Kind == OutcomeKind.Nothing || rows.Values.Length < rows.Truth.Rows * rows.Outputs)
             return null;
-        var finding = Enumerable.Range(0, rows.Outputs).Select(output => CompareOutput(rows, output))
-            .FirstOrDefault(dataFinding => dataFinding is not null)?.DescribeOutcome(
-                outcome.Length > 0 ? outcome : "outcome", outcome);
-        if (finding is not null)
-            hospital.OnFinding(finding);
+        var found = Enumerable.Range(0, rows.Outputs).Select(output => CompareOutput(rows, output))
+            .FirstOrDefault(dataFinding => dataFinding is not null);
+        if (found is null)
+            return null;
+        if (hospital.Train.Table.Columns.Any(column => column.HoldsPaths))
+            found = found with { Kind = DataDiscrepancy.ImageContradiction };
+        var finding = found.DescribeOutcome(outcome.Length > 0 ? outcome : "outcome", outcome);
+        hospital.OnFinding(finding);
         return finding;
     }
 
-    /// <inheritdoc cref="Run" path="/param[@name='outcome']"/>
-    public static JobResult Report(JobResult result, EvaluationSums sums, string outcome)
+    /// <summary>Adds the hospitals' findings to the result.</summary>
+    public static JobResult Report(JobResult result, EvaluationSums sums, EvaluationGoal goal)
     {
+        var kind = goal.ReadsFiles ? DataDiscrepancy.ImageContradiction : DataDiscrepancy.Contradiction;
+        var outcome = goal.Target.Name;
         var subject = DataDiscrepancy.NameOutcome(outcome);
         var code = CheckFaults.OutcomeContradicts.Code();
         if (sums.Contradictions > 0 && !result.Warnings.Any(warning => warning.Code == code))
-            result =
-                DataDiscrepancy.Contradiction.Report(result, sums.Contradictions, subject, outcome, isChecked: false);
+            result = kind.Report(result, sums.Contradictions, subject, outcome, isChecked: false);
         if (sums.CheckedContradictions == 0)
             return result;
-        return DataDiscrepancy.Contradiction.Report(
-            result, sums.CheckedContradictions, subject, outcome, isChecked: true);
+        return kind.Report(result, sums.CheckedContradictions, subject, outcome, isChecked: true);
     }
 
     private static DataFinding? CompareOutput(Predictions rows, int output)

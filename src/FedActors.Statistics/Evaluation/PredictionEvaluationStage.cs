@@ -73,7 +73,7 @@ public sealed class PredictionEvaluationStage(
         if (!model.IsHeldOut)
             result = result.Warn(AnalysisFaults.MetricsTooGood, "No hospital holds patients out. "
                 + "The hospitals' own test uses training patients, so it looks too good.");
-        result = InvertedScoreCheck.Report(result, sums, model.Goal.Target.Name);
+        result = InvertedScoreCheck.Report(result, sums, model.Goal);
         if (sums.OtherOutcomes > 0)
             result = result.Warn(AnalysisFaults.ModelDoubtful, "The outcomes that the script sent are not the values "
                 + $"of the target, at {sums.OtherOutcomes} hospitals. The metrics describe the script's outcomes.");

@@ -2,6 +2,7 @@ using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Questions;
 
@@ -54,6 +55,10 @@ public sealed class DataCheckStage(JobContext job, CohortCountStage cohort) : IA
 
     public JobResult Finish(AnalysisState state, JobResult result)
     {
+        var selection = cohort.Selection;
+        if (!selection.WatchedFiles.IsEmpty && selection.Images.IsEmpty)
+            result = result.Explain($"The files in {TruncatedList.Quote(selection.WatchedFiles)} were not checked, "
+                + "because the hospitals check only the images that they decode for a network.");
         if (state.Find<RaisedFlags>() is { } flags)
             return Plan(state).Report(result, flags.Hospitals);
         if (HasEnoughData(state))
@@ -63,8 +68,13 @@ public sealed class DataCheckStage(JobContext job, CohortCountStage cohort) : IA
             + $"{CheckedColumn.MinPatients} patients.");
     }
 
-    private bool HasEnoughData(AnalysisState state) =>
-        !cohort.Selection.Watched.IsEmpty && cohort.Read(state).Used >= CheckedColumn.MinPatients;
+    // The search for shared images needs no minimum of patients.
+    private bool HasEnoughData(AnalysisState state)
+    {
+        if (!cohort.Selection.Images.IsEmpty)
+            return true;
+        return !cohort.Selection.Watched.IsEmpty && cohort.Read(state).Used >= CheckedColumn.MinPatients;
+    }
 
     // Both sums use the same comparison, because it keeps a hospital's moments.
     private DataComparison Plan(AnalysisState state)

@@ -16,8 +16,12 @@ internal sealed class DataComparison
     // Nobody reads a longer list.
     private const int MaxNamed = 30;
 
+    // A column of images can differ from the other hospitals, and it can have shared images.
+    private const int FlagsOfImages = 2;
+
     private readonly Selection _selection;
     private readonly List<CheckedColumn> _columns;
+    private readonly List<CheckedImages> _images;
     private readonly OutcomeRelations _relations;
     private readonly EventTimes? _times;
     private readonly ConditionalWeakTable<JobPatients, LocalMoments> _localMoments = [];
@@ -26,7 +30,10 @@ internal sealed class DataComparison
     {
         _selection = selection;
         Totals = totals;
-        _columns = [.. totals.ListWatched().Select(column => new CheckedColumn(column, new SmallCounts(minimumCount)))];
+        var smallCounts = new SmallCounts(minimumCount);
+        var watched = totals.Used >= CheckedColumn.MinPatients ? totals.ListWatched() : [];
+        _columns = [.. watched.Select(column => new CheckedColumn(column, smallCounts))];
+        _images = CheckedImages.Plan(selection, totals, smallCounts);
         _relations = new OutcomeRelations(selection, _columns, totals, minimumCount);
         _times = EventTimes.TryCreate(selection, totals, minimumCount);
     }
@@ -35,19 +42,21 @@ internal sealed class DataComparison
     public CohortCounts Totals { get; }
 
     /// <summary>The length of <see cref="Sum"/>.</summary>
-    public int MomentsLength => TimesAt + (_times?.Length ?? 0);
+    public int MomentsLength => ImagesAt + _images.Sum(images => images.Length);
 
     /// <summary>The length of <see cref="ComputeFlags"/>.</summary>
-    public int FlagsLength => GetFlagsLength(_columns.Count);
+    public int FlagsLength => GetFlagsLength(_columns.Count, _images.Count);
 
     // The findings come first, and then those that an officer has checked.
-    private int FindingFlags => CountFindingFlags(_columns.Count);
+    private int FindingFlags => CountFindingFlags(_columns.Count, _images.Count);
 
     private int VaryingAt => 2 * FindingFlags;
 
     private int RelationsAt => _columns.Sum(column => column.Length);
 
     private int TimesAt => RelationsAt + _relations.Length;
+
+    private int ImagesAt => TimesAt + (_times?.Length ?? 0);
 
     private string Outcome => _selection.Outcome?.Name ?? "";
 
@@ -57,11 +66,13 @@ internal sealed class DataComparison
     public static MaxVectorLengths GetMaxVectorLengths(Selection selection)
     {
         var columns = selection.Watched;
-        var profiles = columns.Count(column => column.Type != ColumnType.Category) * (long)NumberProfile.Length;
+        var images = selection.Images.Length;
+        var numbers = columns.Count(column => column.Type != ColumnType.Category);
+        var profiles = (numbers + images) * (long)NumberProfile.Length;
         var features = columns.Sum(column => Math.Max(1L, column.Values.Length));
         var relations = Correlation.Length * OutcomeRelations.CountMaxOutcomes(selection) * features;
         return MaxVectorLengths.OfReals(profiles + relations + EventTimes.GetMaxVectorLength(selection))
-            .Join(new MaxVectorLengths(GetFlagsLength(columns.Length)));
+            .Join(new MaxVectorLengths(GetFlagsLength(columns.Length, images)));
     }
 
     /// <summary>One hospital's moments.</summary>
@@ -74,7 +85,7 @@ internal sealed class DataComparison
     public double[] ComputeFlags(JobPatients patients, double[] moments)
     {
         var counts = new CohortCounts(_selection, _selection.CountPatients(patients));
-        var significance = new SignificanceLevel((double)Totals.Hospitals * _columns.Count);
+        var significance = new SignificanceLevel((double)Totals.Hospitals * (_columns.Count + _images.Count));
         var measured = _localMoments.GetValue(patients, ComputeLocalMoments);
         var data = new LocalData(_selection.Apply(patients), measured.Sample, counts, Totals, significance);
         List<LocalColumn> columns =
@@ -82,10 +93,12 @@ internal sealed class DataComparison
         double[] otherHospitals = [.. moments.Zip(measured.Numbers, (all, local) => all - local)];
         var findings =
             Compare(data, columns, measured.Numbers[RelationsAt..TimesAt], otherHospitals, patients.IsChecked);
+        var imageFindings =
+            CheckImages(patients, measured.Numbers[ImagesAt..], otherHospitals[ImagesAt..], significance);
         var flags = new double[FlagsLength];
         foreach (var (k, flagKey) in ListFlagKeys().Index())
         {
-            var finding = findings.Find(flagKey.Column);
+            var finding = imageFindings.GetValueOrDefault(flagKey) ?? findings.Find(flagKey.Column);
             if (finding?.Kind != flagKey.Kind)
                 continue;
             var localFinding = flagKey.Column is null
@@ -114,15 +127,15 @@ internal sealed class DataComparison
             flag => !flag.Key.Kind.IsOfShares || !hospitalLevelColumns.Contains(flag.Key.Column!)).ToDictionary();
         result = ReportFindings(result, uncheckedFlags, areChecked: false);
         result = WarnOfSpellings(result);
-        foreach (var sentence in DescribeChecks())
+        foreach (var sentence in _images.Select(images => images.Describe()).Concat(DescribeChecks()))
             result = result.Explain(sentence);
         return ReportFindings(result, checkedFlags, areChecked: true);
     }
 
-    private static int CountFindingFlags(int columns) =>
-        columns * DataDiscrepancy.OfColumns.Count + DataDiscrepancy.OfOutcome.Count;
+    private static int CountFindingFlags(int columns, int images) =>
+        columns * DataDiscrepancy.OfColumns.Count + DataDiscrepancy.OfOutcome.Count + images * FlagsOfImages;
 
-    private static int GetFlagsLength(int columns) => 2 * CountFindingFlags(columns) + columns;
+    private static int GetFlagsLength(int columns, int images) => 2 * CountFindingFlags(columns, images) + columns;
 
     // Warns of columns that are constant within each hospital. Their proportions necessarily differ between hospitals,
     // so an officer's review cannot dismiss this warning.
@@ -136,7 +149,9 @@ internal sealed class DataComparison
     private IEnumerable<FlagKey> ListFlagKeys() =>
         DataDiscrepancy.OfOutcome.Select(kind => new FlagKey(Column: null, kind))
         .Concat(
-            _columns.SelectMany(column => DataDiscrepancy.OfColumns.Select(kind => new FlagKey(column.Name, kind))));
+            _columns.SelectMany(column => DataDiscrepancy.OfColumns.Select(kind => new FlagKey(column.Name, kind))))
+        .Concat(_images.Select(images => new FlagKey(images.Name, images.Kind)))
+        .Concat(_images.Select(images => new FlagKey(images.Name, DataDiscrepancy.SharedImage)));
 
     private LocalMoments ComputeLocalMoments(JobPatients patients)
     {
@@ -144,8 +159,28 @@ internal sealed class DataComparison
         var sample = new PatientSample(used);
         var profiles = _columns.ConvertAll(column => column.Profile(sample));
         var ofColumns = profiles.SelectMany(profile => profile?.ToNumbers() ?? []);
+        // Held-out images count too, because image studies have few patients to spare.
+        var ofImages = _images.SelectMany(images => images.Sum(new PatientSample(_selection.ListUsable(patients))));
         return new LocalMoments(
-            sample, profiles, [.. ofColumns, .. _relations.Sum(sample), .. _times?.Sum(used) ?? []]);
+            sample, profiles, [.. ofColumns, .. _relations.Sum(sample), .. _times?.Sum(used) ?? [], .. ofImages]);
+    }
+
+    private Dictionary<FlagKey, DataFinding?> CheckImages(
+        JobPatients patients, double[] local, double[] others, SignificanceLevel significance)
+    {
+        var findings = new Dictionary<FlagKey, DataFinding?>();
+        var index = 0;
+        foreach (var images in _images)
+        {
+            var part = index..(index + images.Length);
+            findings[new FlagKey(images.Name, images.Kind)] = images.Compare(local[part], others[part], significance);
+            var records = _selection.ListUsable(patients);
+            if (records.Table.FindImages(images.Name) is { } decoded)
+                findings[new FlagKey(images.Name, DataDiscrepancy.SharedImage)] =
+                    LocalChecks.FindSharedImages(records, [decoded]);
+            index += images.Length;
+        }
+        return findings;
     }
 
     private Findings Compare(
@@ -153,7 +188,7 @@ internal sealed class DataComparison
         Func<LocalFinding, bool> isChecked)
     {
         var relations = otherHospitals[RelationsAt..TimesAt];
-        var times = otherHospitals[TimesAt..];
+        var times = otherHospitals[TimesAt..ImagesAt];
         var columnFindings =
             CompareColumns(
                 data, columns, otherHospitals, _times?.CreateFollowUpExplanation(data, times) ?? ((_, _) => false));
@@ -231,8 +266,15 @@ internal sealed class DataComparison
             yield return "The checks that compare hospitals did not run, because only one hospital gave patients.";
             yield break;
         }
+        if (_columns.Count == 0)
+        {
+            if (!_selection.Watched.IsEmpty)
+                yield return $"The other columns were not compared, which needs {CheckedColumn.MinPatients} patients.";
+            yield break;
+        }
+        var columns = _selection.WatchedFiles.IsEmpty ? "columns" : "other columns";
         var relations = _relations.Length > 0 ? ", and their relation to the outcome," : "";
-        yield return $"Each hospital compared its columns{relations} with those of the other hospitals. These checks "
+        yield return $"Each hospital compared its {columns}{relations} with those of the other hospitals. These checks "
             + "changed no number.";
         if (_columns.Where(column => column.LacksMoments).Select(column => column.Name)
             .ToList() is [_, ..] skippedColumns)

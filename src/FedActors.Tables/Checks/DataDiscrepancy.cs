@@ -42,8 +42,29 @@ public sealed record DataDiscrepancy(string Says, string Cause)
     public static DataDiscrepancy Contradiction { get; } = new("contradicts the model of the other hospitals",
         "Its values may be swapped.");
 
+    /// <summary>Replaces <see cref="Contradiction"/> if the model reads images.</summary>
+    public static DataDiscrepancy ImageContradiction { get; } = Contradiction with
+    {
+        Cause = "Its values may be swapped, or that hospital's images may be inverted or scaled differently.",
+    };
+
     public static DataDiscrepancy Timing { get; } = new("has its events at other times than at the other hospitals",
         "The codes of event and censoring, or of two causes, may be swapped there.");
+
+    /// <summary>As <see cref="Far"/>, for images.</summary>
+    public static DataDiscrepancy Brightness { get; } =
+        new("has images that are much darker or brighter than those of the other hospitals",
+        "They may be inverted or have another scale, such as 12-bit values in 16-bit files, and need a new export.");
+
+    /// <summary>As <see cref="Far"/>, for masks.</summary>
+    public static DataDiscrepancy MaskArea { get; } =
+        new("has masks that cover much more or much less than those of the other hospitals",
+        "The patients may differ, or the masks may be empty, be inverted or use other labels.");
+
+    /// <summary>This compares a hospital's images only with each other.</summary>
+    public static DataDiscrepancy SharedImage { get; } = new("has the same image for different patients",
+        "An image that is in both the training set and the test set makes the metrics look too good. Give all rows of "
+        + "one person the same value in the column 'patient', or remove the copies.");
 
     /// <summary>A hospital's answer has places for each of these, for each column.</summary>
     public static IReadOnlyList<DataDiscrepancy> OfColumns { get; } =
@@ -62,7 +83,9 @@ public sealed record DataDiscrepancy(string Says, string Cause)
         {
             if (this == Outliers)
                 return CheckFaults.ColumnDoubtful;
-            return this == Relation || OfOutcome.Contains(this)
+            if (this == SharedImage)
+                return CheckFaults.IdentifierShared;
+            return this == Relation || this == ImageContradiction || OfOutcome.Contains(this)
                 ? CheckFaults.OutcomeContradicts
                 : CheckFaults.HospitalDiffers;
         }

@@ -38,6 +38,9 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Pro
     // An officer reads the others' mean. That of fewer patients would tell too much, and prove nothing.
     private const int EnoughOthers = 20;
 
+    /// <summary>The patients with a number other than 0.</summary>
+    public Proportion NonZero => new(Logarithms.Patients, Values.Patients);
+
     private Proportion Heap => new(Excess, Mode.Total);
 
     /// <summary>The most frequent value. Only a hospital's own profile has it.</summary>
@@ -46,7 +49,7 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Pro
     /// <param name="values">One for each row of the sample.</param>
     public static NumberProfile Add(PatientSample sample, double[] values)
     {
-        var logarithms = Array.ConvertAll(values, value => value == 0 ? double.NaN : Math.Log(Math.Abs(value)));
+        var logarithms = TakeLogarithms(values);
         var sums = PowerSums.Add(sample, values);
         var frequent = sample.Records.Patients.Zip(values).Where(row => !double.IsNaN(row.Second)).Distinct()
             .CountBy(row => row.Second).OrderByDescending(value => value.Value).Take(2).ToList();
@@ -58,6 +61,13 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Pro
             ? profile with { Mode = new Proportion(first.Value, sums.Patients), Excess = first.Value - second.Value }
             : profile;
     }
+
+    /// <summary>Only the moments, with the same weight for each patient. Otherwise a hospital that cuts its scans into
+    /// more slices would outweigh the others.</summary>
+    /// <param name="values">One for each row of the sample.</param>
+    public static NumberProfile AddByPatient(PatientSample sample, double[] values) => new(
+        PowerSums.AddByPatient(sample, values), PowerSums.AddByPatient(sample, TakeLogarithms(values)),
+        Mode: default, Excess: 0);
 
     public static NumberProfile Read(ReadOnlySpan<double> numbers) => new(
         PowerSums.Read(numbers), PowerSums.Read(numbers[PowerSums.Length..]),
@@ -85,6 +95,19 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Pro
             yield return new DataFinding(
                 DataDiscrepancy.Shares, "Other hospitals have a heap at one value, and this one has none.");
     }
+
+    /// <summary>Whether the means lie far apart, as they are or as logarithms.</summary>
+    public bool LiesFar(NumberProfile others, SignificanceLevel chance)
+    {
+        if (IsApart(Values, others.Values, chance) && IsDistant(Values, others.Values))
+            return true;
+        if (IsApart(Logarithms, others.Logarithms, chance) && IsDistant(Logarithms, others.Logarithms))
+            return true;
+        return HasOtherSize(Logarithms, others.Logarithms, chance);
+    }
+
+    private static double[] TakeLogarithms(double[] values) =>
+        Array.ConvertAll(values, value => value == 0 ? double.NaN : Math.Log(Math.Abs(value)));
 
     private static string Write(double value) => NumberText.Of(value);
 
@@ -121,15 +144,6 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Pro
         var isLarge = Heap.Value >= Math.Max(others.Heap.Value + MinHeap, HeapFactor * others.Heap.Value);
         var isOwn = Mode.Value >= ModeFactor * others.Mode.Value;
         return isPeak && isLarge && isOwn && chance.BoundBelow(Heap) > chance.BoundAbove(others.Heap);
-    }
-
-    private bool LiesFar(NumberProfile others, SignificanceLevel chance)
-    {
-        if (IsApart(Values, others.Values, chance) && IsDistant(Values, others.Values))
-            return true;
-        if (IsApart(Logarithms, others.Logarithms, chance) && IsDistant(Logarithms, others.Logarithms))
-            return true;
-        return HasOtherSize(Logarithms, others.Logarithms, chance);
     }
 
     // The others may be a mixture of hospitals with this one's unit and with another. If a share p of them lies a gap

@@ -21,6 +21,17 @@ internal sealed record PowerSums(double Patients, double Rows, double Sum, doubl
         return new PowerSums(sample.CountPatients(values), known.Length, known.Sum(), known.Sum(x => x * x));
     }
 
+    /// <summary>Gives each patient the same weight, however many rows they have.</summary>
+    /// <param name="values">One for each row of the sample. NaN does not count.</param>
+    public static PowerSums AddByPatient(PatientSample sample, double[] values)
+    {
+        var patients = sample.Records.Patients.Zip(values).Where(row => !double.IsNaN(row.Second))
+            .ToLookup(row => row.First, row => row.Second);
+        var sum = patients.Sum(rows => rows.Average());
+        var squares = patients.Sum(rows => rows.Average(x => x * x));
+        return new PowerSums(patients.Count, patients.Count, sum, squares);
+    }
+
     /// <param name="values">One for each patient.</param>
     public static PowerSums Add(double[] values) =>
         new(values.Length, values.Length, values.Sum(), values.Sum(x => x * x));

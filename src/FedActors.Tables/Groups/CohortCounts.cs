@@ -85,6 +85,10 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     /// <summary>The selected rows, and then those without a usable file. Empty unless the job reads files.</summary>
     internal double[] FileRows => numbers[FileRowsAt..HoldersAt];
 
+    /// <summary>For each of <see cref="Selection.Images"/>: the patients, including held-out ones, with an image that
+    /// is not black or a mask that is not empty.</summary>
+    public double[] PatientsWithContent => numbers[ImagesAt..WatchedAt];
+
     private int UncomputableAt => LossesAt + CountsOfRule * selection.RowRules.Count;
 
     private int ViolationsAt => UncomputableAt + selection.Required.Count;
@@ -97,7 +101,9 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
 
     private int HoldersAt => FileRowsAt + (selection.Files.IsEmpty ? 0 : 2);
 
-    private int WatchedAt => HoldersAt + selection.Partial.Count;
+    private int ImagesAt => HoldersAt + selection.Partial.Count;
+
+    private int WatchedAt => ImagesAt + selection.Images.Length;
 
     /// <summary>The length of <see cref="Selection.CountPatients"/>.</summary>
     public static int GetLength(Selection selection) =>
@@ -128,6 +134,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
             .. selection.AdditionalCounts.Count(used),
             .. SkippedFiles.Count(selection, candidates, heldOut, patients.Validation),
             .. selection.Partial.Select(value => Array.TrueForAll(value.Evaluate(used), double.IsNaN) ? 0 : 1),
+            .. selection.Images.Select(images => images.CountPatientsWithContent(selection.ListUsable(patients))),
             .. watched.SelectMany(counts => counts),
         ];
     }

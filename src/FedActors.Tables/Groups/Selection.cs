@@ -99,6 +99,12 @@ public sealed class Selection
     /// <summary>Every column of values that the job reads, as the dictionary declares it.</summary>
     public ImmutableArray<DeclaredColumn> Watched { get; private set; } = [];
 
+    /// <summary>Every column of files that the job reads, also through a script.</summary>
+    public ImmutableArray<string> WatchedFiles { get; private set; } = [];
+
+    /// <summary>The columns among <see cref="WatchedFiles"/> that the node decodes itself.</summary>
+    public ImmutableArray<WatchedImages> Images { get; set; } = [];
+
     public ImmutableArray<string> Columns => [.. _accessed.SelectMany(value => value.Columns).Distinct()];
 
     /// <summary>The <see cref="RowRule.Reason"/> for the rows that lack a needed value.</summary>
@@ -225,15 +231,19 @@ public sealed class Selection
         _rowRules.Add(_hospitalRule);
     }
 
-    /// <summary>Sets <see cref="Watched"/>. Files and patterns are left out. So is the hospital, which differs by
-    /// nature.</summary>
-    public void Watch(DataDictionary dictionary, IEnumerable<string> columns) => Watched =
-    [
-        .. columns.Select(dictionary.Find).OfType<DeclaredColumn>().DistinctBy(column => column.Name)
-            .Where(column => column is { Type: not ColumnType.File, IsPattern: false })
-            .Where(column => !StudyPlan.IsHospital(column.Name))
-            .Select(column => column.Values.Length <= MaxWatchedLevels ? column : column with { Values = [] }),
-    ];
+    /// <summary>Sets <see cref="Watched"/> and <see cref="WatchedFiles"/>. Patterns are left out. So is the hospital,
+    /// which differs by nature.</summary>
+    public void Watch(DataDictionary dictionary, IEnumerable<string> columns)
+    {
+        var declared = columns.Select(dictionary.Find).OfType<DeclaredColumn>().DistinctBy(column => column.Name)
+            .Where(column => !column.IsPattern && !StudyPlan.IsHospital(column.Name)).ToList();
+        WatchedFiles = [.. declared.Where(column => column.Type == ColumnType.File).Select(column => column.Name)];
+        Watched =
+        [
+            .. declared.Where(column => column.Type != ColumnType.File)
+                .Select(column => column.Values.Length <= MaxWatchedLevels ? column : column with { Values = [] }),
+        ];
+    }
 
     /// <summary>Adds a rule that ends the job if the condition is true for any used row.</summary>
     public void AddValueRule(Expression isWrong, string key, string what, string fix) => _valueRules.Add(
@@ -272,6 +282,10 @@ public sealed class Selection
 
     /// <summary>The rows that the analysis uses.</summary>
     public PatientRecords Apply(JobPatients patients) => Keep(ListCandidates(patients));
+
+    /// <summary>The usable rows of the training, validation and held-out patients together.</summary>
+    public PatientRecords ListUsable(JobPatients patients) =>
+        PatientRecords.All([Apply(patients), Keep(patients.Validation), Keep(ListHeldOut(patients))]);
 
     /// <summary>The rows that the filter has kept, and that the analysis uses unless they break a rule.</summary>
     public PatientRecords ListCandidates(JobPatients patients)

@@ -22,6 +22,9 @@ public static partial class HospitalChecks
     // A column with more words holds names or free text.
     private const int MaxLevels = 20;
 
+    // A column such as participant may also hold yes and no.
+    private const int MinPeople = 3;
+
     private const int MaxNumericCodes = 4;
 
     // Matches column names such as subject, id, patient_id, Fallnummer and id_paciente.
@@ -34,18 +37,31 @@ public static partial class HospitalChecks
         """, RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex PatientIdNamePattern();
 
+    [GeneratedRegex("pat|paciente|person|subj|participant|proband|mrn", RegexOptions.IgnoreCase)]
+    private static partial Regex PersonNamePattern();
+
     /// <summary>Whether a column with this name usually tells whose row it is.</summary>
     public static bool IsPatientIdName(string column) => PatientIdNamePattern().IsMatch(column);
 
-    /// <summary>One sentence for each column that is named like the id of a patient, and repeats values.</summary>
-    /// <param name="table">Without a column that the query calls patient.</param>
-    public static IEnumerable<string> ListRepeatedIdWarnings(Table table) =>
+    /// <summary>The columns that are named like a patient's id, and in which different patients share a value.
+    /// </summary>
+    /// <param name="table">Has the cohort's rows, and also the columns that no job reads.</param>
+    public static IEnumerable<string> ListSharedIds(Cohort cohort, Table table) =>
         from column in table.Columns
-        where IsPatientIdName(column.Name)
-        let ids = Enumerable.Range(0, table.Rows).Select(column.Text).OfType<string>().ToList()
-        where ids.Distinct().Count() is >= MinRows and var distinctIds && distinctIds < ids.Count
-        select $"'{column.Name}' seems to tell which rows are of one patient. But each row counts as one patient, also "
-            + $"for differential privacy. Write in the query: {Sql.Name(column.Name)} AS patient.";
+        where IsPatientIdName(column.Name) && IsShared(column, cohort)
+        select column.Name;
+
+    /// <summary>The warning for one of <see cref="ListSharedIds"/>, with its remedy.</summary>
+    /// <param name="isFrame">Whether the rows come from a data frame instead of a query.</param>
+    public static string DescribeSharedId(string column, bool isFrame)
+    {
+        var remedy = isFrame
+            ? $"make it the column 'patient' (in Python and R, pass patient=\"{column}\" to the simulation)"
+            : $"write {Sql.Name(column)} AS patient in the query";
+        return $"Rows with the same '{column}' count as different patients. One person can then be in both the "
+            + "training set and the test set, standard errors are too small, and epsilon covers only part of their "
+            + $"data. If the column identifies a person, {remedy}. Otherwise, leave it out or rename it.";
+    }
 
     /// <summary>Why a column seems to tell which rows are of one patient. Null if it does not.</summary>
     /// <param name="table">Without a column that the query calls patient.</param>
@@ -71,6 +87,29 @@ public static partial class HospitalChecks
             ? "seems to tell which rows are of one patient. Without this knowledge, a patient can train and test. "
                 + $"Write in the query: {Sql.Name(column.Name)} AS patient"
             : null;
+    }
+
+    private static bool IsShared(Column column, Cohort cohort)
+    {
+        // A column such as study_id or case_id may also number a few trials, or the cases of each patient.
+        var namesPerson = PersonNamePattern().IsMatch(column.Name);
+        if (!cohort.HasPatientIds)
+        {
+            var records = PatientRecords.All(cohort.OfHospitals.Append(cohort.OfNoHospital));
+            return HasSharedValue(column, records, namesPerson ? MinPeople : MinRows);
+        }
+        // The column patient may have been built from the hospital and this column.
+        var hospitals = cohort.Hospitals.Select(own => PatientRecords.All([own.Train, own.Validation, own.Test]));
+        return namesPerson && hospitals.Any(records => HasSharedValue(column, records, MinPeople));
+    }
+
+    private static bool HasSharedValue(Column column, PatientRecords records, int minValues)
+    {
+        var known = records.Where(row => !column.IsMissing(row));
+        var ids = known.Map(row => column.IsText ? column.Code(row) : column.Number(row));
+        var owners = ids.Zip(known.Patients, (id, patient) => (Id: id, Patient: patient)).ToHashSet();
+        var values = owners.DistinctBy(owner => owner.Id).Count();
+        return values >= minValues && values < owners.Count;
     }
 
     private static uint GetValueKey(Column column, int row) =>

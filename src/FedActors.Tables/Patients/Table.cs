@@ -23,12 +23,19 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
     /// <summary>What the user should know about the query's files.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];
 
+    /// <summary>One entry for each column whose images or masks have been decoded.</summary>
+    public ImmutableArray<ImageSummaries> Images { get; init; } = [];
+
     /// <summary>The column that names a file for each row, such as an image; null if there is none.</summary>
     public Column? Files => Columns.FirstOrDefault(column => column.NamesFiles);
 
     /// <summary>The column with this name, in upper or lower case; null if there is none.</summary>
     public Column? Find(string name) =>
         Columns.FirstOrDefault(column => string.Equals(column.Name, name, StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>The entry of <see cref="Images"/> for a column; null if there is none.</summary>
+    public ImageSummaries? FindImages(string column) =>
+        Images.FirstOrDefault(images => string.Equals(images.Column, column, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>The table with only the columns that a dictionary declares.</summary>
     public Table Keep(DataDictionary dictionary) =>

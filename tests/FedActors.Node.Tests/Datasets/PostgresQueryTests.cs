@@ -1,7 +1,9 @@
 using System.Runtime.Versioning;
+using FedActors.Core.Privacy.Sampling;
 using FedActors.Data.Faults;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Node.Tests.Datasets;
@@ -153,7 +155,8 @@ public sealed class PostgresQueryTests
     public void A_node_names_ids_and_codes_of_OMOP_that_the_query_returns_as_numbers()
     {
         var table = Read("SELECT n / 2 AS person_id, 8515 + n % 3 AS race_concept_id FROM generate_series(1, 200) n");
-        Assert.That(HospitalChecks.ListRepeatedIdWarnings(table), Has.One.Contain("\"person_id\" AS patient"));
+        var cohort = Cohort.Of(table, new HospitalId("own"), new KeyedHoldout([0]), where: "");
+        Assert.That(HospitalChecks.ListSharedIds(cohort, table), Is.EqualTo(["person_id"]));
         Assert.That(NumberChecks.FindWarning(table.Find("race_concept_id")!, table.Rows),
             Does.Contain("declare it as a category"));
     }

@@ -1,3 +1,4 @@
+using FedActors.Core.Privacy.Sampling;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Tables.Tests.Patients;
@@ -41,6 +42,34 @@ public sealed class HospitalChecksTests
     public void Common_names_of_patient_id_columns_are_recognised(string name, bool isKnown) =>
         Assert.That(HospitalChecks.IsPatientIdName(name), Is.EqualTo(isKnown));
 
+    [TestCase("patient_id", 90, true)]
+    [TestCase("Subject", 18, true)]
+    [TestCase("record_id", 90, true)]
+    [TestCase("patient_id", Rows, false)]
+    [TestCase("study_id", 5, false)]
+    [TestCase("participant", 2, false)]
+    [TestCase("age", 90, false)]
+    public void An_id_that_several_patients_share_is_found(string name, int values, bool isFound)
+    {
+        var found = ListSharedIds(new Column(name, [.. All.Select(i => i % values)]));
+
+        Assert.That(found, isFound ? Is.EqualTo([name]) : Is.Empty);
+    }
+
+    // Each patient has two rows, and each hospital has 50 patients.
+    [TestCase(2, 100, false)]
+    [TestCase(2, 50, false)]
+    [TestCase(4, 50, true)]
+    public void Beside_the_column_patient_an_id_counts_only_if_patients_of_one_hospital_share_it(
+        int rowsPerId, int ids, bool isFound)
+    {
+        var found = ListSharedIds(
+            new Column("subject_id", [.. All.Select(i => i / rowsPerId % ids)]),
+            MadeUpColumns.Words("patient", All.Select(i => $"p{i / 2}")));
+
+        Assert.That(found, isFound ? Is.EqualTo(["subject_id"]) : Is.Empty);
+    }
+
     [TestCase("1,2,3", "I,II,III", "has numbers at ulm, and words at bern")]
     [TestCase("M,F", "m,w", "No other hospital has the values of 'stage' at ulm, bern")]
     [TestCase("M,F", "F,M,other", null)]
@@ -52,6 +81,13 @@ public sealed class HospitalChecksTests
             MadeUpColumns.Words("stage", All.Select(i => i < 100 ? one[i % one.Length] : other[i % other.Length]));
         var advice = HospitalChecks.FindInconsistentCoding(stage, [("ulm", All[..100]), ("bern", All[100..])]);
         Assert.That(advice, says is null ? Is.Null : Does.Contain(says).And.Contain("CASE \"stage\""));
+    }
+
+    private static List<string> ListSharedIds(params Column[] columns)
+    {
+        var hospital = MadeUpColumns.Words("hospital", All.Select(i => i < 100 ? "ulm" : "bern"));
+        var cohort = Cohort.Of(new Table([hospital, .. columns], Rows), only: null, new KeyedHoldout([0]), where: "");
+        return [.. HospitalChecks.ListSharedIds(cohort, cohort.Table)];
     }
 
     // Each patient has four consecutive rows.
