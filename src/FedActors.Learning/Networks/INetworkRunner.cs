@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Learning.Networks;
