@@ -20,9 +20,13 @@ _LIBRARIES = (os.path.dirname(os.path.dirname(__file__)) + os.sep, os.path.dirna
 
 
 class ExportError(ValueError):
-    """A network cannot travel as data. The message gives the reason, a remedy, and the line of code."""
+    """A network cannot travel as data. The message gives the reason, a remedy, and the line of code.
+
+    No remedy suits every network, so each message also points to scripts, which have none of these limits.
+    """
 
     def __init__(self, message: str, line: Line = None) -> None:
+        message += " Or use a script: see docs/research/scripts.md."
         line = line or find_line()
         if line:
             message += f'\n  File "{line[0]}", line {line[1]}\n    {linecache.getline(*line).strip()}'

@@ -148,7 +148,7 @@ class Tracer(TorchDispatchMode):
             if result is NotImplemented:
                 raise ExportError(
                     f"Hospitals cannot run the operation '{self._rewriting[0]}' in this form. "
-                    "Write it with other tensor operations, or train with a script.")
+                    "Write it with other tensor operations.")
             return result
         finally:
             self._rewriting.pop()

@@ -7,7 +7,8 @@ import io
 import random
 import warnings
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import partial
 from math import prod
 from typing import Any, Callable, Iterator, Optional, Sequence
 
@@ -16,16 +17,18 @@ import torch
 from torch import nn
 from torch.nn import functional as F
 from torch.nn.attention import SDPBackend, sdpa_kernel
-from torch.nn.modules.batchnorm import _BatchNorm, _NormBase
+from torch.nn.modules.batchnorm import _NormBase
+from torch.utils._pytree import tree_leaves, tree_map
 
 from ._graph import Graph, Node, Program
+from ._habits import changes_scale, find_untrained_norms, returns_probabilities
 from ._inputs import Image, Mask
 from ._network import Network
 from ._operations import GraphError
 from ._refusals import ExportError, find_definition, find_line, refuse_foreign_draws
 from ._rewrites import KEEPS_STATE
 from ._tracer import Tracer
-from .file import FORMAT, NetworkFile, serialize
+from .file import CONSTANT, FORMAT, NetworkFile, serialize
 
 __all__ = ["ExportError", "export"]
 
@@ -35,6 +38,7 @@ _DEFAULT_LOSSES = {
     "real": F.mse_loss,
     "mask": F.binary_cross_entropy_with_logits,
 }
+_PLACEHOLDER = f"{CONSTANT}placeholder"  # NetworkFile.cs knows this name
 _OUTPUT_TOLERANCE = 1e-3
 _GRADIENT_TOLERANCE = 2e-2  # rounding can move a number across the kink of a ReLU
 
@@ -42,6 +46,7 @@ _GRADIENT_TOLERANCE = 2e-2  # rounding can move a number across the kink of a Re
 def export(
     model: nn.Module, *, images: Sequence[Image], terms: Sequence[str], outcome: str, classes: int = 0,
     mask: Optional[Mask] = None, loss: Optional[Callable] = None, augment: Optional[Callable] = None,
+    trains: bool = True,
 ) -> bytes:
     """Returns a network's file. Equal definitions give equal bytes, and the module is left as it was.
 
@@ -49,9 +54,14 @@ def export(
     :param outcome: ``binary``, ``class``, ``real`` or ``mask``.
     :param loss: Gets output and target. Default: the cross-entropy, or the squared error.
     :param augment: Gets the images and the mask in training, and returns all of them.
+    :param trains: If false, the file only predicts, and all its weights are frozen.
     :raises ExportError: the network cannot travel as data, or would compute something else at a hospital.
     """
     _check_module(model)
+    if trains:
+        _check_trainable(model)
+    elif loss or augment:
+        raise TypeError("A network that is only validated takes neither loss nor augment. Remove them.")
     shapes = [list(map(int, image.shape)) for image in images]
     output_shape = [classes] if outcome == "class" else [1]
     if mask and not images:
@@ -70,15 +80,16 @@ def export(
     }
     if terms:
         shapes.append([len(terms)])
-    loss = loss or _DEFAULT_LOSSES[outcome]
     definition = _Definition(model, loss, augment, shapes, len(images), outcome, output_shape)
     try:
         with _borrow(model):
-            return _Export(definition).write(description)
+            if not trains:
+                model.requires_grad_(False)
+            return _Export(definition.choose_outputs()).write(description)
     except ExportError:
         raise
     except GraphError as error:
-        advice = "Use smaller images or a smaller network, or train with a script."
+        advice = "Use smaller images or a smaller network."
         raise ExportError(f"Hospitals would refuse the network. {error} {advice}", find_line(error)) from error
     except Exception as error:
         raise ExportError(
@@ -91,12 +102,37 @@ class _Definition:
     """All that the researcher has written. A batch has the inputs, and then the target."""
 
     model: nn.Module
-    loss: Callable
+    loss: Optional[Callable]
     augment: Optional[Callable]
     input_shapes: list[list[int]]
     image_count: int
     outcome: str
     output_shape: list[int]
+    loss_takes_all: bool = False
+    """Whether the loss gets all that the model returns in training, and not only the logits."""
+
+    def choose_outputs(self) -> _Definition:
+        """Finds out whether the researcher's loss takes all outputs, and warns if the prediction is not obvious."""
+        self.predict(*self.make_batch(1))
+        if self.loss is None:
+            return self
+        whole = replace(self, loss_takes_all=True)
+        batch = self.call_augment(self.make_batch(1))
+        output = whole.call_in_training(batch)
+        try:
+            whole.call_loss(output, batch[-1])
+        except Exception as error:
+            if torch.is_tensor(output) or hasattr(output, "logits"):
+                return self  # the loss is tried again with the logits alone
+            raise ExportError(
+                f"The model returns a {type(output).__name__}, and the loss fails on it ({error}). Pass a loss that "
+                "takes all outputs, or wrap the model in a module that returns only the logits.",
+                find_line(error)) from error
+        if len(_find_fitting(self._call_in_evaluation(self.make_batch(1)), (1, *self.output_shape))) > 1:
+            warnings.warn(
+                "Several outputs have the target's shape, so evaluations and predictions use the first of them. To "
+                "choose another, return only that one when self.training is false.")
+        return whole
 
     def make_batch(self, rows: int) -> list[torch.Tensor]:
         return [*(torch.rand(rows, *shape) for shape in self.input_shapes), self.make_target(rows)]
@@ -109,16 +145,30 @@ class _Definition:
         return torch.rand(rows) if self.outcome == "real" else torch.rand(rows).round()
 
     def predict(self, *batch: torch.Tensor) -> torch.Tensor:
-        self.model.eval()
-        return self._call_model(batch[:-1], self.output_shape)
+        """Among several outputs, the prediction is the one with the target's shape."""
+        output = self._call_in_evaluation(batch)
+        wanted = (len(batch[0]), *self.output_shape)
+        fitting = _find_fitting(output, wanted)
+        if len(fitting) == 1 or (fitting and self.loss):
+            output = fitting[0]
+        return self._require_logits(output, wanted)
 
-    def call_in_training(self, batch: Sequence[torch.Tensor]) -> torch.Tensor:
+    def call_in_training(self, batch: Sequence[torch.Tensor]) -> Any:
         self.model.train()
         for module in self.model.modules():
             if isinstance(module, _NormBase):
                 module.eval()
         *inputs, target = batch
-        return self._call_model(inputs, target.shape[1:] if self.outcome == "mask" else self.output_shape)
+        output = self.model(*inputs)
+        wanted = self.find_logit_shape(target)
+        is_logits = torch.is_tensor(output) and _find_fitting(output, wanted)
+        if self.loss_takes_all and not is_logits:
+            return output
+        return self._require_logits(getattr(output, "logits", output), wanted)
+
+    def find_logit_shape(self, target: torch.Tensor) -> tuple[int, ...]:
+        """A mask's shape counts as it is, because augment may have cropped it."""
+        return tuple(target.shape) if self.outcome == "mask" else (len(target), *self.output_shape)
 
     def compute_loss(self, *batch: torch.Tensor) -> torch.Tensor:
         changed = self.call_augment(batch)
@@ -131,8 +181,12 @@ class _Definition:
                 "between the weights and the loss.", find_definition(self.loss) or find_definition(self.model))
         return loss
 
-    def call_loss(self, output: torch.Tensor, target: torch.Tensor) -> torch.Tensor:
-        return self.loss(output, target if self.outcome == "class" else target.float().reshape(output.shape))
+    def call_loss(self, output: Any, target: torch.Tensor) -> torch.Tensor:
+        if self.outcome != "class":
+            wanted = self.find_logit_shape(target)
+            fitting = _find_fitting(output, wanted)
+            target = target.float().reshape(fitting[0].shape if fitting else wanted)
+        return (self.loss or _DEFAULT_LOSSES[self.outcome])(output, target)
 
     def call_augment(self, batch: Sequence[torch.Tensor]) -> Sequence[torch.Tensor]:
         if self.augment is None:
@@ -150,20 +204,34 @@ class _Definition:
         replaced = dict(zip(places, changed))
         return [replaced.get(place, tensor) for place, tensor in enumerate(batch)]
 
-    def _call_model(self, inputs: Sequence[torch.Tensor], shape: Sequence[int]) -> torch.Tensor:
-        output = self.model(*inputs)
-        output = getattr(output, "logits", output)
-        wanted = (len(inputs[0]), *shape)
+    def _call_in_evaluation(self, batch: Sequence[torch.Tensor]) -> Any:
+        self.model.eval()
+        output = self.model(*batch[:-1])
+        return getattr(output, "logits", output)
+
+    def _require_logits(self, output: Any, wanted: tuple[int, ...]) -> torch.Tensor:
+        line = find_definition(self.model)
         if not torch.is_tensor(output):
-            raise ExportError(
-                f"The model returns a {type(output).__name__}. Wrap it in a module that returns only the logits.",
-                find_definition(self.model))
-        if [size for size in output.shape if size != 1] != [size for size in wanted if size != 1]:
-            raise ExportError(
-                f"The model returns the shape {tuple(output.shape)}, but the target needs {wanted}: one output for a "
-                "boolean or a number, and else one for each class or pixel. Change the last layer.",
-                find_definition(self.model))
-        return output.reshape(wanted) if self.outcome == "class" or output.dim() == 0 else output
+            remedy = "Wrap it in a module that returns only the logits."
+            if self.model.training:
+                remedy += " To train with several outputs, pass a loss that takes all of them."
+            raise ExportError(f"The model returns a {type(output).__name__}. {remedy}", line)
+        if _find_fitting(output, wanted):
+            return output.reshape(wanted) if self.outcome == "class" or output.dim() == 0 else output
+        remedy = "Change the last layer: a boolean or a number needs one output, and a category one for each class."
+        if self.outcome == "mask":
+            remedy = "Give the last layer one channel for each label and none for the background, and use dice_loss."
+        if output.dim() > len(wanted):
+            remedy = "Return stacked outputs only when self.training is true, and pass a loss that takes them."
+        raise ExportError(
+            f"The model returns the shape {tuple(output.shape)}, but the target needs {wanted}. {remedy}", line)
+
+
+def _find_fitting(output: Any, wanted: Sequence[int]) -> list[torch.Tensor]:
+    """Returns the tensors in an output that have this shape, apart from sizes of 1."""
+    sizes = [size for size in wanted if size != 1]
+    tensors = filter(torch.is_tensor, tree_leaves(output))
+    return [tensor for tensor in tensors if [size for size in tensor.shape if size != 1] == sizes]
 
 
 class _Export:
@@ -188,10 +256,12 @@ class _Export:
     def write(self, description: dict[str, Any]) -> bytes:
         definition = self._definition
         refuse_foreign_draws(self._compute_untraced)
-        programs = {"loss": self._trace_twice(is_loss=True), "prediction": self._trace_twice(is_loss=False)}
-        _refuse_probabilities(definition, programs["prediction"].outputs[0])
-        _refuse_competing_channels(definition, programs["loss"])
+        programs = {"loss": self._trace_twice(is_loss=True) if self._trained else self._add_placeholder()}
+        programs["prediction"] = self._trace_twice(is_loss=False)
         with torch.no_grad():
+            _refuse_probabilities(definition)
+            _refuse_scaling_augment(definition)
+            _refuse_competing_channels(definition, programs["loss"])
             _refuse_mixing_layers(definition)
             _refuse_mixing_loss(definition)
         graphs = {name: program.describe() for name, program in programs.items()}
@@ -203,6 +273,11 @@ class _Export:
         content = serialize(description, self._tensors | constants)
         Network(NetworkFile(io.BytesIO(content)))
         return content
+
+    def _add_placeholder(self) -> Program:
+        """A file needs a trained tensor and a loss. For a frozen module, one unused number stands for both."""
+        self._trained[_PLACEHOLDER] = self._tensors[_PLACEHOLDER] = torch.zeros(())
+        return Program([self._graph.add_tensor(_PLACEHOLDER, (), True)])
 
     @torch.no_grad()
     def _shifts_logits(self, name: str) -> bool:
@@ -221,7 +296,8 @@ class _Export:
 
     def _compute_untraced(self) -> None:
         self._definition.predict(*self._definition.make_batch(1))
-        self._definition.compute_loss(*self._definition.make_batch(1))
+        if self._trained:
+            self._definition.compute_loss(*self._definition.make_batch(1))
 
     def _trace_twice(self, is_loss: bool) -> Program:
         first, second = self._trace(is_loss), self._trace(is_loss)
@@ -277,29 +353,53 @@ def _check_module(model: nn.Module) -> None:
         raise ExportError(f"The model is a {type(model).__name__}. Pass an instance of torch.nn.Module.")
     if any(map(nn.parameter.is_lazy, model.parameters())):
         raise ExportError("A lazy layer has no weights yet. Call the model once on a made-up batch.")
+
+
+def _check_trainable(model: nn.Module) -> None:
     if not any(weight.requires_grad for weight in model.parameters()):
         raise ExportError("The model has nothing to train. Call requires_grad_(True) on at least one layer.")
     for name, weight in model.named_parameters():
         if weight._backward_hooks:
             raise ExportError(f"The hook on the gradient of '{name}' is code, and cannot travel. Use detach() instead.")
-    for name, module in model.named_modules():
-        if not isinstance(module, _BatchNorm) and not (isinstance(module, _NormBase) and module.track_running_stats):
-            continue
-        if module.running_mean is None or ((module.running_mean == 0).all() and (module.running_var == 1).all()):
-            raise ExportError(
-                f"The {type(module).__name__} layer '{name}' has no trained statistics, and cannot learn any, because "
-                "each row is computed alone. Load pretrained weights, or call "
-                "fedactors.torch.replace_batch_norm(model), which puts GroupNorm in its place.")
-
-
-def _refuse_probabilities(definition: _Definition, output: Node) -> None:
-    """A node applies the sigmoid or the softmax itself."""
-    while output.op in ("view", "permute", "slice", "expand"):
-        output = output.inputs[0]
-    if definition.outcome != "real" and output.op in ("sigmoid", "_softmax"):
+    for name in find_untrained_norms(model):
         raise ExportError(
-            "The model returns probabilities, but must return logits. Remove its last sigmoid or softmax, and use a "
-            "loss that takes logits, such as nn.BCEWithLogitsLoss.", find_definition(definition.model))
+            f"The {type(model.get_submodule(name)).__name__} layer '{name}' has statistics from few or no batches, and "
+            "cannot learn any, because each row is computed alone. Call fedactors.torch.replace_batch_norm(model) to "
+            "put GroupNorm in its place, or load pretrained weights and call model.eval() before any trial call.")
+
+
+def _refuse_probabilities(definition: _Definition) -> None:
+    """A node applies the sigmoid or the softmax itself."""
+    if definition.outcome == "real":
+        return
+    weights = [weight for weight in definition.model.parameters() if weight.is_floating_point() and weight.numel()]
+    trained = [weight for weight in weights if weight.requires_grad]
+
+    def predict():
+        return definition.predict(*definition.make_batch(1))
+
+    if returns_probabilities(predict, trained or weights, is_class=definition.outcome == "class"):
+        raise ExportError(
+            "The model returns probabilities or their logarithms, but must return logits. Remove its last sigmoid or "
+            "softmax, and any clamp after it. A loss must then take logits, as nn.BCEWithLogitsLoss does.",
+            find_definition(definition.model))
+
+
+def _refuse_scaling_augment(definition: _Definition) -> None:
+    """Evaluations and predictions skip augment, so the network must also see the original scale in training."""
+    if definition.augment is None:
+        return
+    others = definition.make_batch(1)[definition.image_count:]
+
+    def augment(place, images):
+        return definition.call_augment([*images, *(other.clone() for other in others)])[place]
+
+    for place in range(definition.image_count):
+        if changes_scale(partial(augment, place), definition.input_shapes[:definition.image_count]):
+            raise ExportError(
+                "augment changes the intensity scale, but evaluations and predictions skip it. Move the normalisation "
+                "into the model, as in nn.Sequential(Normalize(mean, std), model), and keep only random changes in "
+                "augment.", find_definition(definition.augment))
 
 
 def _refuse_competing_channels(definition: _Definition, loss: Program) -> None:
@@ -308,13 +408,20 @@ def _refuse_competing_channels(definition: _Definition, loss: Program) -> None:
     softmaxes = [node for node in loss.nodes if node.op in ("_softmax", "_log_softmax") and node.shape == shape]
     if definition.outcome == "mask" and any(node.settings["dim"] == 1 for node in softmaxes):
         raise ExportError(
-            "The loss has a softmax over the channels of the mask, but each channel is a yes or no of its own. Use a "
-            "sigmoid, as dice_loss does.", find_definition(definition.loss))
+            "The loss has a softmax over the channels of the mask, as MONAI's DiceCELoss does even with sigmoid=True, "
+            "but each channel is a yes or no of its own. Use dice_loss or DiceFocalLoss(sigmoid=True).",
+            find_definition(definition.loss))
 
 
 def _refuse_mixing_layers(definition: _Definition) -> None:
     """Changes the neighbours of a row in a batch, and names the first layer whose output for that row changes."""
     names = {module: name or "model" for name, module in definition.model.named_modules()}
+    trains = any(weight.requires_grad for weight in definition.model.parameters())
+
+    def compute_logits(batch):
+        output = definition.call_in_training(batch) if trains else None
+        fitting = _find_fitting(output, definition.find_logit_shape(batch[-1]))
+        return fitting[0] if fitting else definition.predict(*batch)
 
     def watch(batch):
         outputs = {}
@@ -328,7 +435,7 @@ def _refuse_mixing_layers(definition: _Definition) -> None:
         torch.default_generator.manual_seed(1)
         batch = definition.call_augment(batch)
         with nn.modules.module.register_module_forward_hook(keep):
-            outputs[definition.model] = definition.call_in_training(batch)[0]
+            outputs[definition.model] = compute_logits(batch)[0]
         return torch.cat([tensor[0].flatten() for tensor in batch]), outputs
 
     one, other = definition.make_batch(3), definition.make_batch(3)
@@ -352,18 +459,24 @@ def _refuse_mixing_layers(definition: _Definition) -> None:
 
 def _refuse_mixing_loss(definition: _Definition) -> None:
     """The loss of a batch must be the mean or the sum of its rows' losses."""
-    output = definition.predict(*definition.make_batch(1))
-    outputs = torch.cat([torch.rand_like(output) * scale for scale in torch.linspace(0.1, 1, 8)])
-    targets = definition.make_target(len(outputs))
+    if definition.loss is None:
+        return
+    output = definition.call_in_training(definition.make_batch(1))
+    if not all(torch.is_tensor(part) and part.shape[:1] == (1,) for part in tree_leaves(output)):
+        return  # such outputs cannot be joined into a batch
+    scales = torch.linspace(0.1, 1, 8)
+    rows = [tree_map(lambda part: (torch.rand(part.shape) * scale).to(part.dtype), output) for scale in scales]
+    outputs = tree_map(lambda *parts: torch.cat(parts), *rows)
+    targets = definition.make_target(len(rows))
     draws = torch.get_rng_state()
-    alone = sum(definition.call_loss(o[None].clone(), t[None].clone()).sum() for o, t in zip(outputs, targets))
+    alone = sum(definition.call_loss(row, target[None].clone()).sum() for row, target in zip(rows, targets))
     if not torch.equal(draws, torch.get_rng_state()):
         return  # a random loss cannot be compared
     try:
         together = definition.call_loss(outputs, targets).sum()
     except (RuntimeError, ValueError, AssertionError):
         return  # the loss is written for one row
-    if not _differs(together, alone) or not _differs(together * len(outputs), alone):
+    if not _differs(together, alone) or not _differs(together * len(rows), alone):
         return
     problem = "The loss mixes the rows of a batch, but each row is computed alone."
     if definition.outcome != "mask":
@@ -385,6 +498,7 @@ def _borrow(model: nn.Module) -> Iterator[None]:
             restore.callback(attributes.update, {**attributes, "_buffers": copy.copy(module._buffers)})
             restore.callback(attributes.clear)
         for tensor in [*model.parameters(), *model.buffers()]:
+            restore.callback(tensor.requires_grad_, tensor.requires_grad)
             restore.callback(setattr, tensor, "data", tensor.data)
             dtype = torch.float32 if tensor.is_floating_point() else tensor.dtype
             tensor.data = tensor.data.to("cpu", dtype, copy=True, memory_format=torch.contiguous_format)

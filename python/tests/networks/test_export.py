@@ -49,9 +49,12 @@ def write(net, shapes=((1, 8, 8),), terms=0, outcome="binary", **options):
 
 
 def pretrain(net, *shape):
-    """Gives BatchNorm statistics."""
+    """Gives BatchNorm statistics, and the count of a long training."""
     with torch.no_grad():
         net.train()(torch.rand(2, *shape))
+    for name, count in net.named_buffers():
+        if name.endswith("num_batches_tracked"):
+            count.fill_(1000)
     return net
 
 
@@ -228,8 +231,9 @@ class OrdinaryNetworks(Case):
             torch.randn_like, lambda x: F.dropout(x + 1, 0.2), lambda x: torch.randint(2, 5, x.shape).float(),
             lambda x: x.clone().uniform_(-1, 2), lambda x: x.clone().normal_(1, 2), lambda x: torch.normal(x, 0.5),
         ]:
-            net = nn.Sequential(nn.Flatten(), nn.Linear(40000, 1, bias=False))
-            runner = self.compare(net, [(1, 200, 200)], augment=draw, loss=lambda o, _: o.sum())
+            noise = Net(lambda x: draw(x) if noise.training else x)
+            net = nn.Sequential(noise, nn.Flatten(), nn.Linear(40000, 1, bias=False))
+            runner = self.compare(net, [(1, 200, 200)], loss=lambda o, _: o.sum())
             drawn = runner.differentiate_each(torch.zeros(1, 40001), [1])[0, :-1]
             self.assert_close(flatten(torch.std_mean(drawn)), flatten(torch.std_mean(draw(torch.zeros(40000)))), 0.03)
 
@@ -331,11 +335,19 @@ class Refusals(Case):
         self.assert_refused("replace_batch_norm", "export(", net)
         self.compare(replace_batch_norm(net))
 
-    def test_probabilities_in_place_of_logits_are_refused(self):
-        self.assert_refused("must return logits", "export(", nn.Sequential(nn.Linear(3, 1), nn.Sigmoid()), [], 3)
-        with self.assertRaisesRegex(ExportError, "softmax over the channels"):
-            export(nn.Conv2d(1, 2, 1), images=[Image("file", (1, 4, 4))], terms=[], outcome="mask",
-                   mask=Mask("mask", (2, 4, 4)), loss=lambda output, mask: -(output.softmax(1) * mask).mean())
+    def test_each_remedy_for_a_softmax_segmentation_works_and_points_to_scripts(self):
+        from monai.losses import DiceCELoss, DiceFocalLoss
+
+        def segment(channels, loss):
+            export(nn.Conv2d(1, channels, 1), images=[Image("file", (1, 4, 4))], terms=[], outcome="mask",
+                   mask=Mask("mask", (2, 4, 4)), loss=loss)
+
+        with self.assertRaisesRegex(ExportError, "none for the background, and use dice_loss.*scripts.md"):
+            segment(3, DiceCELoss(to_onehot_y=True, softmax=True))
+        with self.assertRaisesRegex(ExportError, "softmax over the channels.*DiceFocalLoss.*scripts.md"):
+            segment(2, DiceCELoss(sigmoid=True))
+        segment(2, dice_loss)
+        segment(2, DiceFocalLoss(sigmoid=True))
 
     def test_class_weights_that_cancel_are_refused(self):
         w = torch.tensor([1.0, 5.0])
