@@ -82,7 +82,7 @@ def export_job(job: Mapping[str, Any], describe: Describe) -> bytes:
     return export(
         job["model"], images=[one for one in inputs if isinstance(one, Image)], terms=columns["terms"],
         outcome="mask" if mask else columns["outcome"], classes=len(columns["classes"]), mask=mask,
-        loss=job.get("loss"), augment=job.get("augment"),
+        loss=job.get("loss"), augment=job.get("augment"), trains=job.get("analysis") != "validate",
     )
 
 

@@ -69,8 +69,12 @@ class Analyses(ABC):
         key = "formula" if isinstance(target, str) and "~" in target else "target"
         return self._ask({"analysis": "train", "model": section, key: target}, keys)
 
-    def validate(self, model: Union[Result, Mapping[str, Any], None] = None, **keys: Any) -> Result:
-        """Tests the model of a result. Or give ``target`` and ``prediction`` to test a score."""
+    def validate(self, model: Any = None, **keys: Any) -> Result:
+        """Evaluates a model on all selected patients. Or give ``target`` and ``prediction`` to evaluate a score.
+
+        :param model: A result, the job's whole section ``model``, or your own trained ``torch.nn.Module``. A module
+            needs ``target`` and ``inputs``, as in ``train``, and receives its table inputs unscaled.
+        """
         source = {"from": model.folder} if isinstance(model, Result) else model
         return self._ask({"analysis": "validate", "model": source}, keys)
 
@@ -251,8 +255,13 @@ def write_network(
     file: PathLike, target: Any, model: Any, inputs: _networks.Inputs, dictionary: Settings,
     loss: Any = None, augment: Any = None,
 ) -> Path:
-    """Writes the file for a job file's ``model { kind = torch, file = NAME }``. See ``train`` for the arguments."""
+    """Writes the file for a job file's ``model { kind = torch, file = NAME }``. See ``train`` for the arguments.
+
+    If all of the module's weights are frozen, the file can be validated but not trained.
+    """
     job = {"target": target, "model": model, "inputs": inputs, "loss": loss, "augment": augment}
+    if _networks.is_module(model) and not any(weight.requires_grad for weight in model.parameters()):
+        job["analysis"] = "validate"
     path = Path(locate(file))
     _networks.write(path, _networks.export_job(job, _describe_with(dictionary)))
     return path

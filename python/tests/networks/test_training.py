@@ -18,6 +18,7 @@ import PIL.Image
 import torch
 from numpy.testing import assert_allclose
 from torch import nn
+from torch.nn import functional as F
 
 sys.path.insert(0, str(Path(__file__).parents[2]))
 
@@ -28,6 +29,10 @@ PROGRAM = Path(__file__).parents[3] / "src/FedActors.Cli/bin/Release/net10.0/fed
 IMAGE = fa.Image("file", shape=(1, 8, 8))
 PRIVACY = {"mode": "patient-distributed", "epsilon": 8}
 DICTIONARY = {"file": {"type": "file"}, "sick": {"type": "boolean"}}
+PLAN = {
+    "name": "scans", "purpose": "A test.", "ends": "2099-01-01", "people": ["ada"], "dataset": "scans",
+    "hospitals": ["h0", "h1", "h2"], "columns": ["*"],
+}
 
 
 def draw_patients(folder, count):
@@ -162,12 +167,66 @@ class TrainingTests(unittest.TestCase):
         self.assert_compared(second, "auroc", 0.9)
         self.assertLess(second.metrics["logLoss"], first.metrics["logLoss"])
 
+    def test_an_own_module_is_validated_with_pytorchs_predictions(self):
+        frame = draw_patients(Path("scans"), 120)
+        study = fa.simulation(frame, files="scans")
+        images = torch.from_numpy(np.stack([fa.read_image(f"scans/{file}", IMAGE) for file in frame.file]))
+        net = nn.Sequential(self.cnn, nn.BatchNorm1d(1), nn.Dropout())
+        net(images)
+        threshold = nn.Conv2d(1, 1, 1).requires_grad_(False)
+        threshold.load_state_dict({"weight": torch.full((1, 1, 1, 1), 20.0), "bias": torch.tensor([-10.0])})
+
+        classified = study.validate(net, target="sick", inputs=[IMAGE])
+        segmented = study.validate(threshold, target=fa.Mask("mask"), inputs=[IMAGE])
+
+        self.assertTrue(net.training and all(weight.requires_grad for weight in net.parameters()))
+        loss = F.binary_cross_entropy_with_logits(net.eval()(images)[:, 0], torch.tensor(frame.sick).float())
+        assert_allclose(classified.metrics["logLoss"], loss.item(), rtol=1e-4)
+        self.assertNotIn("FA-4158", str(classified.warnings))
+        self.assertEqual(segmented.metrics["dice"], 1)
+
+    def test_an_own_module_receives_table_inputs_unscaled_and_predicts_in_the_targets_unit_and_order(self):
+        rows = np.arange(300)
+        frame = pd.DataFrame({"hospital": rows % 3, "age": 20.0 + rows % 61, "sex": np.where(rows % 2, "M", "F")})
+        frame["cost"] = 50_000 + 900 * frame.age + 70 * (rows % 7)
+        frame["stage"] = pd.Categorical(np.array(["a", "b", "c"])[rows // 5 % 3])
+        study = fa.simulation(frame, variables={"old": {"is": "age >= 60"}})
+        terms = torch.tensor(np.c_[frame.age, frame.sex == "M", frame.age >= 60]).float()
+        regression, classifier = nn.Linear(3, 1), nn.Linear(3, 3)
+        regression.load_state_dict({"weight": torch.tensor([[900.0, 50, 20]]), "bias": torch.tensor([50_000.0])})
+        classifier.weight.data /= 20
+        inputs = ["age", "sex", "old"]
+
+        costs = study.validate(regression, target="cost", inputs=inputs)
+        stages = study.validate(classifier, target={"column": "stage", "classes": ["c", "a", "b"]}, inputs=inputs)
+
+        error = F.mse_loss(regression(terms)[:, 0], torch.tensor(frame.cost).float())
+        assert_allclose(costs.metrics["rmse"], error.sqrt().item(), rtol=1e-3)
+        self.assertIn("FA-4158", str(costs.warnings))
+        loss = F.cross_entropy(classifier(terms), torch.tensor((rows // 5 + 1) % 3))
+        assert_allclose(stages.metrics["logLoss"], loss.item(), rtol=1e-4)
+        self.assertIn("classes c, a, b", stages.methods)
+
+    def test_a_frozen_network_is_planned_and_validated_from_a_job_file_but_not_trained(self):
+        draw_patients(Path("scans"), 120).to_csv("scans/index.csv", index=False)
+        job = {"analysis": "validate", "target": "sick", "model": self.cnn, "inputs": [IMAGE]}
+        fa.write_study({**PLAN, "jobs": {"cnn": job}}, "study", DICTIONARY)
+        file = fa.write_network("cnn.safetensors", "sick", self.cnn.requires_grad_(False), [IMAGE], DICTIONARY)
+        Path("job.conf").write_text("job " + json.dumps({
+            "name": "cnn", "model": {"kind": "torch", "file": "cnn.safetensors"}, "inputs": ["file"], "target": "sick",
+            "data": {"query": "SELECT * FROM 'index.csv'"},
+        }, indent=1))
+
+        validated = run("simulate", "job.conf", "--data", "scans", "--set", "job.analysis=validate")
+        trained = run("simulate", "job.conf", "--data", "scans")
+
+        [copy] = Path("study").glob("*.safetensors")
+        self.assertEqual(copy.read_bytes(), file.read_bytes())
+        self.assertEqual(validated.returncode, 0, validated.stderr)
+        self.assertIn("nothing to train", trained.stderr)
+
     def test_a_network_enters_a_plan_without_data_as_the_file_of_a_job_file(self):
-        plan = {
-            "name": "scans", "purpose": "A test.", "ends": "2099-01-01", "people": ["ada"], "dataset": "scans",
-            "hospitals": ["h0", "h1", "h2"], "columns": ["*"],
-            "jobs": {"cnn": {"target": "sick", "model": self.cnn, "inputs": [IMAGE]}},
-        }
+        plan = {**PLAN, "jobs": {"cnn": {"target": "sick", "model": self.cnn, "inputs": [IMAGE]}}}
 
         fa.write_study(plan, "study", DICTIONARY)
         file = fa.write_network("cnn.safetensors", "sick", self.cnn, [IMAGE], DICTIONARY)

@@ -3,6 +3,8 @@ using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
+using FedActors.Learning.Networks;
+using FedActors.Learning.Validation;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
@@ -16,7 +18,7 @@ namespace FedActors.Client.JobFiles;
 /// class adds the types that have special syntax or refer to a file.</summary>
 internal sealed class AnalysisSettingsReader
 {
-    private const string StartKey = "start", FileKey = "file";
+    private const string StartKey = "start", FileKey = "file", TargetKey = "target";
 
     private readonly SettingReader _settingReader;
     private bool _startsFromJob;
@@ -46,7 +48,7 @@ internal sealed class AnalysisSettingsReader
     /// <summary>The start weights; null if the job names no file with them.</summary>
     public GlobalModel? Weights { get; private set; }
 
-    /// <summary>What <c>model.from</c> names; null if the job has no such key.</summary>
+    /// <summary>The model that a validation names in <c>model.from</c> or <c>model.file</c>; else null.</summary>
     public ModelFolder? EvaluatedModelFolder { get; private set; }
 
     /// <summary>Whether a script trains or tests the model.</summary>
@@ -61,6 +63,8 @@ internal sealed class AnalysisSettingsReader
     {
         _startsFromJob = job.Has(JobSource.StartKey);
         _settingReader.ListChoices = analysis.ListChoices;
+        if (analysis is ValidateKind && job.Section("model").Has(FileKey))
+            EvaluatedModelFolder = ReadOwnNetwork(job, job.Section("model"));
         var settings = _settingReader.Read(analysis.SettingsType, job);
         return EvaluatedModelFolder?.AddTo(settings, job.Section("model")) ?? settings;
     }
@@ -95,21 +99,55 @@ internal sealed class AnalysisSettingsReader
 
     private IStartSection ReadNetwork(IStartSection model, HoconReader section)
     {
-        const string Fix = "Name the file that fedactors.write_network has written. See docs/research/pytorch.md.";
-        var path = Path.Combine(section.Folder, section.Text(FileKey));
         if (section.Text("numbers", "float32") != "float32")
             section.Report(InputFaults.NotAllowedTogether, "A network always has float32.", "numbers", "Remove it.");
-        if (section.IsFaulty(FileKey))
+        if (ReadNetworkFile(section) is not { } file)
             return model;
+        if (file.IsFrozen)
+            section.Report(NetworkFaults.NetworkUnfit, "The network has nothing to train.", FileKey,
+                "Call requires_grad_(True) on a layer and write the file again, or set analysis = validate.");
+        Network = file.Description;
+        Attach(AttachedFile.Of(AttachedFile.Network, file.Graph));
+        if (!_startsFromJob)
+            AttachWeights(SavedWeights.Of(file).Weights);
+        return model.WithNetwork(file.Description).WithTensors(file.Layout.Lines, ElementType.Float32);
+    }
+
+    // A network that was trained elsewhere has no result to describe it, so the job has the keys of a training.
+    private ModelFolder? ReadOwnNetwork(HoconReader job, HoconReader section)
+    {
+        _settingReader.SkippedKeys.Add(job.GetPath(TargetKey));
+        var target = new TargetSection(_settingReader).ReadTarget(job, TargetKey);
+        var inputs = job.Texts("inputs");
+        if (section.Has("kind"))
+            section.OneOf("kind", ["torch"]);
+        if (section.Has(ModelFolder.Key))
+            section.Report(InputFaults.NotAllowedTogether, "The job has both model.from and model.file.",
+                ModelFolder.Key, "Remove one of them.");
+        if (ReadNetworkFile(section) is not { } file)
+            return null;
+        try
+        {
+            return new ModelFolder(new FinishedModel(file, [.. inputs], target), Origin: null) { IsOwn = true };
+        }
+        catch (FaultException e)
+        {
+            job.Report(e.Faults[0].Number, e.Faults[0].What, TargetKey, e.Faults[0].Fix);
+            return null;
+        }
+    }
+
+    // Null if the section has received a fault.
+    private static NetworkFile? ReadNetworkFile(HoconReader section)
+    {
+        const string Fix = "Name the file that fedactors.write_network has written. See docs/research/pytorch.md.";
+        var path = Path.Combine(section.Folder, section.Text(FileKey));
+        if (section.IsFaulty(FileKey))
+            return null;
         try
         {
             using var stream = File.OpenRead(path);
-            var file = NetworkFile.Read(stream);
-            Network = file.Description;
-            Attach(AttachedFile.Of(AttachedFile.Network, file.Graph));
-            if (!_startsFromJob)
-                AttachWeights(SavedWeights.Of(file).Weights);
-            return model.WithNetwork(file.Description).WithTensors(file.Layout.Lines, ElementType.Float32);
+            return NetworkFile.Read(stream);
         }
         catch (FormatException e)
         {
@@ -119,7 +157,7 @@ internal sealed class AnalysisSettingsReader
         {
             section.Report(InputFaults.DataFileMissing, $"The network cannot be read: {path}.", FileKey, Fix);
         }
-        return model;
+        return null;
     }
 
     private IScriptSection ReadScript(
@@ -153,10 +191,14 @@ internal sealed class AnalysisSettingsReader
 
     private IScriptSection ReadFinishedModel(IFinishedSection model, HoconReader section)
     {
-        if (!section.Has(ModelFolder.Key))
+        CompiledJob? sourceJob = null;
+        if (section.Has(ModelFolder.Key) && !section.Has(FileKey))
+        {
+            sourceJob = PlannedJobs.FirstOrDefault(job => job.Terms.Name == section.Text(ModelFolder.Key));
+            EvaluatedModelFolder = sourceJob is null ? ModelFolder.Read(section) : ModelFolder.Plan(section, sourceJob);
+        }
+        if (EvaluatedModelFolder is null)
             return model;
-        var sourceJob = PlannedJobs.FirstOrDefault(job => job.Terms.Name == section.Text(ModelFolder.Key));
-        EvaluatedModelFolder = sourceJob is null ? ModelFolder.Read(section) : ModelFolder.Plan(section, sourceJob);
         Network = EvaluatedModelFolder.Model.Facts?.Network;
         if (Network is not null)
             Attach(sourceJob?.Terms.FindFile(AttachedFile.Network)

@@ -9,6 +9,7 @@ using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
 using FedActors.Protocol.Text;
 using FedActors.Runtime.Hocon;
+using FedActors.Tables.Designs;
 
 namespace FedActors.Client.JobFiles;
 
@@ -117,9 +118,10 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         try
         {
             var evaluatedModel = AnalysisReader.EvaluatedModelFolder?.Model;
+            var design = evaluatedModel?.Facts?.Design ?? ModelDesign.None;
             var variables =
                 UsedVariables.List(job, catalog, [.. study?.Variables ?? [], .. evaluatedModel?.Variables ?? []],
-                evaluatedModel?.Facts?.Design.ListColumns() ?? []);
+                design.ListColumns().Union(design.Inputs));
             return job with { Settings = job.Settings with { Variables = variables } };
         }
         // The job's analysis reports this fault.

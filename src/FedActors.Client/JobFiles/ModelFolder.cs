@@ -20,8 +20,11 @@ internal sealed record ModelFolder(FinishedModel Model, ResultClaim? Origin)
     /// <summary>The planned job that will give the model; null if a folder has the model.</summary>
     public string? PlannedJob { get; private init; }
 
+    /// <summary>Whether the model is no result, but the researcher's own network from <c>model.file</c>.</summary>
+    public bool IsOwn { get; init; }
+
     /// <summary>Whether a folder has the model, and no hospital has signed it.</summary>
-    public bool IsSimulated => PlannedJob is null && Origin is null;
+    public bool IsSimulated => PlannedJob is null && Origin is null && !IsOwn;
 
     /// <summary>The model of an earlier job of the same plan. So one approval covers a training and its test.</summary>
     /// <param name="model">The section <c>job.model</c>.</param>

@@ -37,6 +37,9 @@ internal sealed class SettingReader
     /// <summary>Adds to each record the keys of its section that it cannot declare, such as files.</summary>
     public Func<object, HoconReader, object> PostProcess { get; set; } = (record, _) => record;
 
+    /// <summary>The paths of keys that the caller reads itself. Their properties keep their defaults.</summary>
+    public HashSet<string> SkippedKeys { get; } = [];
+
     /// <summary>The keys that only other options of the job's choices have.</summary>
     public List<UnusedSetting> KeysOfOtherOptions { get; } = [];
 
@@ -155,6 +158,8 @@ internal sealed class SettingReader
 
     private bool ShouldRead(HoconReader section, SettingField field)
     {
+        if (SkippedKeys.Contains(section.GetPath(field.Key)))
+            return false;
         var type = field.Property.PropertyType;
         if (CustomReaders.ContainsKey(type))
             return true;

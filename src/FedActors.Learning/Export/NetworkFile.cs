@@ -34,6 +34,10 @@ public sealed record NetworkFile(NetworkDescription Description, ModelLayout Lay
         RespectRequiredConstructorParameters = true,
     };
 
+    /// <summary>Whether all weights are frozen. The export has then added a placeholder as the trained tensor.
+    /// </summary>
+    public bool IsFrozen => Layout.Tensors is [{ Name: "#placeholder" }];
+
     /// <summary>Reads a whole file.</summary>
     /// <param name="file">Can seek.</param>
     /// <exception cref="FormatException">The Python package of this version has not written it.</exception>

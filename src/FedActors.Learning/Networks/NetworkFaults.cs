@@ -26,4 +26,10 @@ public static class NetworkFaults
     /// <remedy>Check the machine's free memory. Raise <c>memory</c> or <c>timeout</c> of the environment, or use a
     /// smaller network.</remedy>
     public static readonly FaultNumber RunnerFailed = new(4153, ExitCode.Failed);
+
+    /// <summary>A warning in a result. The job validated your own network, and passed it the table inputs without
+    /// scaling them. The figures are wrong if the network was trained on scaled inputs.</summary>
+    /// <remedy>If FedActors trained the network, validate that training's result, which has the centres and scales.
+    /// Otherwise, make your own scaling the first step of the module.</remedy>
+    public static readonly FaultNumber InputsUnscaled = new(4158, ExitCode.Done);
 }

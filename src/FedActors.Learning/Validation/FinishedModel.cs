@@ -9,11 +9,14 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Protocol.Text;
 using FedActors.Statistics.Regression;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Formulas;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Validation;
 
-/// <summary>The model of a regression or of a training, as a later job evaluates it.</summary>
+/// <summary>The model of a regression or a training, or the researcher's own network, as a job evaluates it.
+/// </summary>
 public sealed class FinishedModel
 {
     private const string WhatPredicts = "Name a training, or a gaussian, binomial, multinomial, count or Cox "
@@ -58,6 +61,25 @@ public sealed class FinishedModel
         var model = TrainKind.Bind(planned).Model;
         _model = model.With(model.Design.WithoutEstimatedValues());
         _description = ModelJson.Describe(_model).ToJsonString();
+    }
+
+    /// <summary>A network that the researcher has trained elsewhere. Its design only lists the columns, and each node
+    /// completes it from the job's dictionary.</summary>
+    /// <exception cref="FaultException">The target is missing, or is not the network's mask.</exception>
+    public FinishedModel(NetworkFile file, ImmutableArray<string> inputs, TargetSettings target)
+    {
+        var settings = new ModelSettings
+        {
+            Kind = ModelKind.Torch,
+            Network = file.Description,
+            Tensors = file.Layout.Lines,
+            Numbers = ElementType.Float32,
+        };
+        var listed = new TrainSettings { Model = settings, Inputs = inputs, Target = target }.ListColumns();
+        _model = settings.ToPlan().With(new ModelDesign(listed.Target) { Inputs = listed.Inputs });
+        _description = ModelJson.Describe(_model).ToJsonString();
+        (_, Weights, Graph) = SavedWeights.Of(file);
+        Variables = [];
     }
 
     /// <summary>Null for a regression, and for a planned job.</summary>

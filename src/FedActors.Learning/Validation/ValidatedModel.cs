@@ -26,7 +26,8 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.Validation;
 
-/// <summary>The model of a finished training. FedActors applies it, or the script does.</summary>
+/// <summary>The model of a finished training, or the researcher's own network. FedActors applies it, or the script
+/// does.</summary>
 internal sealed class ValidatedModel : IValidationSubject, IWarmStart
 {
     private const string Key = "model.from";
@@ -36,10 +37,14 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
     private readonly ModelDesign _design;
     private readonly DataDictionary _dictionary;
     private readonly string _identity;
+    private readonly bool _isOwnNetwork;
 
     public ValidatedModel(ValidateSettings settings, JobContext job)
     {
         _describedModel = ReadModel(settings.Model, WarmStartMetadata.Read(job).Model);
+        _isOwnNetwork = _describedModel is { IsNetwork: true, Design.HasFixedTerms: false };
+        if (_isOwnNetwork)
+            _describedModel = BindOwnNetwork(_describedModel, job.Columns);
         _job = ReadJob(settings, job, _describedModel);
         _design = _job.Model.Design;
         _dictionary = job.Columns;
@@ -129,9 +134,31 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
                 column.Name);
         }
         result = result.WithTestedModel(_job.Identify(_job.ReadParameters(state.Weights).Hash));
+        if (_isOwnNetwork)
+            return ExplainOwnNetwork(result);
         return result.Explain($"We tested a finished model ({EnumText.Of(_job.Model.Kind)}, {_identity}) without "
             + "training it. Missing inputs were treated as in its training. If it was trained on these patients, "
             + "the figures are too good.");
+    }
+
+    // No training has decided centres and scales, so the network receives the values as they are.
+    private static ModelPlan BindOwnNetwork(ModelPlan model, DataDictionary dictionary)
+    {
+        var design = model.Design with { Target = DeclaredTarget.Bind(model.Design.Target, dictionary) };
+        return model.With(NetworkInputs.Declare(design, dictionary).WithoutScaling());
+    }
+
+    private JobResult ExplainOwnNetwork(JobResult result)
+    {
+        if (_job.Model.Network!.Terms is { IsEmpty: false } terms)
+            result = result.Warn(NetworkFaults.InputsUnscaled,
+                $"The network received {TruncatedList.Of(terms)} unscaled, with 0 for a missing value. If FedActors "
+                + "trained it, validate that result instead. If you scaled these inputs, do so inside the module.");
+        var classes = Outcome == OutcomeKind.Class
+            ? $" Its outputs were read as the classes {TruncatedList.Of(Target.Classes)}, in this order."
+            : "";
+        return result.Explain($"We tested the researcher's own network ({_identity}) without training it.{classes} "
+            + "If it was trained on these patients, the figures are too good.");
     }
 
     // Nobody is held out, because the job evaluates on all patients.

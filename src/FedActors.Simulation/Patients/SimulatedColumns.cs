@@ -144,8 +144,10 @@ internal sealed class SimulatedColumns
         return columns;
     }
 
-    private static ListedColumns ListColumns(ModelDesign model) =>
-        new([.. model.Columns.Select(column => column.Name), .. model.Files], model.Target);
+    // The design of a researcher's own network has only the names that its job lists.
+    private static ListedColumns ListColumns(ModelDesign model) => model is { Columns.IsEmpty: true, Formula: null }
+        ? model.Listed
+        : new([.. model.Columns.Select(column => column.Name), .. model.Files], model.Target);
 
     private bool IsInferred(string column) => IsDrafted && !_overrides.Declares(column);
 

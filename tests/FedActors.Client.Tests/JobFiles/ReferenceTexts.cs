@@ -69,6 +69,9 @@ internal static class ReferenceTexts
         [typeof(FinishedModelSettings)] = """
             # The model to test: the folder with the result of an earlier job. Give either this or prediction.
             # from = "../out/stroke"
+            # Or a network that you have trained elsewhere: the file that fedactors.write_network has written. The job
+            # then lists inputs and target, as a training does.
+            # file = cnn.safetensors
             # For the model of a script: the script that tests it, with the keys of a training. If from names a planned
             # job, the default is that job's script.
             # run = train.py
