@@ -13,7 +13,7 @@ _GREYS = (0.2, 0.8)
 _GREY_TOLERANCE = 0.125
 _AUGMENT_DRAWS = 32
 _MIN_BATCHES = 30  # with the default momentum, the initial statistics then have a weight of 4%
-_TRIAL_CALLS = 3
+_TRIAL_CALLS = 5
 
 
 def returns_probabilities(predict: Callable[[], torch.Tensor], weights: Sequence[torch.Tensor], is_class: bool) -> bool:

@@ -44,6 +44,7 @@ class Probabilities(Case):
     def test_probabilities_are_refused_whatever_follows_the_activation(self):
         deep = [layer for _ in range(40) for layer in (nn.Linear(8, 8), nn.ReLU())]
         only_in_evaluation = Net(lambda x: x if only_in_evaluation.training else x.sigmoid())
+        enlarge = nn.Upsample(8, mode="bicubic")
         for name, net, options in [
             ("sigmoid", chain(linear(), nn.Sigmoid()), {}),
             ("by hand", chain(linear(), lambda x: 1 / (1 + (-x).exp())), {}),
@@ -59,7 +60,7 @@ class Probabilities(Case):
             ("ensemble", chain(linear(4), lambda x: x.sigmoid().mean(1)), {}),
             ("temperature", chain(linear(3), lambda x: (x / 2).softmax(1) + 1e-8), self.CLASSES),
             ("exp", chain(linear(3), nn.LogSoftmax(1), torch.exp), self.CLASSES),
-            ("bicubic", chain(nn.Conv2d(1, 1, 2, 2), nn.Sigmoid(), nn.Upsample(8, mode="bicubic")), {"outcome": "mask"}),
+            ("bicubic", chain(nn.Conv2d(1, 1, 2, 2), nn.Sigmoid(), enlarge), {"outcome": "mask"}),
         ]:
             with self.subTest(name), self.assertRaisesRegex(ExportError, "must return logits"):
                 write(net, **options)

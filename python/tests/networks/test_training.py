@@ -185,12 +185,13 @@ class TrainingTests(unittest.TestCase):
         self.assertNotIn("FA-4158", str(classified.warnings))
         self.assertEqual(segmented.metrics["dice"], 1)
 
-    def test_an_own_module_receives_table_inputs_unscaled_and_predicts_in_the_targets_unit_and_order(self):
+    def test_an_own_module_receives_complete_rows_unscaled_and_predicts_in_the_targets_unit_and_order(self):
         rows = np.arange(300)
         frame = pd.DataFrame({"hospital": rows % 3, "age": 20.0 + rows % 61, "sex": np.where(rows % 2, "M", "F")})
         frame["cost"] = 50_000 + 900 * frame.age + 70 * (rows % 7)
         frame["stage"] = pd.Categorical(np.array(["a", "b", "c"])[rows // 5 % 3])
-        study = fa.simulation(frame, variables={"old": {"is": "age >= 60"}})
+        incomplete = pd.concat([frame, frame[:30].assign(age=np.nan)], ignore_index=True)
+        study = fa.simulation(incomplete, variables={"old": {"is": "age >= 60"}})
         terms = torch.tensor(np.c_[frame.age, frame.sex == "M", frame.age >= 60]).float()
         regression, classifier = nn.Linear(3, 1), nn.Linear(3, 3)
         regression.load_state_dict({"weight": torch.tensor([[900.0, 50, 20]]), "bias": torch.tensor([50_000.0])})

@@ -141,19 +141,23 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
             + "the figures are too good.");
     }
 
-    // No training has decided centres and scales, so the network receives the values as they are.
+    // No training has decided how to scale or impute, so the network receives the values as they are. A formula leaves
+    // out the rows that lack one.
     private static ModelPlan BindOwnNetwork(ModelPlan model, DataDictionary dictionary)
     {
         var design = model.Design with { Target = DeclaredTarget.Bind(model.Design.Target, dictionary) };
-        return model.With(NetworkInputs.Declare(design, dictionary).WithoutScaling());
+        design = NetworkInputs.Declare(design, dictionary);
+        if (!design.Inputs.IsEmpty)
+            design = design with { Formula = $"target ~ {string.Join(" + ", design.Inputs.Select(Syntax.QuoteName))}" };
+        return model.With(design.WithDeclarations(dictionary).WithoutScaling());
     }
 
     private JobResult ExplainOwnNetwork(JobResult result)
     {
         if (_job.Model.Network!.Terms is { IsEmpty: false } terms)
             result = result.Warn(NetworkFaults.InputsUnscaled,
-                $"The network received {TruncatedList.Of(terms)} unscaled, with 0 for a missing value. If FedActors "
-                + "trained it, validate that result instead. If you scaled these inputs, do so inside the module.");
+                $"The network received {TruncatedList.Of(terms)} unscaled. If FedActors trained it, validate that "
+                + "result instead. If you trained it on scaled inputs, scale them inside the module.");
         var classes = Outcome == OutcomeKind.Class
             ? $" Its outputs were read as the classes {TruncatedList.Of(Target.Classes)}, in this order."
             : "";
