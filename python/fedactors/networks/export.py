@@ -161,7 +161,7 @@ class _Definition:
         *inputs, target = batch
         output = self.model(*inputs)
         wanted = self.find_logit_shape(target)
-        is_logits = torch.is_tensor(output) and _find_fitting(output, wanted)
+        is_logits = torch.is_tensor(output) and bool(_find_fitting(output, wanted))
         if self.loss_takes_all and not is_logits:
             return output
         return self._require_logits(getattr(output, "logits", output), wanted)
@@ -221,7 +221,7 @@ class _Definition:
         remedy = "Change the last layer: a boolean or a number needs one output, and a category one for each class."
         if self.outcome == "mask":
             remedy = "Give the last layer one channel for each label and none for the background, and use dice_loss."
-        if output.dim() > len(wanted):
+        if output.dim() == len(wanted) + 1:
             remedy = "Return stacked outputs only when self.training is true, and pass a loss that takes them."
         raise ExportError(
             f"The model returns the shape {tuple(output.shape)}, but the target needs {wanted}. {remedy}", line)
@@ -256,12 +256,12 @@ class _Export:
     def write(self, description: dict[str, Any]) -> bytes:
         definition = self._definition
         refuse_foreign_draws(self._compute_untraced)
-        programs = {"loss": self._trace_twice(is_loss=True) if self._trained else self._add_placeholder()}
-        programs["prediction"] = self._trace_twice(is_loss=False)
+        loss = self._trace_twice(is_loss=True) if self._trained else self._add_placeholder()
+        programs = {"loss": loss, "prediction": self._trace_twice(is_loss=False)}
         with torch.no_grad():
             _refuse_probabilities(definition)
             _refuse_scaling_augment(definition)
-            _refuse_competing_channels(definition, programs["loss"])
+            _refuse_competing_channels(definition, loss)
             _refuse_mixing_layers(definition)
             _refuse_mixing_loss(definition)
         graphs = {name: program.describe() for name, program in programs.items()}
@@ -361,7 +361,9 @@ def _check_trainable(model: nn.Module) -> None:
     for name, weight in model.named_parameters():
         if weight._backward_hooks:
             raise ExportError(f"The hook on the gradient of '{name}' is code, and cannot travel. Use detach() instead.")
-    for name in find_untrained_norms(model):
+    untrained = find_untrained_norms(model)
+    if untrained:
+        name = untrained[0]
         raise ExportError(
             f"The {type(model.get_submodule(name)).__name__} layer '{name}' has statistics from few or no batches, and "
             "cannot learn any, because each row is computed alone. Call fedactors.torch.replace_batch_norm(model) to "
