@@ -44,8 +44,12 @@ public sealed class BaselineRunsTests
         var sites = Plans.Sites(rows: 80);
         sites[3] = sites[3] with { Patients = ofFourth };
         var none = new PatientRecords(new Table([], 0), [], []);
-        var hospitals = sites.Select(site =>
-            new HospitalData(site.Hospital, site.Patients, Default) { TrainRecords = none, ValidationRecords = none });
+        var hospitals = sites.Select(site => new HospitalData(site.Hospital, site.Patients, Default)
+        {
+            TrainRecords = none,
+            TestRecords = none,
+            ValidationRecords = none,
+        });
         return new BaselineRuns(new FederatedData([.. hospitals], Default), new(job)).RunAsync(default);
     }
 

@@ -50,6 +50,8 @@ public sealed record NotebookResult(JobResult Result, string Folder)
             var values = rows.Select(object (row) => row.Metrics.GetValue(metric));
             yield return new NotebookColumn(summary.Federated.GetJsonKey(metric), [.. values]);
         }
+        foreach (var column in ComparisonColumns.ListClassColumns(summary.Federated))
+            yield return new NotebookColumn(column.Key, [.. rows.Select(object (row) => column.Read(row.Metrics))]);
     }
 
     private static IEnumerable<NotebookColumn> ListColumns(ResultTable table)

@@ -13,14 +13,15 @@ using FedActors.Tables.Questions;
 namespace FedActors.Learning.Evaluation;
 
 /// <summary>One exact sum gives the metrics that the job declares, for the final model. The script
-/// computes them for its held-out patients.</summary>
+/// computes them for its held-out patients. The metrics of a network's mask take the same path.</summary>
 /// <param name="jobIn">The job with its inputs decided.</param>
 internal sealed class CustomMetricsStage(TrainingJob asSigned, Func<AnalysisState, TrainingJob> jobIn) : IAnalysis
 {
     public AnalysisLimits Limits { get; } = new(MaxRounds: 1)
     {
-        Sums =
-            [asSigned.Model.IsNetwork ? "sums of the patients' Dice" : "sums of the metrics that the script computes"],
+        Sums = asSigned.Model.IsNetwork
+            ? ["sums of the patients' Dice and false findings for each class"]
+            : ["sums of the metrics that the script computes"],
     };
 
     public MaxVectorLengths MaxVectorLengths => new(new CustomMetricsQuestion(asSigned, GlobalModel.None).Length);
@@ -30,7 +31,7 @@ internal sealed class CustomMetricsStage(TrainingJob asSigned, Func<AnalysisStat
     {
         if (state.Find<CustomMetricTotals>() is not { Failures: 0 } totals)
             return [];
-        return MetricSums.Read(job.Evaluation.Metrics, totals.Counts).RemoveAll(sums => sums.Tested == 0);
+        return MetricSums.Read(job.OwnMetricSums, totals.Counts).RemoveAll(sums => sums.Tested == 0);
     }
 
     public Step? NextStep(AnalysisState state)
@@ -53,15 +54,32 @@ internal sealed class CustomMetricsStage(TrainingJob asSigned, Func<AnalysisStat
             return result.Warn(AnalysisFaults.NotEvaluated,
                 "The hospitals did not compute the job's own metrics for the "
                 + $"final model. {obstacle ?? ModelEvaluationStage.FindObstacle(job, state)}");
-        foreach (var sums in MetricSums.Read(job.Evaluation.Metrics, totals.Counts))
+        var allSums = MetricSums.Read(job.OwnMetricSums, totals.Counts);
+        if (job.Model.IsNetwork)
+            return PublishMask(allSums, job.MinEvaluatedPatients, result);
+        foreach (var sums in allSums)
             result = Publish(sums, job.MinEvaluatedPatients, result);
         if (result.Metrics is not { Own.IsEmpty: false })
             return result;
-        if (job.Model.IsNetwork)
-            return result.Explain("A patient's Dice adds the overlaps and sizes of all her masks, at the network's "
-                + "resolution. Two empty masks give 1. We report the mean over patients, with Student's interval.");
         return result.Explain("The script computed the declared metrics. Each is a mean over the held-out "
             + "patients of all hospitals, with Student's interval.");
+    }
+
+    private static JobResult PublishMask(ImmutableArray<MetricSums> sums, int min, JobResult result)
+    {
+        var small = result.SmallCounts;
+        if (MaskMetrics.Estimate(sums, min, small) is not { } metrics)
+            return result.Warn(AnalysisFaults.NotEvaluated,
+                $"The result has no Dice, because fewer than {min} patients could be evaluated. Hold out more "
+                + "patients, and check that the training has not diverged.");
+        if (metrics.N < sums[0].Tested)
+            result = result.Warn(AnalysisFaults.MetricIncomplete,
+                "The network's output was not finite for some patients, so the Dice leaves them out.");
+        var tested = new EvaluatedPatients(HeldOut: true, result.RoundTotal(sums[0].Tested));
+        var rounded = (EvaluatedMetrics)metrics.RoundCounts(small) with { N = tested.Patients };
+        var shortage = $"A class must occur in {small.Minimum} or more of the evaluated patients.";
+        return MaskMetrics.Publish(rounded, shortage, result).WithEvaluation(tested)
+            .Explain("A class has Student's interval for its Dice, and Wilson's for its false findings.");
     }
 
     private static JobResult Publish(MetricSums sums, int min, JobResult result)
@@ -89,7 +107,7 @@ internal sealed class CustomMetricsStage(TrainingJob asSigned, Func<AnalysisStat
     // The sums of each metric, then 1 if the hospital could not apply the model.
     private sealed record CustomMetricsQuestion(TrainingJob Job, GlobalModel Weights) : ITableQuestion
     {
-        public int Length => MetricSums.Length * Job.Evaluation.Metrics.Length + 1;
+        public int Length => MetricSums.Length * Job.OwnMetricSums.Length + 1;
 
         public async ValueTask AnswerAsync(
             JobPatients patients, Memory<double> answer, CancellationToken cancellationToken)

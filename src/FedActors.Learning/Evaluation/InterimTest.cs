@@ -22,7 +22,7 @@ internal sealed class InterimTest(TrainingJob job, GlobalModel weights) : ITable
 
     public int Length => TallyAt + (_evaluator?.CreateInterimSumVector().Length ?? 0);
 
-    private int TallyAt => OwnAt + MetricSums.Length * job.Evaluation.Metrics.Length;
+    private int TallyAt => OwnAt + MetricSums.Length * job.OwnMetricSums.Length;
 
     /// <summary>Whether a hospital in the sum could not apply the model.</summary>
     public static bool HasFailed(ReadOnlySpan<double> totals) => totals[FailuresAt] > 0;
@@ -70,7 +70,7 @@ internal sealed class InterimTest(TrainingJob job, GlobalModel weights) : ITable
         Metrics? metrics = null;
         if (_evaluator is not null && totals[PatientsAt] >= job.Evaluation.MinimumPatients)
             metrics = _evaluator.ReadInterim(totals[TallyAt..]) with { Hospitals = hospitals };
-        return Metrics.WithCustomMetrics(
-            metrics, MetricSums.Read(job.Evaluation.Metrics, totals[OwnAt..]), job.MinEvaluatedPatients);
+        var sums = MetricSums.Read(job.OwnMetricSums, totals[OwnAt..]);
+        return Metrics.WithCustomMetrics(metrics, sums, job.MinEvaluatedPatients, job.Job.MinimumCount);
     }
 }

@@ -40,7 +40,7 @@ internal sealed class ModelEvaluationStage(TrainingJob asSigned, Func<AnalysisSt
         new(asSigned.Job, asSigned.Subgroups, asSigned.Goal.Target, CreateModel)
         {
             CountPatients = state => jobIn(state).PersonCount,
-            CustomMetrics = asSigned.Evaluation.Metrics,
+            CustomMetrics = asSigned.OwnMetricSums,
             GetCustomSums = state => CustomMetricsStage.Read(asSigned, state),
         };
 

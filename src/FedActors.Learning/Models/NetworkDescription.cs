@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Cryptography;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
 
@@ -21,6 +22,16 @@ public sealed record ImageColumn(string Column, ImmutableArray<int> Shape, Immut
 
     /// <summary>The ends of the <see cref="Window"/>; null if there is none.</summary>
     public (double Low, double High)? FindWindow() => Window is [var low, var high] ? (low, high) : null;
+
+    /// <summary>Names each channel of a mask by its labels, such as <c>2</c> or <c>1+2+4</c>.</summary>
+    public ImmutableArray<string> NameClasses()
+    {
+        if (Labels is { } labels)
+            return [.. labels.Select(values => string.Join('+', values))];
+        if (Shape[0] == 1)
+            return [MaskMetrics.Foreground];
+        return [.. Enumerable.Range(1, Shape[0]).Select(label => $"{label}")];
+    }
 
     internal bool IsValid()
     {
@@ -48,6 +59,7 @@ public sealed record NetworkDescription(
     ImageColumn? Mask = null)
 {
     private const int MaxImages = 16;
+    private const int MaxClasses = 255;
 
     /// <summary>The kinds of layers that its operations show, such as <c>convolution</c>.</summary>
     public ImmutableArray<string> Layers { get; init; } = [];
@@ -85,10 +97,13 @@ public sealed record NetworkDescription(
             return false;
         return Outcome switch
         {
-            OutcomeKind.Nothing => Mask?.Length == Outputs && !Images.IsEmpty,
+            OutcomeKind.Nothing => Mask?.Length == Outputs && !Images.IsEmpty && HasDistinctClasses(Mask),
             OutcomeKind.Class => Mask is null && Outputs > 1,
             OutcomeKind.Binary or OutcomeKind.Real => Mask is null && Outputs == 1,
             _ => false,
         };
     }
+
+    private static bool HasDistinctClasses(ImageColumn mask) =>
+        mask.Shape[0] <= MaxClasses && mask.NameClasses().Distinct().Count() == mask.Shape[0];
 }

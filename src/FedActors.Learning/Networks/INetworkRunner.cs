@@ -23,6 +23,10 @@ public interface INetworkRunner : IAsyncDisposable
     /// <summary>Decodes one file. A file that cannot be used gives a <see cref="DecodedFile.Defect"/>.</summary>
     ValueTask<DecodedFile> ReadAsync(FileReference file, CancellationToken cancellationToken);
 
+    /// <summary>As <see cref="ReadAsync"/>, but always gives pixels, even if the network has frozen first layers.
+    /// </summary>
+    ValueTask<DecodedFile> DecodeAsync(FileReference file, CancellationToken cancellationToken);
+
     /// <param name="block">Has <see cref="RunnerShapes.BlockSize"/> rows.</param>
     /// <param name="outputs">Receives the numbers of each row.</param>
     ValueTask ComputeAsync(

@@ -2,31 +2,44 @@ using System.Numerics.Tensors;
 
 namespace FedActors.Learning.Networks;
 
-/// <summary>The pixels of some predicted and true masks. A patient's Dice adds those of all her rows.</summary>
-/// <param name="Common">Those in both masks; NaN if a prediction or a mask is lacking.</param>
-/// <param name="Sizes">Those of the predicted mask, plus those of the true one.</param>
-internal readonly record struct MaskOverlap(double Common, double Sizes)
+/// <summary>Counts the pixels of one class in some predicted and true masks. A patient's Dice adds those of all their
+/// rows. All counts are NaN if a prediction or a mask is lacking.</summary>
+/// <param name="Common">The pixels that are in both masks.</param>
+internal readonly record struct MaskOverlap(double Common, double Predicted, double True)
 {
-    /// <summary>0 to 1. Two empty masks give 1.</summary>
-    public double Dice => Sizes == 0 ? 1 : 2 * Common / Sizes;
+    /// <summary>1 if the true mask has the class, and else 0.</summary>
+    public double Presence => Math.Min(1, True);
 
-    /// <param name="logits">A pixel above 0 belongs to the predicted mask.</param>
-    /// <param name="mask">0 or 1 for each pixel.</param>
-    public static MaskOverlap Measure(float[] logits, float[]? mask)
+    /// <summary>From 0 to 1. It is 0 if the true mask lacks the class.</summary>
+    public double Dice => 2 * Common / Math.Max(1, Predicted + True);
+
+    /// <summary>1 if only the predicted mask has the class, and else 0.</summary>
+    public double FalseFinding => (1 - Presence) * Math.Min(1, Predicted);
+
+    /// <summary>The overlap of each class in one row.</summary>
+    /// <param name="logits">Class after class. A pixel above 0 belongs to the predicted mask.</param>
+    /// <param name="mask">0 or 1 for each logit.</param>
+    public static MaskOverlap[] Measure(float[] logits, float[]? mask, int classes)
     {
         if (mask is null)
-            return new MaskOverlap(double.NaN, double.NaN);
-        double common = TensorPrimitives.IsFiniteAll<float>(logits) ? 0 : double.NaN;
-        var sizes = common;
-        for (var pixel = 0; pixel < logits.Length; pixel++)
+            return [.. Enumerable.Repeat(new MaskOverlap(double.NaN, double.NaN, double.NaN), classes)];
+        double start = TensorPrimitives.IsFiniteAll<float>(logits) ? 0 : double.NaN;
+        var pixels = logits.Length / classes;
+        var overlaps = new MaskOverlap[classes];
+        for (var k = 0; k < classes; k++)
         {
-            var predicted = logits[pixel] > 0 ? 1 : 0;
-            common += predicted * mask[pixel];
-            sizes += predicted + mask[pixel];
+            var overlap = new MaskOverlap(start, start, start);
+            for (var pixel = k * pixels; pixel < (k + 1) * pixels; pixel++)
+            {
+                var predicted = logits[pixel] > 0 ? 1 : 0;
+                overlap = overlap.Add(new MaskOverlap(predicted * mask[pixel], predicted, mask[pixel]));
+            }
+            overlaps[k] = overlap;
         }
-        return new MaskOverlap(common, sizes);
+        return overlaps;
     }
 
     /// <summary>The pixels of both.</summary>
-    public MaskOverlap Add(MaskOverlap other) => new(Common + other.Common, Sizes + other.Sizes);
+    public MaskOverlap Add(MaskOverlap other) =>
+        new(Common + other.Common, Predicted + other.Predicted, True + other.True);
 }

@@ -139,17 +139,23 @@ public sealed class NetworkModel(INetworkRunner runner, ModelMetadata model)
     {
         var rows = await OpenAsync(NetworkPass.Prediction, records, cancellationToken);
         var stream = StreamInOrder(rows, weights);
-        var overlaps = new MaskOverlap[records.Count];
-        foreach (var (row, patient) in records.Patients.Index())
-            overlaps[patient] = overlaps[patient].Add(
-                await rows.CompareAsync(row, await stream.NextAsync(cancellationToken), cancellationToken));
-        var values = Array.ConvertAll(overlaps, overlap => overlap.Dice);
+        var patients = new List<MaskOverlap[]>();
+        foreach (var own in Enumerable.Range(0, records.Rows.Length).GroupBy(row => records.Patients[row]))
+            patients.Add(await rows.CompareAsync(own, stream, cancellationToken));
+        var classes = Network.Mask!.NameClasses();
+        var values = new List<double[]>();
+        for (var k = 0; k < classes.Length; k++)
+        {
+            var overlaps = patients.ConvertAll(patient => patient[k]);
+            values.Add([.. overlaps.Select(overlap => overlap.Presence == 1 ? overlap.Dice : double.NaN)]);
+            values.Add([.. overlaps.Select(overlap => overlap.Presence == 0 ? overlap.FalseFinding : double.NaN)]);
+        }
         return new Predictions(default, Outcomes.None(0))
         {
             Patients = records.Patients,
             TableRows = records.Rows,
-            CustomMetricSums = [MetricSums.FromValues(Metric.Dice, values)],
-            CustomMetricValues = [values],
+            CustomMetricSums = [.. MaskMetrics.CreateSums(classes).Zip(values, (sums, own) => sums.WithValues(own))],
+            CustomMetricValues = [.. values],
         };
     }
 

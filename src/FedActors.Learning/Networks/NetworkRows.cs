@@ -66,9 +66,22 @@ internal sealed record NetworkRows(
         return answers;
     }
 
-    /// <summary>Compares the logits of a row with its mask.</summary>
-    public async ValueTask<MaskOverlap> CompareAsync(int row, float[] logits, CancellationToken cancellationToken) =>
-        MaskOverlap.Measure(logits, await ReadAsync(Network.Images.Length, row, cancellationToken));
+    /// <summary>Compares the logits of one patient's rows with their masks. Returns the overlap of each class.
+    /// </summary>
+    /// <param name="logits">Its next outputs belong to these rows.</param>
+    public async ValueTask<MaskOverlap[]> CompareAsync(
+        IEnumerable<int> rows, BlockStream logits, CancellationToken cancellationToken)
+    {
+        var totals = new MaskOverlap[Network.Mask!.Shape[0]];
+        foreach (var row in rows)
+        {
+            var output = await logits.NextAsync(cancellationToken);
+            var mask = await ReadAsync(Network.Images.Length, row, cancellationToken);
+            foreach (var (k, overlap) in MaskOverlap.Measure(output, mask, totals.Length).Index())
+                totals[k] = totals[k].Add(IsStandIn(row) ? default : overlap);
+        }
+        return totals;
+    }
 
     private async ValueTask<bool> CopyAsync(int file, int row, Memory<float> into, CancellationToken cancellationToken)
     {

@@ -1,19 +1,23 @@
 using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
 using FedActors.Core.Privacy.Clipping;
+using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.Networks;
 
 /// <summary>Runs a network for each row of each sampled patient, selected or not. A row's output is its prediction,
-/// or its patient's Dice, or the mean of her gradients and losses.</summary>
+/// or its patient's scores for each class of a mask, or the mean of their gradients and losses.</summary>
 internal sealed class PrivateOutputs(QueryTable table, NetworkRows rows, float[] weights, Func<int, RowRandomness> draw)
     : INetworkOutputs
 {
     private readonly double[] _mean = new double[rows.OutputLength];
     private readonly double[] _ofRow = new double[rows.OutputLength];
     private BlockStream _stream = null!;
+
+    /// <summary>The length of a row's output for this mask.</summary>
+    public static int CountScores(ImageColumn mask) => 2 * mask.Shape[0];
 
     public void Expect(ReadOnlyMemory<int> drawn) =>
         _stream = new BlockStream(rows, weights, [.. drawn.ToArray().SelectMany(table.ListRows)], draw);
@@ -26,7 +30,7 @@ internal sealed class PrivateOutputs(QueryTable table, NetworkRows rows, float[]
             if (rows.Pass == NetworkPass.Gradient)
                 return [.. Enumerable.Repeat(await AverageAsync(own, cancellationToken), own.Length)];
             if (rows.Model.Network!.Mask is not null)
-                return [.. Enumerable.Repeat<double[]>([await MeasureDiceAsync(own, cancellationToken)], own.Length)];
+                return [.. Enumerable.Repeat(await ScoreMasksAsync(own, cancellationToken), own.Length)];
             var predictions = new List<double[]>();
             foreach (var row in own)
                 predictions.Add(rows.Predict(await NextAsync(row, cancellationToken)));
@@ -52,15 +56,11 @@ internal sealed class PrivateOutputs(QueryTable table, NetworkRows rows, float[]
         return _mean;
     }
 
-    private async ValueTask<double> MeasureDiceAsync(int[] own, CancellationToken cancellationToken)
+    // The Dice is 0 without the class, and the false finding is 0 with it, so their sum needs no branch.
+    private async ValueTask<double[]> ScoreMasksAsync(int[] own, CancellationToken cancellationToken)
     {
-        MaskOverlap total = default;
-        foreach (var row in own)
-        {
-            var overlap = await rows.CompareAsync(row, await _stream.NextAsync(cancellationToken), cancellationToken);
-            total = total.Add(table.IsDummyRow(row) ? default : overlap);
-        }
-        return total.Dice;
+        var classes = await rows.CompareAsync(own, _stream, cancellationToken);
+        return [.. classes.SelectMany(overlap => new[] { overlap.Presence, overlap.Dice + overlap.FalseFinding })];
     }
 
     // The output of a stand-in need not be finite. It must not spoil her other rows.

@@ -38,7 +38,8 @@ internal sealed record ModelQuestion(TrainingJob Job, int Length, Func<IPatientQ
     {
         if (!job.Model.IsNetwork)
             return new ModelQuestion(job, length, () => createQuery(new RowModel(job.Model, job.ReadWeights(weights))));
-        return new ModelQuestion(job, length, () => PredictionQuery.Create(createQuery, job.Model.Layout.Outputs))
+        var outputs = job.Model.Network?.Mask is { } mask ? PrivateOutputs.CountScores(mask) : job.Model.Layout.Outputs;
+        return new ModelQuestion(job, length, () => PredictionQuery.Create(createQuery, outputs))
         {
             Call = new NetworkCall(NetworkPass.Prediction, () => job.ReadWeights(weights)),
         };

@@ -130,6 +130,7 @@ public sealed record TrainingJob(
     {
         Specificity = Evaluation.Specificity,
         ReadsFiles = !Model.IsBuiltIn && Reached.Columns.Any(name => Job.Columns.Find(name)?.Type == ColumnType.File),
+        MaskClasses = Model.Network?.Mask?.NameClasses() ?? [],
     };
 
     /// <summary>The columns and variables that the job reads. A script also gets all files.</summary>
@@ -178,6 +179,11 @@ public sealed record TrainingJob(
 
     /// <inheritdoc/>
     public ImmutableArray<Metric> OwnMetrics => Evaluation.Metrics;
+
+    /// <summary>The empty sums from which the <see cref="OwnMetrics"/> follow without differential privacy.</summary>
+    public ImmutableArray<MetricSums> OwnMetricSums => Model.Network?.Mask is { } mask
+        ? MaskMetrics.CreateSums(mask.NameClasses())
+        : [.. OwnMetrics.Select(metric => new MetricSums(metric, Tested: 0))];
 
     /// <inheritdoc/>
     public bool IsDecided => Model.IsDecided;

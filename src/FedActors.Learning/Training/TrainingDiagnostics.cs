@@ -27,8 +27,9 @@ internal static class TrainingDiagnostics
             new TrainingSummary(job.Training.Name, iterations.Length, job.Training.Penalty, job.Job.Terms.Seed);
         var included = RoundSummary.CountRounds(iterations);
         var rows = result.Hospitals.Select(name => new ParticipationRow(name, included.GetValueOrDefault(name)));
-        result = result.WithTraining(summary)
-            .Add(TraceTraining(job, iterations, rounds.ListEvaluations()))
+        var tests = rounds.ListEvaluations();
+        result = WarnOfUnvalidatedClasses(result, job, tests.Values).WithTraining(summary)
+            .Add(TraceTraining(job, iterations, tests))
             .Add(ParticipationRow.Table.Write(rows));
         result = WarnOfOtherCount(result, counted: rounds[0], [.. included.Keys.Order(StringComparer.Ordinal)]);
 
@@ -43,6 +44,17 @@ internal static class TrainingDiagnostics
             return result;
         return result.Warn(AnalysisFaults.NoiseCaveat, "The hospitals have not tested the model, and the patients were "
             + $"very few for {sampleSize.Weights:#,0} weights with this noise. Test the model before any use.");
+    }
+
+    // The validation patients are fewer than the test patients, so they can lack a class that the final test has.
+    private static JobResult WarnOfUnvalidatedClasses(JobResult result, TrainingJob job, IEnumerable<Metrics> tests)
+    {
+        var missing = tests.SelectMany(test => test.ListClassesWithoutDice()).Distinct().ToList();
+        if (!job.Evaluation.Selects || missing.Count == 0)
+            return result;
+        return result.Warn(EvaluationFaults.ClassWithoutDice,
+            $"Too few validation patients have {MaskMetrics.NameClasses(missing)}, so the Dice that compares the "
+            + "rounds is incomplete. Raise evaluation.validation.");
     }
 
     private static JobResult WarnOfOtherCount(JobResult result, RoundRecord counted, List<string> trainers)

@@ -86,7 +86,7 @@ internal sealed class ValidationJob
             yield return new CustomMetricsStage(finished, _ => finished);
         yield return new SubgroupEvaluationStage(_job, _subject.Subgroups, _subject.Goal.Target, CreateModel)
         {
-            CustomMetrics = _subject.TrainedJob?.OwnMetrics ?? _evaluation.Metrics,
+            CustomMetrics = _subject.TrainedJob?.OwnMetricSums ?? [],
             GetCustomSums = state => _subject.TrainedJob is { } model ? CustomMetricsStage.Read(model, state) : [],
         };
     }

@@ -15,7 +15,7 @@ public static class ComparisonColumns
         Metrics federated, CaseNouns words, HeldOutSummary test)
     {
         if (federated.Missed is null)
-            return [.. MetricsOf(federated).Select(ColumnOf)];
+            return [.. MetricsOf(federated).Select(ColumnOf), .. ListClassColumns(federated).Select(ColumnOf)];
         return
         [
             .. federated.List().Take(federated.Own.Length + 2).Select(ColumnOf),
@@ -28,6 +28,40 @@ public static class ComparisonColumns
     /// log loss.</summary>
     public static ImmutableArray<Metric> MetricsOf(Metrics figures) => figures.List().Remove(Metric.PartialLogLoss);
 
+    /// <summary>The Dice of each class of a mask, and then the false findings. None for any other model.</summary>
+    public static IEnumerable<ClassColumn> ListClassColumns(Metrics federated)
+    {
+        var classes = federated.ByClass ?? [];
+        if (classes.Count == 1)
+            return [new("False findings", "false-findings", 0, IsDice: false)];
+        var dice = classes.Select((item, k) =>
+            new ClassColumn($"Dice {item.Class}", $"dice.{item.Class}", k, IsDice: true));
+        var falseFindings = classes.Select((item, k) =>
+            new ClassColumn($"False findings {item.Class}", $"false-findings.{item.Class}", k, IsDice: false));
+        return dice.Concat(falseFindings);
+    }
+
+    private static (string Name, int? OutOf, Func<Metrics, string> Text) ColumnOf(ClassColumn column) =>
+        (column.Name, null, column.Format);
+
     private static (string Name, int? OutOf, Func<Metrics, string> Text) ColumnOf(Metric metric) =>
         (MetricInfo.Of(metric).Name, null, metrics => ResultText.FormatMetric(metric, metrics.GetValue(metric)));
+}
+
+/// <summary>One figure of one class of a mask, in a table that compares models or hospitals.</summary>
+/// <param name="Key">The column's name in Python and R.</param>
+/// <param name="Index">In <see cref="Metrics.ByClass"/>.</param>
+/// <param name="IsDice">False for the share with a false finding.</param>
+public sealed record ClassColumn(string Name, string Key, int Index, bool IsDice)
+{
+    /// <summary>NaN if the model has no such figure.</summary>
+    public double Read(Metrics metrics)
+    {
+        if (metrics.ByClass is not { } classes)
+            return double.NaN;
+        return IsDice ? classes[Index].Dice.Mean : classes[Index].FalseFindings.Mean;
+    }
+
+    public string Format(Metrics metrics) =>
+        IsDice ? ResultText.ThreeDecimals(Read(metrics)) : ResultText.Percent(Read(metrics));
 }

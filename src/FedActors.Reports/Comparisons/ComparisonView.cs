@@ -16,6 +16,9 @@ public sealed record ComparisonView(
 
     public ImmutableArray<DrawnPicture> Pictures { get; init; } = [];
 
+    /// <summary>For a segmentation: a few test images with their true and predicted masks.</summary>
+    public ImmutableArray<MaskOverlay> Overlays { get; init; } = [];
+
     /// <summary>Table 1, with a column for each hospital.</summary>
     public TextTable? PatientsByHospital { get; init; }
 }

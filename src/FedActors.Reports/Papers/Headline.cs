@@ -20,7 +20,9 @@ internal static class Headline
     public static string? Create(JobResult result)
     {
         if (result.Formula is null && NoisyMetric.FindMain(result) is { } noisy)
-            return $"{noisy}.";
+            return $"{noisy}. {MaskText.DescribeClasses(result.Metrics!)}".TrimEnd();
+        if (result.Formula is null && result.Metrics is { ByClass: not null } ofMask)
+            return $"{SummariseMetrics(ofMask)} {MaskText.DescribeClasses(ofMask)}";
         if (result.Formula is null)
             return result.Metrics is { } metrics ? SummariseMetrics(metrics) : null;
         var summary = new ResultEffects(result).Summarise() ?? SummariseTerms(result) ?? SummariseCurves(result);

@@ -197,6 +197,9 @@ public static class PaperTables
             rows[0][0] += ", estimate with noise";
             rows.Insert(0, [$"{noisy.Name} ({noisy.Note})", noisy.Range]);
         }
+        // A training prints the table of its classes beside this one.
+        if (result.Model is null)
+            rows.AddRange((metrics.ByClass ?? []).SelectMany(MaskText.ListRows));
         if (metrics.AurocWithinHospitals is { } withinHospitalAuroc && result.CountHospitals() > 1)
             rows.Add(["AUROC within hospitals", ResultText.ThreeDecimals(withinHospitalAuroc)]);
         if (metrics.Brier is { } brier)

@@ -10,6 +10,12 @@ namespace FedActors.Reports.Papers;
 /// both.</summary>
 internal static class PerformanceTables
 {
+    private const string ClassNote = "The AUROC compares one class with all others. The sensitivity is the share of "
+        + "its patients for whom it was the most probable class.";
+
+    private const string MaskNote = "Each class is named by its labels, and its Dice is the mean over the patients who "
+        + "have it. False findings are the share of the other patients in whom the model marks at least one pixel.";
+
     /// <summary>Returns the non-empty tables. Each omits the columns that have no value.</summary>
     public static IEnumerable<TextTable> CreateAll(JobResult result)
     {
@@ -27,6 +33,8 @@ internal static class PerformanceTables
 
     private static bool IsOverall(PerformanceRow row) => row is { Subgroup: PerformanceRow.All, Level: "" };
 
+    private static bool IsMask(JobResult result) => result.Metrics?.ByClass is not null;
+
     private static bool HasClass(PerformanceRow row) => row.Class.Length > 0;
 
     private static TextTable CreateClassTable(JobResult result, List<PerformanceRow> rows)
@@ -35,8 +43,7 @@ internal static class PerformanceTables
         var lines = rows.Select(row => CreateRow(row.Class, row, columns));
         return new TextTable("classes", "Each class", ["Class", .. columns.Select(column => column.Head)], [.. lines])
         {
-            Note = "The AUROC compares one class with all others. The sensitivity is the share of its patients for "
-                + $"whom it was the most probable class. {ExplainMetrics(result)}",
+            Note = $"{(IsMask(result) ? MaskNote : ClassNote)} {ExplainMetrics(result)}",
         };
     }
 
@@ -55,10 +62,12 @@ internal static class PerformanceTables
             lines.AddRange(levels.Select(row => CreateRow($"  {GetLevelLabel(result, row)}", row, columns)));
         }
         var macroNote = hasClasses ? " The macro AUROC leaves out a class that no patient of the group has." : "";
+        var note = IsMask(result)
+            ? "A group has a mean Dice only if each class has enough patients in it."
+            : $"An AUROC is also lower in a group whose patients are more alike.{macroNote}";
         return new TextTable("by-subgroup", "Each subgroup", ["", .. columns.Select(column => column.Head)], [.. lines])
         {
-            Note = "Small groups differ by chance, so compare their intervals. An AUROC is also lower in a group whose "
-                + $"patients are more alike.{macroNote} {ExplainMetrics(result)}",
+            Note = $"Small groups differ by chance, so compare their intervals. {note} {ExplainMetrics(result)}",
         };
     }
 
@@ -116,6 +125,12 @@ internal static class PerformanceTables
         ];
         var customColumns = Enumerable.Range(0, rows[0].Own.Length / 3)
             .Select(metric => CreateCustomMetricColumn(rows[0], 3 * metric));
+        if (IsMask(result))
+            customColumns =
+            [
+                CreateCustomMetricColumn(rows[0], 0) with { Format = value => ResultText.ThreeDecimals(value) },
+                CreateCustomMetricColumn(rows[0], 3) with { Head = "False findings", Format = ResultText.Percent },
+            ];
         return [.. builtInColumns.Concat(customColumns)
             .Where(column => rows.Exists(row => double.IsFinite(column.Read(row))))];
     }

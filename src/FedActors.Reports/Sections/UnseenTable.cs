@@ -62,9 +62,14 @@ public sealed class UnseenTable(RunSummary run, IReadOnlyList<UnseenHospital> ho
         if (IsCompared)
             yield return "Alone: the mean of the models that the other hospitals train alone. Pooled: one model of "
                 + "their data in one place.";
+        foreach (var hospital in _measured.Where(hospital => hospital.Federated.ListClassesWithoutDice().Count > 0))
+            yield return MaskText.DescribeOmissions(hospital.Federated, $"The Dice at {hospital.Hospital}");
+        var whyUndefined = run.Federated.ByClass is null
+            ? "No two of its patients have outcomes that differ."
+            : "All its true masks are empty.";
         foreach (var unseenHospital in hospitals.Except(_measured))
             yield return $"{unseenHospital.Hospital} has no {MetricName}, and is not in the mean. "
-                + (unseenHospital.Federated.Failed ?? "No two of its patients have outcomes that differ.");
+                + (unseenHospital.Federated.Failed ?? whyUndefined);
         if (run.Privacy.Mode != PrivacySummary.Off)
             yield return "Only the federated models have noise, and each has the job's whole epsilon. No ledger was "
                 + "charged for them, and their tests have no noise. Only a simulation may do this.";

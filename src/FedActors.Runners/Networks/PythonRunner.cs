@@ -95,6 +95,22 @@ public sealed class PythonRunner : INetworkRunner
         return decoded;
     }
 
+    /// <inheritdoc/>
+    public async ValueTask<DecodedFile> DecodeAsync(FileReference file, CancellationToken cancellationToken)
+    {
+        string? grid = null;
+        if (file.ImageName is { } image && !_grids.TryGetValue(image, out grid))
+        {
+            grid = (await ReadAsync(new FileReference(0, image), cancellationToken)).Grid;
+            if (grid is null)
+                return DecodedFile.Skip(FileDefect.Unreadable);
+            // The cache may have no room for the image, which would then be decoded again for each use of its mask.
+            _grids[image] = grid;
+        }
+        return await RunExclusivelyAsync(
+            linked => _reader.ReadAsync(_job.Network.Files[file.Index], file.Name, grid, linked), cancellationToken);
+    }
+
     /// <summary>Turns the probabilities of a predicted mask into a file of labels on the grid of its image.</summary>
     /// <param name="grid">The <see cref="DecodedFile.Grid"/> of the row's first image.</param>
     /// <exception cref="FaultException">The decoder fails.</exception>
@@ -145,21 +161,6 @@ public sealed class PythonRunner : INetworkRunner
         await _reader.DisposeAsync();
         _cache.Clear();
         _grids.Clear();
-    }
-
-    private async ValueTask<DecodedFile> DecodeAsync(FileReference file, CancellationToken cancellationToken)
-    {
-        string? grid = null;
-        if (file.ImageName is { } image && !_grids.TryGetValue(image, out grid))
-        {
-            grid = (await ReadAsync(new FileReference(0, image), cancellationToken)).Grid;
-            if (grid is null)
-                return DecodedFile.Skip(FileDefect.Unreadable);
-            // The cache may have no room for the image, which would then be decoded again for each use of its mask.
-            _grids[image] = grid;
-        }
-        return await RunExclusivelyAsync(
-            linked => _reader.ReadAsync(_job.Network.Files[file.Index], file.Name, grid, linked), cancellationToken);
     }
 
     private async ValueTask SendWeightsAsync(float[] weights, CancellationToken cancellationToken)

@@ -88,6 +88,7 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
             data.Test)
         {
             TrainRecords = PatientRecords.All(data.Hospitals.Select(hospital => hospital.TrainRecords!)),
+            TestRecords = PatientRecords.All(data.Hospitals.Select(hospital => hospital.TestRecords!)),
             ValidationRecords = PatientRecords.All(data.Hospitals.Select(hospital => hospital.ValidationRecords!)),
         };
 

@@ -15,6 +15,7 @@ using FedActors.Simulation.Federation;
 using FedActors.Simulation.Images;
 using FedActors.Simulation.Patients;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
@@ -151,11 +152,13 @@ internal sealed class Comparison : IDisposable
             .Select(item => $"{item}");
         foreach (var note in unreportedWarnings.Concat(findings).Concat(remarks))
             _observer.Note(note);
-        return report with
+        var view = CreateView(summary, result, model, testPredictions, cancellationToken);
+        if (Model.Facts.Network?.Mask is not null)
         {
-            Notes = report.Notes.AddRange(remarks),
-            Comparison = CreateView(summary, result, model, testPredictions, cancellationToken),
-        };
+            var painter = new OverlayPainter(_job, model.Weights);
+            view = view with { Overlays = await painter.DrawAsync(testPredictions, cancellationToken) };
+        }
+        return report with { Notes = report.Notes.AddRange(remarks), Comparison = view };
     }
 
     public ComparedRun CreateComparedRun(RunSummary summary, FinishedJob finished)
@@ -204,6 +207,12 @@ internal sealed class Comparison : IDisposable
         if (testPredictions.All.Truth.Rows > 0 && double.IsNaN(summary.Federated.Main ?? double.NaN))
             yield return $"The {RunMetrics.GetPrimaryMetricName(Model)} cannot be computed, "
                 + "because no two test patients have outcomes that differ. Hold out more patients, or use --folds.";
+        var omitted = summary.Federated.ListClassesWithoutDice();
+        if (result.Metrics is null && omitted.Count > 0)
+            yield return MaskText.DescribeOmissions(summary.Federated, "The simulation's Dice");
+        if (result.Metrics?.ListClassesWithoutDice().Except(omitted).ToList() is [_, ..] hidden)
+            yield return $"The simulation's own Dice also covers {MaskMetrics.NameClasses(hidden)}, so it differs "
+                + "from the one that the hospitals report in result.json.";
         if (result is { AllHaveTrained: true, Metrics: null }
             && _job.Cohort.Hospitals.Any(hospital => hospital.Test.Count > 0))
             yield return "The federated model has also trained on the hospitals' test patients, as it would on real "

@@ -49,6 +49,9 @@ public static class RunNotes
         var metrics = isBinary ? federated.Own.Select(custom => custom.Metric) : ComparisonColumns.MetricsOf(federated);
         foreach (var metricInfo in metrics.Select(MetricInfo.Of))
             yield return $"{metricInfo.Name}: {metricInfo.Meaning}";
+        if (federated.ByClass is not null)
+            yield return $"{MaskText.DescribeClasses(federated)} False findings: the share of the other patients in "
+                + "whom the model marks a pixel.";
         if (federated.CIndex is not null)
             yield return "This comparison pools the held-out patients. The result's own C-index compares only patients "
                 + "of the same hospital.";

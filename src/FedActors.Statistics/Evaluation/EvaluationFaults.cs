@@ -31,4 +31,12 @@ public static class EvaluationFaults
     /// <remedy>Do not use the model. <c>fedactors privacy plan</c> says how many patients the noise needs. Include more
     /// patients, choose fewer inputs, or raise <c>privacy.epsilon</c>. Each new job costs budget.</remedy>
     public static readonly FaultNumber ModelUseless = new(4089, ExitCode.Done);
+
+    /// <summary>A warning in the result of a segmentation. A class of the mask has no Dice, because too few of the
+    /// evaluated patients have it: none, fewer than the study's minimum-count, or too few for the noise of differential
+    /// privacy. The overall Dice leaves that class out, so it says nothing about it.</summary>
+    /// <remedy>Check that the mask's <c>labels</c> match the files. Otherwise evaluate more patients, or join the class
+    /// with another one, as in <c>labels=[[1, 4], 2]</c>. When you publish the Dice, say which classes it covers.
+    /// </remedy>
+    public static readonly FaultNumber ClassWithoutDice = new(4096, ExitCode.Done);
 }

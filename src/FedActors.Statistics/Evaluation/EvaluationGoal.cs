@@ -33,6 +33,9 @@ public sealed record EvaluationGoal(TargetPlan Target)
     /// <summary>For survival: gives the risks to test. Null if the model only ranks patients.</summary>
     public BaselineHazard? Baseline { get; init; }
 
+    /// <summary>For a network's mask: the names of its classes.</summary>
+    public ImmutableArray<string> MaskClasses { get; init; } = [];
+
     /// <summary>The goal for outcomes that lie in one place. Their classes get numbers as names.</summary>
     public static EvaluationGoal Describe(Outcomes truth)
     {

@@ -45,7 +45,8 @@ public sealed record Predictions
     public int Outputs => Truth.Kind is OutcomeKind.Class or OutcomeKind.Labels ? Truth.Classes : 1;
 
     /// <summary>The custom metrics that a script computed: one entry for each metric that the job declares. Such a
-    /// script need not send predictions, and then there are no cases.</summary>
+    /// script need not send predictions, and then there are no cases. A network's mask has the entries of
+    /// <see cref="MaskMetrics.CreateSums"/>.</summary>
     public ImmutableArray<MetricSums> CustomMetricSums { get; init; } = [];
 
     /// <summary>For each entry of <see cref="CustomMetricSums"/>: the value of each patient. Empty if the script sent
@@ -70,7 +71,7 @@ public sealed record Predictions
                 patients.Add(patientOffset + part.CountPatients(cases) - 1);
         }
         double[] answers = [.. parts.SelectMany(part => part.Values.ToArray())];
-        var metrics = parts.SelectMany(part => part.CustomMetricSums).GroupBy(sums => sums.Metric);
+        var metrics = parts.SelectMany(part => part.CustomMetricSums).GroupBy(sums => (sums.Metric, sums.Class));
         return new Predictions(answers, Outcomes.Concat([.. parts.Select(part => part.Truth)]))
         {
             Patients = patients.ToArray(),

@@ -236,6 +236,10 @@ public sealed class ImageChecksTests : IDisposable
         public ValueTask<DecodedFile> ReadAsync(Learning.Networks.FileReference file, CancellationToken token) =>
             new(DecodedFile.FromPixels([0, 2 * float.Parse(file.Name, CultureInfo.InvariantCulture)]));
 
+        public ValueTask<DecodedFile> DecodeAsync(
+            Learning.Networks.FileReference file, CancellationToken cancellationToken) =>
+            ReadAsync(file, cancellationToken);
+
         public ValueTask ComputeAsync(
             NetworkPass pass, float[] weights, RowBlock block, float[][] outputs, CancellationToken token) =>
             throw new NotSupportedException();

@@ -62,6 +62,9 @@ internal sealed class FuzzCoverage
     /// <summary>The jobs in which she has added something to a sum.</summary>
     public int Moved { get; private set; }
 
+    /// <summary>The jobs that have evaluated the classes of a mask.</summary>
+    public int EvaluatedMasks { get; private set; }
+
     public static bool IsRefused(JobSetting setting) =>
         Array.Exists(Refused, name => $"{setting}".StartsWith(name, StringComparison.Ordinal));
 
@@ -73,6 +76,8 @@ internal sealed class FuzzCoverage
         Jobs++;
         Finished += run.IsFinished ? 1 : 0;
         Moved += run.MovedBy is null ? 0 : 1;
+        if (job.Keys.GetValueOrDefault("target.column") == "outline" && run.Steps.Contains("evaluate"))
+            EvaluatedMasks++;
         if (run.Steps.Count == 0)
             return;
         _reached.UnionWith(JobSetting.All.Where(job.Has).Select(setting => $"{setting}"));

@@ -13,12 +13,14 @@ using FedActors.Tables.Patients;
 namespace FedActors.Simulation.Tests.Neighbours;
 
 /// <summary>Stands for the runner of a linear network on images of two pixels. An image's name is its first pixel, or
-/// its defect. As a crafted graph can, it sees the place of a row, and gives NaN for a stand-in.</summary>
+/// its defect. As a crafted graph can, it sees the place of a row, and gives NaN for a stand-in.
+/// A mask's name is the first pixel of both its classes, and only the first class has the second pixel.</summary>
 /// <param name="drift">How far the place and the seed of a row move its logits.</param>
 internal sealed class MadeUpNetwork(NetworkDescription network, float drift) : INetworkRunner
 {
     private const int BlockSize = 5;
     private const int Pixels = 2;
+    private const int MaskClasses = 2;
 
     /// <summary>The names of all files that the node has asked for.</summary>
     public HashSet<string> Read { get; } = [];
@@ -32,13 +34,14 @@ internal sealed class MadeUpNetwork(NetworkDescription network, float drift) : I
     /// <param name="outcome">binary, class (of three), real or mask.</param>
     public static string Write(string folder, string outcome, params string[] terms)
     {
-        var outputs = outcome switch { "class" => 3, "mask" => Pixels, _ => 1 };
+        var outputs = outcome switch { "class" => 3, "mask" => MaskClasses * Pixels, _ => 1 };
         int[] shape = [1, 1, Pixels];
+        int[] maskShape = [MaskClasses, 1, Pixels];
         var metadata = new
         {
             format = 1,
             images = new[] { new { column = "scan", shape } },
-            mask = outcome == "mask" ? new { column = "outline", shape } : null,
+            mask = outcome == "mask" ? new { column = "outline", shape = maskShape } : null,
             terms,
             outcome,
             outputs,
@@ -71,9 +74,12 @@ internal sealed class MadeUpNetwork(NetworkDescription network, float drift) : I
     {
         Read.Add(file.Name);
         if (float.TryParse(file.Name, CultureInfo.InvariantCulture, out var pixel))
-            return new(DecodedFile.FromPixels([pixel, 1]));
+            return new(DecodedFile.FromPixels(file.ImageName is null ? [pixel, 1] : [pixel, 1, pixel, 0]));
         return new(DecodedFile.Skip(Enum.TryParse(file.Name, out FileDefect defect) ? defect : FileDefect.Unreadable));
     }
+
+    public ValueTask<DecodedFile> DecodeAsync(FileReference file, CancellationToken cancellationToken) =>
+        ReadAsync(file, cancellationToken);
 
     public ValueTask ComputeAsync(
         NetworkPass pass, float[] weights, RowBlock block, float[][] outputs, CancellationToken cancellationToken)

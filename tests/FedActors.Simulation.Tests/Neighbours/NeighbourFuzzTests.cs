@@ -39,6 +39,7 @@ public sealed class NeighbourFuzzTests : IDisposable
 
         Assert.That(fuzzer.Coverage.Finished, Is.GreaterThan(0.75 * SeedsOfNetworks), $"{fuzzer.Coverage}");
         Assert.That(fuzzer.Coverage.Moved, Is.GreaterThan(0.5 * SeedsOfNetworks), $"{fuzzer.Coverage}");
+        Assert.That(fuzzer.Coverage.EvaluatedMasks, Is.Positive);
     }
 
     [Test]

@@ -36,14 +36,20 @@ public sealed class PrivateNetworkTests : IDisposable
         Assert.That(result.Metrics!.Auroc, Is.GreaterThan(0.95));
     }
 
-    // The network learns to mark both pixels or none. That fits one row of each patient, and misses a pixel of the
-    // other.
+    // The network learns to mark all pixels of each patient's second row, and none of the first. A quarter of the
+    // patients have the outline 0 in both rows, so they lack the second class.
     [Test]
-    public async Task The_Dice_of_a_patient_adds_the_overlaps_and_sizes_of_her_rows()
+    public async Task Each_class_has_the_Dice_of_the_patients_who_have_it_and_the_false_findings_of_the_others()
     {
         var (result, _, _) = await Open("mask", "", isLost: _ => false).RunAsync(seed: 1);
 
-        Assert.That(result.Metrics!.GetValue(Metric.Dice), Is.EqualTo(2 * 2 / 5.0).Within(0.02));
+        var metrics = result.Metrics!;
+        var share = metrics.ByClass![1].Dice.Patients / metrics.N;
+        double[] dice = [share * 4 / 5 + (1 - share) * 2 / 4, 2 / 3.0];
+        Assert.That(share, Is.EqualTo(0.75).Within(0.1));
+        Assert.That(metrics.ByClass!.Select(item => item.Dice.Mean), Is.EqualTo(dice).Within(0.01));
+        Assert.That(metrics.GetValue(Metric.Dice), Is.EqualTo(dice.Average()).Within(0.01));
+        Assert.That(metrics.ByClass!.Select(item => item.FalseFindings.Mean), Is.EqualTo([double.NaN, 1]).Within(0.03));
     }
 
     [Test]
@@ -114,7 +120,7 @@ public sealed class PrivateNetworkTests : IDisposable
             CreateColumn("hospital", row => $"h{row / 1000}"),
             CreateColumn("patient", row => $"p{row / 2}"),
             CreateColumn("scan", row => isLost(row) ? "lost" : $"{row % 2 * 4 - 2}"),
-            CreateColumn("outline", row => $"{row % 2}"),
+            CreateColumn("outline", row => row % 8 == 1 ? "0" : $"{row % 2}"),
             new("sick", [.. Enumerable.Range(0, Rows).Select(row => row % 2)]),
         ];
         var cohort = Cohort.Of(new Table([.. columns], Rows), null, new KeyedHoldout([0]), where: "");

@@ -5,8 +5,6 @@ namespace FedActors.Runners.Scripts.Folders;
 /// <summary>The files in the zip archives of the data folders. Scans are often delivered in this way.</summary>
 internal sealed class ZippedFiles(IEnumerable<string> folders)
 {
-    private static readonly uint[] Crc32Table = [.. Enumerable.Range(0, 256).Select(ComputeTableEntry)];
-
     // The archive of each name; null if several archives of one folder have the name.
     private Dictionary<string, string?> ArchiveByName => field ??= BuildIndex();
 
@@ -43,7 +41,7 @@ internal sealed class ZippedFiles(IEnumerable<string> folders)
         using var stream = entry.Open();
         var content = new byte[entry.Length];
         stream.ReadExactly(content);
-        return ComputeChecksum(new MemoryStream(content)) == entry.Crc32 ? content : throw new InvalidDataException();
+        return Crc32.Compute(new MemoryStream(content)) == entry.Crc32 ? content : throw new InvalidDataException();
     }
 
     private static bool TryExtract(ZipArchiveEntry entry, string path)
@@ -52,34 +50,12 @@ internal sealed class ZippedFiles(IEnumerable<string> folders)
         {
             entry.ExtractToFile(path);
             using var copy = File.OpenRead(path);
-            return ComputeChecksum(copy) == entry.Crc32;
+            return Crc32.Compute(copy) == entry.Crc32;
         }
         catch (InvalidDataException)
         {
             return false;
         }
-    }
-
-    // CRC-32 as in RFC 1952, section 8. ZipArchive does not check it.
-    private static uint ComputeChecksum(Stream file)
-    {
-        var buffer = new byte[1 << 14];
-        var crc = uint.MaxValue;
-        for (int length; (length = file.Read(buffer)) > 0;)
-        {
-            foreach (var value in buffer.AsSpan(0, length))
-                crc = Crc32Table[(byte)(crc ^ value)] ^ crc >> 8;
-        }
-        return ~crc;
-    }
-
-    private static uint ComputeTableEntry(int value)
-    {
-        const uint ReversedPolynomial = 0xEDB88320;
-        var remainder = (uint)value;
-        for (var bit = 0; bit < 8; bit++)
-            remainder = remainder % 2 == 1 ? ReversedPolynomial ^ (remainder >> 1) : remainder >> 1;
-        return remainder;
     }
 
     private Dictionary<string, string?> BuildIndex()

@@ -4,10 +4,11 @@ using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Evaluation.BySubgroup;
 
-/// <summary>The <see cref="MetricSums"/> of a script's own metrics, once for each level of each subgroup.</summary>
+/// <summary>The <see cref="MetricSums"/> of a script or a mask, once for each level of each subgroup.</summary>
+/// <param name="metrics">The empty sums of one group.</param>
 /// <param name="levels">For each variable: its levels without the small ones. Empty if it is left out.</param>
 internal sealed class CustomSubgroupQuestion(
-    ImmutableArray<Metric> metrics, EvaluationSubgroups subgroups,
+    ImmutableArray<MetricSums> metrics, EvaluationSubgroups subgroups,
     ImmutableArray<ImmutableArray<EvaluatedLevel>> levels)
 {
     private int GroupLength => MetricSums.Length * metrics.Length;
@@ -59,7 +60,7 @@ internal sealed class CustomSubgroupQuestion(
     {
         var values = rows.CustomMetricValues[metric];
         if (values.Length == 0)
-            return new MetricSums(metrics[metric], patients.Length);
-        return MetricSums.FromValues(metrics[metric], Array.ConvertAll(patients, patient => values[patient]));
+            return metrics[metric] with { Tested = patients.Length };
+        return metrics[metric].WithValues(Array.ConvertAll(patients, patient => values[patient]));
     }
 }

@@ -19,7 +19,8 @@ namespace FedActors.Statistics.Evaluation.BySubgroup;
 /// <param name="ObservedRisk">The share of the group's cases that have the outcome, or the class.</param>
 /// <param name="Rmse">In the units of the target.</param>
 /// <param name="Own">Three columns for each metric that the script computes: <c>dice.mean</c>,
-/// <c>dice.low</c> and <c>dice.high</c>.</param>
+/// <c>dice.low</c> and <c>dice.high</c>. A network's mask has these, and the same three for
+/// <c>false-findings</c>.</param>
 public sealed record PerformanceRow(
     string Subgroup, string Level, string Class, PublishedCount Patients, PublishedCount Events = default,
     double Auroc = double.NaN, double AurocLow = double.NaN, double AurocHigh = double.NaN,

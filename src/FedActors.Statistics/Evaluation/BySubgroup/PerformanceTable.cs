@@ -48,6 +48,11 @@ internal sealed class PerformanceTable(EvaluationGoal goal, JobResult result)
     /// <param name="sums">One for each declared metric.</param>
     public void AddCustomMetrics(string variable, string level, IReadOnlyList<MetricSums> sums)
     {
+        if (sums[0].Class is not null)
+        {
+            AddMask(new PerformanceRow(variable, level, Class: "", result.RoundTotal(sums[0].Tested)), sums);
+            return;
+        }
         var index = _rows.FindIndex(row => row.Subgroup == variable && row.Level == level);
         if (index < 0)
         {
@@ -64,17 +69,16 @@ internal sealed class PerformanceTable(EvaluationGoal goal, JobResult result)
         return PerformanceRow.Table.Write(_rows.Select(row => row.Own.IsEmpty ? row with { Own = emptyMetrics } : row));
     }
 
-    private NamedValue[] CreateCustomMetricColumns(MetricSums sums)
+    private void AddMask(PerformanceRow group, IReadOnlyList<MetricSums> sums)
     {
-        var name = sums.Metric.Name;
-        var estimate = sums.Estimate(Small.Minimum);
-        return
-        [
-            new($"{name}.mean", estimate?.Mean ?? double.NaN),
-            new($"{name}.low", estimate?.Low ?? double.NaN),
-            new($"{name}.high", estimate?.High ?? double.NaN),
-        ];
+        if (MaskMetrics.Estimate(sums, Small.Minimum, Small) is { } metrics)
+            _rows.AddRange(MaskMetrics.Tabulate(group, metrics.RoundCounts(Small)));
+        else
+            _rows.Add(group);
     }
+
+    private NamedValue[] CreateCustomMetricColumns(MetricSums sums) =>
+        (sums.Estimate(Small.Minimum) ?? CustomMetric.CreateUnknown(sums.Metric, sums.Patients)).ToColumns();
 
     private PerformanceRow CreateSummaryRow(string variable, EvaluatedGroup group)
     {

@@ -60,8 +60,8 @@ public sealed class SubgroupEvaluationStage : IAnalysis
     /// <inheritdoc cref="PredictionEvaluationStage.CountPatients"/>
     public Func<AnalysisState, long> CountPatients { get; init; } = _ => 0;
 
-    /// <summary>The metrics that the job declares for the script.</summary>
-    public ImmutableArray<Metric> CustomMetrics { get; init; } = [];
+    /// <summary>The empty sums of the metrics that the job declares for its script, or of its mask.</summary>
+    public ImmutableArray<MetricSums> CustomMetrics { get; init; } = [];
 
     /// <summary>Gives their sums over all patients; none if the hospitals did not compute them.</summary>
     public Func<AnalysisState, ImmutableArray<MetricSums>> GetCustomSums { get; init; } = _ => [];
@@ -87,12 +87,12 @@ public sealed class SubgroupEvaluationStage : IAnalysis
 
     public JobResult Finish(AnalysisState state, JobResult result)
     {
-        if (result.Metrics is null)
+        if (result.Metrics is not { } metrics)
             return result;
         var subgroupSums = state.Find<SubgroupSums>();
         var hasPredictions = HasPredictions(state);
         var hasClasses = hasPredictions && _target.Kind is OutcomeKind.Class or OutcomeKind.Labels;
-        if (subgroupSums is null && !hasClasses)
+        if (subgroupSums is null && !hasClasses && metrics.ByClass is null)
             return result;
 
         var table = new PerformanceTable(_getModel(state).Goal, result);
@@ -128,7 +128,7 @@ public sealed class SubgroupEvaluationStage : IAnalysis
             result = result.Warn(EvaluationFaults.SubgroupsChanged, note.Text, note.Variables);
         result = result.Explain("Each subgroup was tested like all patients, with the same model and threshold. "
             + "The intervals have no correction for the number of subgroups.");
-        return subgroupSums.Own is null
+        return subgroupSums.Own is null || result.Metrics!.ByClass is not null
             ? result
             : result.Explain("The subgroups take the values of the script's metrics in the order of patients.csv.");
     }

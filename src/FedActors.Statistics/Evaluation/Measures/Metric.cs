@@ -58,6 +58,9 @@ public sealed record Metric(
     /// </summary>
     public static Metric Dice { get; } = new("dice", 0, 1, IsHigherBetter: true);
 
+    /// <summary>Whether a network marks a class of a mask in a patient who does not have it.</summary>
+    public static Metric FalseFindings { get; } = new("false-findings", 0, 1, IsHigherBetter: false);
+
     /// <summary><see cref="Auto"/>, and all metrics that FedActors computes.</summary>
     public static ImmutableArray<Metric> BuiltIn { get; } =
         [Auto, Auroc, Accuracy, LogLoss, Sensitivity, Specificity, MacroAuroc, Rmse, RSquared, CIndex, PartialLogLoss];

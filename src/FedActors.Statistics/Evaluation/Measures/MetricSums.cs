@@ -25,6 +25,9 @@ public sealed record MetricSums(Metric Metric, long Tested)
     // Arithmetic in binary32 can miss the end of a range by this share of it.
     private const double RangeTolerance = 1e-6;
 
+    /// <summary>The class of a mask that the values describe; null for a script's metric.</summary>
+    public string? Class { get; init; }
+
     /// <summary>Each value is rounded to a multiple of this.</summary>
     public double Step => (Metric.Maximum - Metric.Minimum) / QuantisationSteps;
 
@@ -48,6 +51,11 @@ public sealed record MetricSums(Metric Metric, long Tested)
         };
     }
 
+    /// <summary>The sums of the same metric and class over other patients.</summary>
+    /// <inheritdoc cref="FromValues"/>
+    public MetricSums WithValues(IReadOnlyCollection<double> values) =>
+        FromValues(Metric, values) with { Class = Class };
+
     /// <summary>Whether two evaluations of the same patients have nearly the same mean.</summary>
     /// <param name="tolerance">The largest difference, as a share of the metric's range.</param>
     public bool IsNear(MetricSums other, double tolerance)
@@ -58,7 +66,8 @@ public sealed record MetricSums(Metric Metric, long Tested)
     }
 
     /// <summary>Reads the totals of <see cref="Write"/>.</summary>
-    public static ImmutableArray<MetricSums> Read(ImmutableArray<Metric> metrics, ReadOnlySpan<double> totals)
+    /// <param name="metrics">Empty sums, which give the metric and class of each total.</param>
+    public static ImmutableArray<MetricSums> Read(ImmutableArray<MetricSums> metrics, ReadOnlySpan<double> totals)
     {
         var numbers = totals[..(Length * metrics.Length)].ToArray().Chunk(Digits).Select(FromDigits);
         return [.. metrics.Zip(numbers.Chunk(Length / Digits), Restore)];
@@ -73,8 +82,9 @@ public sealed record MetricSums(Metric Metric, long Tested)
     }
 
     /// <summary>The sums over the patients of both.</summary>
-    public MetricSums Add(MetricSums other) => new(Metric, Tested + other.Tested)
+    public MetricSums Add(MetricSums other) => this with
     {
+        Tested = Tested + other.Tested,
         Patients = Patients + other.Patients,
         Sum = Sum + other.Sum,
         Squares = Squares + other.Squares,
@@ -108,8 +118,9 @@ public sealed record MetricSums(Metric Metric, long Tested)
         return (long)Math.Round(QuantisationSteps * Math.Clamp(fraction, 0, 1));
     }
 
-    private static MetricSums Restore(Metric metric, Int128[] sums) => new(metric, (long)sums[0])
+    private static MetricSums Restore(MetricSums empty, Int128[] sums) => empty with
     {
+        Tested = (long)sums[0],
         Patients = (long)sums[1],
         Sum = sums[2],
         Squares = sums[3],

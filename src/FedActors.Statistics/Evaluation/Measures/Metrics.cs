@@ -67,6 +67,10 @@ public record Metrics
     [JsonPropertyOrder(5)]
     public ImmutableArray<CustomMetric> Own { get; init; } = [];
 
+    /// <summary>The figures for each class of a network's mask; null for any other model.</summary>
+    [JsonPropertyOrder(6)]
+    public IReadOnlyList<ClassMetrics>? ByClass { get; init; }
+
     /// <summary>What the model predicts. Follows from the values that it has.</summary>
     [JsonIgnore]
     public OutcomeKind Outcome => this switch
@@ -113,8 +117,14 @@ public record Metrics
     {
         N = smallCounts.Round(N),
         Events = Events is { } events ? smallCounts.Round(events).Value : null,
-        Own = [.. Own.Select(custom => custom with { Patients = smallCounts.Round(custom.Patients) })],
+        Own = [.. Own.Select(custom => custom.RoundCount(smallCounts))],
+        ByClass = ByClass?.Select(item => new ClassMetrics(
+            item.Class, item.Dice.RoundCount(smallCounts), item.FalseFindings.RoundCount(smallCounts))).ToList(),
     };
+
+    /// <summary>The classes of a mask that its mean Dice leaves out, because too few patients have them.</summary>
+    public IReadOnlyList<string> ListClassesWithoutDice() =>
+        [.. (ByClass ?? []).Where(item => double.IsNaN(item.Dice.Mean)).Select(item => item.Class)];
 
     /// <summary>The declared metrics, then those of the model's outcome. The first one is <see cref="Main"/>.</summary>
     public ImmutableArray<Metric> List()
@@ -160,8 +170,12 @@ public record Metrics
     /// <summary>Returns the metrics with those custom metrics that have enough patients; null if there is no metric at
     /// all.</summary>
     /// <param name="metrics">From predictions; null if there are none.</param>
-    public static Metrics? WithCustomMetrics(Metrics? metrics, ImmutableArray<MetricSums> custom, int minPatients)
+    /// <param name="minimumCount">A class of a mask needs this many patients.</param>
+    public static Metrics? WithCustomMetrics(
+        Metrics? metrics, ImmutableArray<MetricSums> custom, int minPatients, int minimumCount = 1)
     {
+        if (custom is [{ Class: not null }, ..])
+            return MaskMetrics.Estimate(custom, minPatients, new SmallCounts(minimumCount));
         ImmutableArray<CustomMetric> means =
             [.. custom.Select(sums => sums.Estimate(minPatients)).OfType<CustomMetric>()];
         if (means.IsEmpty)
@@ -190,12 +204,15 @@ public record Metrics
             Missed = all.Average(item => item.Missed),
             FalseAlarms = all.Average(item => item.FalseAlarms),
             Events = all.Average(item => item.Events),
-            Own = [.. all.First().Own.Select(custom => custom with
-            {
-                Mean = all.Average(item => item.GetValue(custom.Metric)),
-                Low = double.NaN,
-                High = double.NaN,
-            })],
+            Own = [.. all.First().Own.Select(custom => Average(custom, item => item.GetValue(custom.Metric)))],
+            ByClass = all.First().ByClass?.Select(AverageClass).ToList(),
         };
+
+        ClassMetrics AverageClass(ClassMetrics first, int index) => new(first.Class,
+            Average(first.Dice, item => item.ByClass![index].Dice.Mean),
+            Average(first.FalseFindings, item => item.ByClass![index].FalseFindings.Mean));
+
+        CustomMetric Average(CustomMetric first, Func<Metrics, double> getValue) =>
+            first with { Mean = all.Average(getValue), Low = double.NaN, High = double.NaN };
     }
 }

@@ -1,7 +1,11 @@
 //  A test with differential privacy for a mask
-//      A patient adds her Dice d to one number, and 1 - d to another. Their totals add up to the number of patients.
-//  Interval: numbers from 0 to 1 with the mean m have a variance of at most m (1 - m). The delta method adds the noise.
+//      Each of the K classes has four numbers. A patient who has the class adds their Dice d to the first, and 1 - d to
+//      the second. Any other patient adds 1 to the third if they have a false finding, and else to the fourth. The four
+//      have a length of at most 1, and all are divided by sqrt(K). Each pair adds up to its number of patients.
+//  Interval: numbers from 0 to 1 vary at most as much as a proportion with the same mean, so Wilson's interval covers
+//            the sampling. The delta method gives the noise, and the two distances to each limit add in squares.
 
+using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Statistics.Evaluation.BySubgroup;
 using FedActors.Statistics.Evaluation.Measures;
@@ -9,46 +13,77 @@ using FedActors.Statistics.Inference;
 
 namespace FedActors.Statistics.Evaluation.Noisy;
 
+/// <param name="classes">The names of the mask's classes.</param>
 /// <param name="heldOut">The noisy count of the held-out patients.</param>
-internal sealed class NoisyDiceEvaluation(double heldOut) : NoisyEvaluation
+internal sealed class NoisyDiceEvaluation(ImmutableArray<string> classes, double heldOut) : NoisyEvaluation
 {
-    public override int Length => 2;
+    private const int ClassLength = 4;
+
+    private readonly ImmutableArray<string> _classes = classes;
+    private readonly double _classWeight = 1 / Math.Sqrt(classes.Length);
+
+    public override int Length => ClassLength * _classes.Length;
 
     public override double Patients { get; } = heldOut;
 
-    public override double PatientsPerNoise => 12;
+    public override double PatientsPerNoise => 12 / _classWeight;
 
     public override JobResult Publish(double[] totals, double noise, JobResult result)
     {
-        var dice = Estimate(totals, noise);
-        result = result.WithMetrics(new EvaluatedMetrics { N = dice.Patients, Own = [dice] })
-            .Explain("The Dice is the mean over patients, from a sum with noise. Its interval includes the noise.");
-        return dice.Low > 0 ? result : WarnOfChance(result, "its Dice may be 0");
+        var metrics = Estimate(totals, noise);
+        result = MaskMetrics.Publish(metrics, "A class needs enough patients to outweigh the noise.", result)
+            .Explain("These figures come from a sum with noise, and their intervals include it.");
+        return metrics.Own[0].Low <= 0 ? WarnOfChance(result, "its Dice may be 0") : result;
     }
 
     public override IEnumerable<PerformanceRow> Summarise(PerformanceRow group, double[] totals, double noise)
     {
-        var dice = Estimate(totals, noise);
-        if (IsClear(dice.Patients, Math.Sqrt(2) * noise))
-            group = group with { Patients = PublishedCount.Unrounded(dice.Patients) };
-        else
-            dice = dice with { Mean = double.NaN, Low = double.NaN, High = double.NaN };
-        NamedValue[] own = [new("dice.mean", dice.Mean), new("dice.low", dice.Low), new("dice.high", dice.High)];
-        return [group with { Own = [.. own] }];
+        var metrics = Estimate(totals, noise);
+        if (IsClear(metrics.N, Math.Sqrt(ClassLength) * noise))
+            group = group with { Patients = PublishedCount.Unrounded(metrics.N) };
+        return MaskMetrics.Tabulate(group, metrics);
     }
 
+    /// <param name="prediction">Two numbers for each class: 1 if the patient has it and else 0, and then their Dice or
+    /// whether they have a false finding.</param>
     public override void Add(ReadOnlySpan<double> prediction, double outcome, double weight, Span<double> vector)
     {
-        vector[0] += weight * prediction[0];
-        vector[1] += weight * (1 - prediction[0]);
+        for (var k = 0; k < _classes.Length; k++)
+        {
+            var withClass = weight * _classWeight * prediction[2 * k];
+            var withoutClass = weight * _classWeight - withClass;
+            var score = prediction[2 * k + 1];
+            var cells = vector.Slice(ClassLength * k, ClassLength);
+            cells[0] += withClass * score;
+            cells[1] += withClass * (1 - score);
+            cells[2] += withoutClass * score;
+            cells[3] += withoutClass * (1 - score);
+        }
     }
 
-    private static CustomMetric Estimate(double[] totals, double noise)
+    private static CustomMetric EstimateMean(Metric metric, double[] pair, double noise)
     {
-        var patients = Math.Max(noise, totals.Sum());
-        var mean = ToShare(totals[0] / patients);
-        var ofNoise = noise * noise * (mean * mean + (1 - mean) * (1 - mean)) / (patients * patients);
-        var interval = ToShares(Interval.Wald(mean, Math.Sqrt(ofNoise + mean * (1 - mean) / patients)));
-        return new CustomMetric(Metric.Dice, mean, interval.Low, interval.High, Math.Round(patients));
+        var patients = pair.Sum();
+        if (!IsClear(patients, Math.Sqrt(2) * noise))
+            return CustomMetric.CreateUnknown(metric, patients: double.NaN);
+        var mean = ToShare(pair[0] / patients);
+        var ofNoise = Interval.Z975 * noise * Math.Sqrt(mean * mean + (1 - mean) * (1 - mean)) / patients;
+        var ofSampling = Interval.Wilson(mean, patients);
+        var low = mean - AddInSquares(ofNoise, mean - ofSampling.Low);
+        var high = mean + AddInSquares(ofNoise, ofSampling.High - mean);
+        return new CustomMetric(metric, mean, ToShare(low), ToShare(high), Math.Round(patients));
+
+        static double AddInSquares(double first, double second) => Math.Sqrt(first * first + second * second);
+    }
+
+    private EvaluatedMetrics Estimate(double[] totals, double noise)
+    {
+        var counts = Array.ConvertAll(totals, total => total / _classWeight);
+        var noiseOfCount = noise / _classWeight;
+        var byClass = _classes.Zip(counts.Chunk(ClassLength), (name, cells) => new ClassMetrics(name,
+            EstimateMean(Metric.Dice, cells[..2], noiseOfCount),
+            EstimateMean(Metric.FalseFindings, cells[2..], noiseOfCount)));
+        var patients = Math.Max(noise, counts.Sum() / _classes.Length);
+        return MaskMetrics.Combine([.. byClass], Math.Round(patients));
     }
 }

@@ -94,7 +94,7 @@ public sealed class NoisyTest
 
     private static NoisyEvaluation Plan(EvaluationGoal goal, NoisyOutcome outcome) =>
         goal.Target.Kind == OutcomeKind.Nothing
-            ? new NoisyDiceEvaluation(outcome.Patients[0])
+            ? new NoisyDiceEvaluation(goal.MaskClasses, outcome.Patients[0])
             : Evaluator.Create(goal).CreateNoisyEvaluation(outcome);
 
     private static double[] Divide(double[] totals, double weight)

@@ -36,7 +36,7 @@ public sealed class MetricSumsTests
                 totals = [.. totals.Zip(counts, (total, count) => total + count)];
             }
             var pooled = MetricSums.FromValues(Dice, [.. hospitals.SelectMany(values => values)]);
-            Assert.That(MetricSums.Read([Dice], totals)[0], Is.EqualTo(pooled));
+            Assert.That(MetricSums.Read([new(Dice, 0)], totals)[0], Is.EqualTo(pooled));
         });
 
     [Test]
@@ -60,7 +60,7 @@ public sealed class MetricSumsTests
         MetricSums.Write([MetricSums.FromValues(Dice, [1, 1])], counts);
         counts[4 * MetricSums.Length / 5 - 1]++;
 
-        Assert.That(MetricSums.Read([Dice], counts)[0].Estimate(1), Is.Null);
+        Assert.That(MetricSums.Read([new(Dice, 0)], counts)[0].Estimate(1), Is.Null);
     }
 
     [Test]
