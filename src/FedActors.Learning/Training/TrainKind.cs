@@ -18,7 +18,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
 
     public override string Summary => "Trains a model that predicts a target, and tests it on held-out patients.";
 
-    public override int Revision => 3;
+    public override int Revision => 4;
 
     public override bool TrainsWeights => true;
 

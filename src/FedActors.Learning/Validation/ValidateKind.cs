@@ -13,7 +13,7 @@ public sealed class ValidateKind : AnalysisKind<ValidateSettings>
 
     public override string Summary => "Tests a score or a finished model on all selected patients.";
 
-    public override int Revision => 3;
+    public override int Revision => 4;
 
     protected override bool AllowsNoise => true;
 
