@@ -23,7 +23,8 @@ public static class SkippedFiles
         yield return Exclude(FileDefect.UnexpectedLabels, $"the mask in '{column}' has unexpected values",
             $"Declare the values to segment, as in fa.Mask(\"{column}\", labels=[1, 2, 4]), and store them as whole "
             + "numbers in a PNG, NIfTI or DICOM file.");
-        yield return new RowRule($"the file in '{column}' is missing or unreadable", TargetRows.HasValue(column), true);
+        yield return new RowRule($"the file in '{column}' is missing or unreadable",
+            TargetRows.Test(column, (files, row) => !IsUnreadable(files, row)), Warns: true);
 
         RowRule Exclude(FileDefect defect, string reason, string advice) =>
             new(reason, TargetRows.Test(column, (files, row) => files.GetDefect(row) != defect), Warns: true)
@@ -70,4 +71,7 @@ public static class SkippedFiles
 
         string Write(double rows) => smallCounts.WriteRounded(smallCounts.Round(rows));
     }
+
+    private static bool IsUnreadable(Column files, int row) =>
+        files.IsMissing(row) && files.GetDefect(row) is FileDefect.None or FileDefect.Unreadable;
 }
