@@ -68,7 +68,7 @@ def _read_picture(file: bytes, is_mask: bool) -> Scan:
         return Scan(values, grid, white, is_colour)
     values *= alpha > 0
     if is_jpeg:
-        if 0 < values.max() < 128:
+        if 0 < values.max() < 192:
             raise LabelError("A JPEG mask must be white on black. Save labels as PNG instead.")
         return Scan((values.max(0, keepdims=True) >= 128).astype(np.float32), grid, is_bilevel=True)
     if bits == 16 or (not values.any() and alpha.min() < alpha.max()):
@@ -99,7 +99,8 @@ def _read_nifti(file: bytes) -> Scan:
         stored = np.stack([stored[colour] for colour in "RGB"], -1)
     values = stored.reshape(width, height, depth, -1).T.astype(np.float32)
     affine = header.get_best_affine().tolist() if header["sform_code"] or header["qform_code"] else None
-    grid = Grid("nifti", values.shape[1:], affine, is_flat=len(header.get_data_shape()) < 3)
+    spacing = np.nan_to_num(np.abs(header["pixdim"][1:4]), nan=1, posinf=1).tolist()
+    grid = Grid("nifti", values.shape[1:], affine, is_flat=len(header.get_data_shape()) < 3, spacing=spacing)
     return Scan(values, grid, 255 if stored.dtype == np.uint8 else None, is_colour)
 
 
@@ -138,7 +139,10 @@ def _read_frames(dataset: Any, is_mask: bool) -> list[np.ndarray]:
         frame = pixels.pixel_array(dataset, index=index)
         if dataset.PhotometricInterpretation == "PALETTE COLOR" and not is_mask:
             frame = pixels.apply_color_lut(frame, dataset)
-        frame = pixels.apply_modality_lut(frame, _find_group(dataset, index, "PixelValueTransformationSequence"))
+        scale = _find_group(dataset, index, "PixelValueTransformationSequence")
+        # A mask that has only inherited its CT scan's intercept still stores its background as 0.
+        if not (is_mask and scale.get("RescaleIntercept") and frame.min() == 0):
+            frame = pixels.apply_modality_lut(frame, scale)
         frames.append(np.moveaxis(np.atleast_3d(frame), -1, 0).astype(np.float32))
     return frames
 

@@ -11,6 +11,7 @@ from torch.nn.modules.batchnorm import _BatchNorm, _NormBase
 _OVERSHOOT = 0.5  # bicubic upsampling takes probabilities up to 0.45 beyond their range
 _GREYS = (0.2, 0.8)
 _GREY_TOLERANCE = 0.125
+_FIXED_TOLERANCE = 0.03  # for a change that is the same in every draw
 _AUGMENT_DRAWS = 32
 _MIN_BATCHES = 30  # with the default momentum, the initial statistics then have a weight of 4%
 _TRIAL_CALLS = 5
@@ -63,7 +64,9 @@ def changes_scale(augment: Callable[[list[torch.Tensor]], torch.Tensor], shapes:
             changed.append(augment([image.clone() for image in images])[0].float().flatten(1))
         errors.append(_measure_errors(*changed))
         so_far = torch.stack(errors)
-        is_covered = (so_far <= _GREY_TOLERANCE).any(0) & (so_far >= -_GREY_TOLERANCE).any(0)
+        is_fixed = torch.allclose(so_far, errors[0], atol=1e-3, equal_nan=True)
+        tolerance = _FIXED_TOLERANCE if is_fixed else _GREY_TOLERANCE
+        is_covered = (so_far <= tolerance).any(0) & (so_far >= -tolerance).any(0)
         if is_covered.flatten(1).all(1).any():
             return False
     return True
@@ -103,8 +106,9 @@ def _is_untrained(layer: _NormBase, has_old_checkpoint: bool) -> bool:
 def _has_low_count(layer: _NormBase) -> bool:
     if layer.num_batches_tracked is None:
         return False
-    half_life = 0.7 / layer.momentum if layer.momentum else 0
-    return 0 < layer.num_batches_tracked < max(_MIN_BATCHES, half_life)
+    # A smaller momentum needs more batches to leave the initial statistics as little weight.
+    needed = _MIN_BATCHES * max(1, 0.1 / (layer.momentum or 1))
+    return 0 < layer.num_batches_tracked < needed
 
 
 def _began_trained(layer: _NormBase) -> bool:

@@ -8,6 +8,8 @@ from typing import Optional, Sequence
 import numpy as np
 
 _MIN_OVERLAP = 0.75  # of the shorter one of a mask and its image, along each axis
+_OTHER_COORDINATES = (
+    "The coordinates of the mask do not match those of its image. Save the mask with the image's size and affine.")
 
 
 class ImageError(ValueError):
@@ -42,12 +44,14 @@ class Grid:
     :param shape: Depth, height and width, in the order in which the file stores its values.
     :param affine: As in NIfTI, it maps a column, row and slice to millimetres. None if the file has no coordinates.
     :param is_flat: Whether the file has only two axes.
+    :param spacing: The voxel sizes of a NIfTI file, which it also has without coordinates.
     """
 
     format: str
     shape: Sequence[int]
     affine: Optional[Sequence[Sequence[float]]] = None
     is_flat: bool = False
+    spacing: Optional[Sequence[float]] = None
 
 
 @dataclass(frozen=True)
@@ -101,9 +105,19 @@ def place(inside: np.ndarray, mask: Scan, image: Grid) -> np.ndarray:
     drift[targets, range(3)] = 0
     if len(set(targets)) < 3 or drift.sum(1).max() > 0.5:
         raise AlignmentError("The mask is rotated against its image. Resample it onto the image's grid.")
+    # A default or copied affine does not say where a mask lies, so the mask must then span its whole image.
+    is_copied = np.abs(origin).max() < 1e-3
+    is_unplaced = mask.slices is None and (is_copied or not np.array(mask.grid.affine)[:3, 3].any())
     for axis, target in enumerate(targets):
         step = steps[target, axis]
-        inside = _resample(inside, 1 + axis, origin[target] + step * indices[axis], abs(step), image.shape[target])
+        centres = origin[target] + step * indices[axis]
+        may_end_early = is_copied and axis == 0 and abs(step - 1) < 1e-3
+        if is_unplaced and not may_end_early and not _spans(centres, abs(step), image.shape[target]):
+            raise AlignmentError(_OTHER_COORDINATES)
+        width = abs(step)
+        if axis == 0 and mask.slices is not None and _marks_single_slices(centres, width):
+            width = min(width, 1)
+        inside = _resample(inside, 1 + axis, centres, width, image.shape[target])
     return np.moveaxis(inside, (1, 2, 3), tuple(1 + targets))
 
 
@@ -120,6 +134,20 @@ def _check_proportions(mask: Sequence[int], image: Sequence[int]) -> None:
             "mask with the image's size and rotation.")
 
 
+def _spans(centres: np.ndarray, width: float, size: int) -> bool:
+    """Whether a mask begins and ends with its image along one axis. The arguments are those of ``_resample``."""
+    if len(centres) == size == 1:
+        return True
+    errors = centres.min() - width / 2 + 0.5, centres.max() + width / 2 + 0.5 - size
+    return max(map(abs, errors)) <= max(width, 1) / 2 + 1e-3
+
+
+def _marks_single_slices(centres: np.ndarray, width: float) -> bool:
+    """Whether a DICOM mask was drawn on some of its image's slices, which can be thicker than their spacing."""
+    is_coarser_series = len(centres) > 2 and np.allclose(np.abs(np.diff(centres)), width, atol=0.05)
+    return np.allclose(centres, centres.round(), atol=0.05) and not is_coarser_series
+
+
 def _resample(inside: np.ndarray, axis: int, centres: np.ndarray, width: float, size: int) -> np.ndarray:
     """Gives each of the image's voxels along one axis the nearest voxel of the mask.
 
@@ -133,8 +161,7 @@ def _resample(inside: np.ndarray, axis: int, centres: np.ndarray, width: float, 
     # A mask that was saved without its image's header has the same number of voxels, but another spacing.
     has_lost_header = len(centres) == size and abs(np.ptp(centres) - (size - 1)) > 0.5
     if overlap < _MIN_OVERLAP * min(end - start, size) or has_lost_header or inside.compress(is_outside, axis).any():
-        raise AlignmentError(
-            "The coordinates of the mask do not match those of its image. Save the mask with the image's affine.")
+        raise AlignmentError(_OTHER_COORDINATES)
     order = np.argsort(centres)
     voxels = np.arange(size)
     nearest = order[np.rint(np.interp(voxels, centres[order], np.arange(len(order)))).astype(int)]

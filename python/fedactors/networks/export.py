@@ -220,7 +220,9 @@ class _Definition:
             return output.reshape(wanted) if self.outcome == "class" or output.dim() == 0 else output
         remedy = "Change the last layer: a boolean or a number needs one output, and a category one for each class."
         if self.outcome == "mask":
-            remedy = "Give the last layer one channel for each label and none for the background, and use dice_loss."
+            remedy = (
+                "List the classes, as in fa.Mask('mask', labels=[1, 2, 4]). The last layer needs one channel for each "
+                "of them and none for the background, with a loss such as dice_loss.")
         if output.dim() == len(wanted) + 1:
             remedy = "Return stacked outputs only when self.training is true, and pass a loss that takes them."
         raise ExportError(

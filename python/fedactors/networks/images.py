@@ -74,7 +74,12 @@ def decode_mask(
     inside = _split_classes(mask, shape[0], labels)
     if image is not None:
         inside = place(inside, mask, image)
-    return (_resize(orient(inside, image or mask.grid), shape[1:]) >= 0.5).astype(np.float32)
+    shares = _resize(orient(inside, image or mask.grid), shape[1:])
+    # A lesion that is smaller than the network's pixels keeps one of them. Its patient would else count as healthy.
+    for channel in shares:
+        if channel.any():
+            channel.flat[channel.argmax()] = 1
+    return (shares >= 0.5).astype(np.float32)
 
 
 def restore(probabilities: np.ndarray, grid: Grid) -> np.ndarray:
@@ -103,6 +108,8 @@ def encode_mask(probabilities: np.ndarray, grid: Grid, labels: Labels = None) ->
     import nibabel
 
     volume = nibabel.Nifti1Image((values[0] if grid.is_flat else values).T, grid.affine and np.array(grid.affine))
+    if grid.affine is None and grid.spacing is not None:
+        volume.header.set_zooms(grid.spacing[:volume.ndim])
     return gzip.compress(volume.to_bytes(), mtime=0), ".nii.gz"
 
 
@@ -128,6 +135,8 @@ def _number_channels(channels: int) -> list[list[int]]:
 def _split_classes(mask: Scan, channels: int, labels: Labels) -> np.ndarray:
     """Returns for each class whether each voxel belongs to it."""
     values = np.rint(mask.values)
+    if not values.any() and np.abs(mask.values).max() > 1e-3:
+        raise LabelError("The mask's values all round to 0. Save its labels as whole numbers.")
     if mask.is_bilevel:
         if channels > 1 or (labels and not {1, 255} & set(labels[0])):
             raise LabelError("A JPEG or 1-bit mask cannot hold the job's labels. Save the mask as an 8-bit PNG.")
@@ -152,6 +161,8 @@ def _find_only_label(values: np.ndarray) -> np.ndarray:
     inside = values != 0
     if inside.any() and np.ptp(values[inside]) > 0:
         raise LabelError(f"The mask has several values besides 0. {_DECLARE_LABELS}")
+    if inside.all() and values.flat[0] not in (1, 255, 65535):
+        raise LabelError(f"The mask's background is not 0. {_DECLARE_LABELS}")
     return inside
 
 

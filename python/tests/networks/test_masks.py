@@ -60,7 +60,7 @@ def write_segmentation(*segments):
 
     frames = [(number, z) for number, own in enumerate(segments) for z in range(9, -1, -1) if own[z].any()]
     shared = group(PlaneOrientationSequence={"ImageOrientationPatient": AXIAL},
-                   PixelMeasuresSequence={"PixelSpacing": [0.9, 0.8], "SliceThickness": 4})
+                   PixelMeasuresSequence={"PixelSpacing": [0.9, 0.8], "SliceThickness": 12})
     own = [
         group(PlanePositionSequence={"ImagePositionPatient": [-30, -20, 5 * z - 10]},
               SegmentIdentificationSequence={"ReferencedSegmentNumber": number + 1})
@@ -102,6 +102,7 @@ class GridTests(unittest.TestCase):
         wider = nibabel.affines.from_matvec(np.eye(3), [-3, -3, -3])
         for name, mask in {
             "slices": to_nifti(TUMOUR).slicer[:, :, 3:8],
+            "first slices": to_nifti(TUMOUR[:8]),
             "box": to_nifti(TUMOUR).slicer[4:10, 2:6, 3:8],
             "padded": to_nifti(np.pad(TUMOUR, 3), SCANNER @ wider),
             "finer": to_nifti(TUMOUR.repeat(2, 1).repeat(2, 2), SCANNER @ finer),
@@ -152,6 +153,8 @@ class GridTests(unittest.TestCase):
             "identity, empty": to_nifti(0 * TUMOUR, np.eye(4)),
             "spacing lost": to_nifti(TUMOUR, move(np.diag([1, 1, 0.2]))),
             "origin lost": to_nifti(TUMOUR, nibabel.affines.from_matvec(SCANNER[:3, :3])),
+            "copied, half the size": to_nifti(TUMOUR[:, ::2, ::2]),
+            "copied, transposed": to_nifti(TUMOUR.transpose(0, 2, 1)),
             "mirrored": to_nifti(TUMOUR, move(np.diag([-1, 1, 1]))),
             "oblique": to_nifti(TUMOUR, move(nibabel.eulerangles.euler2mat(z=0.1))),
             "tumour beyond the image": to_nifti(TUMOUR[3:8], move(shift=(0, 0, 6))),
@@ -160,6 +163,15 @@ class GridTests(unittest.TestCase):
         }.items():
             with self.subTest(name):
                 self.assertRaises(AlignmentError, decode_mask, [mask.to_bytes()], SHAPE, image=grid)
+
+    def test_a_mask_with_a_zero_origin_is_not_shifted_against_an_image_near_it(self):
+        grid = read_grid([to_nifti(TUMOUR, nibabel.affines.from_matvec(np.eye(3), [-1, 2, 0])).to_bytes()])
+        self.assertRaises(AlignmentError, decode_mask, [to_nifti(TUMOUR, np.eye(4)).to_bytes()], SHAPE, image=grid)
+
+    def test_a_lesion_that_is_smaller_than_the_networks_pixels_does_not_vanish(self):
+        mask = np.zeros((64, 64), np.uint8)
+        mask[43, 19] = 1
+        self.assertEqual(np.argwhere(decode_mask([write_picture(mask)], (1, 8, 8))).tolist(), [[0, 5, 2]])
 
     def test_a_researcher_can_read_a_mask_beside_its_image(self):
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -186,6 +198,10 @@ class LabelTests(unittest.TestCase):
             self.assertEqual(self.count(file, [[1], [2], [4]]), [16, 0, 4])
             self.assertEqual(self.count(file, [[1, 2, 4], [4]]), [20, 4])
 
+    def test_a_dicom_mask_has_the_same_labels_whether_or_not_it_applies_its_intercept(self):
+        for stored in (LABELS, LABELS + np.uint16(1024)):
+            self.assertEqual(self.count(write_dicom(stored, RescaleSlope=1, RescaleIntercept=-1024), [[1]]), [16])
+
     def test_values_are_rounded(self):
         scaled = to_nifti(LABELS.astype(float))
         scaled.set_data_dtype(np.int16)
@@ -207,6 +223,8 @@ class LabelTests(unittest.TestCase):
             "two colours": (colours, None, 1),
             "colours for labels": (colours, [[1]], 1),
             "only transparency": (write_picture(np.uint8([[0, 0], [0, 255]])[LABELS % 2]), None, 1),
+            "no background": (to_nifti(np.full((16, 16), -1024, np.int16)).to_bytes(), None, 1),
+            "fractions": (to_nifti(LABELS / 255).to_bytes(), [[1]], 1),
             "dark JPEG": (write_picture(20 * LABELS, "JPEG"), None, 1),
             "JPEG for labels": (write_picture(127 * LABELS, "JPEG"), [[127]], 1),
         }.items():

@@ -153,6 +153,15 @@ class TrainingTests(unittest.TestCase):
             self.assertIn(("FA-4108", ["file"]), found)
             self.assertIn(("FA-4109", ["file"]), found)
 
+    def test_a_private_job_that_loses_a_third_of_its_masks_stops_with_the_reason(self):
+        frame = draw_patients(Path("scans"), 900)
+        PIL.Image.fromarray(np.ones((16, 12), np.uint8)).save("scans/narrow.png")
+        frame.loc[frame.hospital == "h0", "mask"] = "narrow.png"
+
+        with self.assertRaisesRegex(fa.JobError, "FA-4154.*mask"):
+            fa.simulation(frame, files="scans").train(
+                fa.Mask("mask"), model=nn.Conv2d(1, 1, 1), inputs=[IMAGE], epsilon=50)
+
     def test_a_perceptron_gets_the_listed_terms_and_goes_on_from_a_result(self):
         rows = np.arange(300)
         frame = pd.DataFrame({"hospital": rows % 3, "age": 20 + rows % 61, "sex": np.where(rows % 2, "M", "F")})

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
 using FedActors.Client.Files;
 using FedActors.Learning.Export;
@@ -28,7 +29,7 @@ public sealed class NetworkPredictor(TrainedModel model, ImmutableArray<string> 
 
     private NetworkDescription Network => field ??= model.Facts.Network!;
 
-    /// <summary>As <see cref="TrainedModel.Predict"/>. The number for a mask is its share of all pixels.</summary>
+    /// <summary>As <see cref="TrainedModel.Predict"/>. For a mask, it is the share of pixels in any class.</summary>
     /// <exception cref="FaultException">The table does not fit, or no row has a prediction.</exception>
     public double[] Predict(Table table, CancellationToken cancellationToken)
     {
@@ -54,6 +55,7 @@ public sealed class NetworkPredictor(TrainedModel model, ImmutableArray<string> 
     public async Task<string?[]> WriteMasksAsync(string tablePath, CancellationToken cancellationToken)
     {
         await using var local = OpenRunner(note: _ => { });
+        OutputFile.Write(tablePath, () => new FileInfo(tablePath).Directory?.Create());
         var names = new string?[Masks.Length];
         foreach (var (row, mask) in Masks.Index())
         {
@@ -66,6 +68,14 @@ public sealed class NetworkPredictor(TrainedModel model, ImmutableArray<string> 
             names[row] = Path.GetFileName(path);
         }
         return names;
+    }
+
+    private static double MeasureShareInside(double[] probabilities, int classes)
+    {
+        var highest = new double[probabilities.Length / classes];
+        foreach (var channel in probabilities.Chunk(highest.Length))
+            TensorPrimitives.Max(highest, channel, highest);
+        return highest.Average(probability => Math.Round(probability));
     }
 
     private static string GetStem(string name) => Path.GetFileName(name.TrimEnd('/', '\\')).Split('.')[0];
@@ -87,7 +97,7 @@ public sealed class NetworkPredictor(TrainedModel model, ImmutableArray<string> 
                 continue;
             }
             var row = records.Rows[numbers.Count];
-            numbers.Add(answer.Average(probability => Math.Round(probability)));
+            numbers.Add(MeasureShareInside(answer, classes: Network.Mask.Shape[0]));
             if (double.IsNaN(numbers[^1]))
                 continue;
             var image = FileReference.Find(Network, index: 0, records.Table, row)!.Value;

@@ -45,7 +45,7 @@ public static class DroppedPatients
         var share = double.IsNaN(patients.Used) ? "" : $" ({100 * dropped / selected:0} %)";
         return result.Warn(JobFaults.PatientsDropped, $"About {dropped:#,0} of the selected patients{share} were "
             + "dropped, so the result may be biased. They lack a value in the outcome, a term or a group, or have no "
-            + "readable image. Or a term is not finite for them, or they have more rows than "
+            + "usable image or mask. Or a term is not finite for them, or they have more rows than "
             + "privacy.rows-per-patient allows.");
     }
 

@@ -203,15 +203,15 @@ public sealed class JobHistory
         }
     }
 
-    // An exact fit that is not finished has no estimates.
+    // There is no model before the first round of training, and an exact fit that is not finished has no estimates.
     private JobOutcome CreateEarlyOutcome(Fault? fault)
     {
         var outcome = new JobOutcome(Result: null, fault, Model: default, [.. Rounds]) { IsFinal = fault is not null };
-        if (TrainedModel is not { } model || Run.Limits.IsExact)
+        var iteration = Rounds.LastOrDefault(round => round.Iteration > 0)?.Iteration;
+        if (TrainedModel is not { } model || iteration is null || Run.Limits.IsExact)
             return outcome;
         var summary = new RoundSummary(Run, Run.Quorum, Rounds);
         var described = summary.Begin() with { Model = JsonNode.Parse(model.Description)!.AsObject() };
-        var iteration = Rounds.Last(round => round.Iteration > 0).Iteration;
         var cause = fault is null ? "" : $" It has failed with {fault.Code}.";
         var result = summary.Complete(described).WithWeights(model, State.Weights).Warn(
             JobFaults.JobNotDone,

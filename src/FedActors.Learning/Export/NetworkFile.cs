@@ -36,7 +36,11 @@ public sealed record NetworkFile(NetworkDescription Description, ModelLayout Lay
 
     /// <summary>Whether all weights are frozen. The export has then added a placeholder as the trained tensor.
     /// </summary>
-    public bool IsFrozen => Layout.Tensors is [{ Name: "#placeholder" }];
+    public bool IsFrozen => HasOnlyPlaceholder(Layout);
+
+    /// <summary>Whether these are the trained tensors of a file that <see cref="IsFrozen"/>.</summary>
+    public static bool HasOnlyPlaceholder(ModelLayout layout) =>
+        layout.Tensors is [{ Name: "#placeholder", Length: 1 }];
 
     /// <summary>Reads a whole file.</summary>
     /// <param name="file">Can seek.</param>

@@ -34,6 +34,9 @@ internal sealed class ModelCardText(ModelCardView card)
         OutcomeKind.Survival when Result.Horizon is { } horizon => $"The model gives the risk of {TargetName} until "
             + $"“{Result.Label(Target.Time)}” is {ResultText.Significant(horizon)}.",
         OutcomeKind.Survival => $"The model gives the relative hazard of {TargetName}, and no absolute risk.",
+        _ when Model.Network?.Mask is { Shape: [> 1, ..] } mask =>
+            $"The model gives each pixel’s probability for each class of the mask “{Result.Label(mask.Column)}”. The "
+            + $"classes have the labels {ResultText.JoinWithAnd(mask.NameClasses())}.",
         _ when Model.Network?.Mask is { } mask =>
             $"The model gives each pixel’s probability of lying in the mask “{Result.Label(mask.Column)}”.",
         _ => "The job names no outcome. The script decides what the model gives.",

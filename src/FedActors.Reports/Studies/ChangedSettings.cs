@@ -65,11 +65,14 @@ internal sealed class ChangedSettings(ExpressionDescriber describer)
     {
         var design = model.Design;
         var modelDescriber = describer.WithVariables(design.Variables);
-        yield return new("The tested model predicts", Join(design.Target.Columns.Select(describer.DescribeName)));
+        var mask = model.Network?.Mask?.Column;
+        var targets = mask is null ? design.Target.Columns : [mask];
+        var inputs = design.Inputs.RemoveAll(input => input == mask);
+        yield return new("The tested model predicts", Join(targets.Select(describer.DescribeName)));
         if (design.Formula is { } formula)
             yield return new("Its formula", modelDescriber.Describe(formula));
-        if (!design.Inputs.IsEmpty)
-            yield return new("Its inputs", Join(design.Inputs.Select(modelDescriber.DescribeName)));
+        if (!inputs.IsEmpty)
+            yield return new("Its inputs", Join(inputs.Select(modelDescriber.DescribeName)));
         if (!design.LeftOut.IsEmpty)
             yield return new("Terms that it leaves out", Join(design.LeftOut.Select(modelDescriber.Describe)));
         // The job usually repeats the model's variables, and then defines them itself.

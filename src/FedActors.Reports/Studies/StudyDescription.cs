@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Analyses;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Studies;
+using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Studies;
@@ -154,14 +155,14 @@ public sealed class StudyDescription(
             _ => "a number.",
         });
         yield return new("Kinds of layers", $"{string.Join(", ", network.Layers.DefaultIfEmpty("none"))}.");
-        yield return new("Weights", $"{model.Layout.Length:#,0} trained, {network.FrozenWeights:#,0} frozen.");
+        var trained = NetworkFile.HasOnlyPlaceholder(model.Layout) ? 0 : model.Layout.Length;
+        yield return new("Weights", $"{trained:#,0} trained, {network.FrozenWeights:#,0} frozen.");
 
         string DescribeImage(ImageColumn image)
         {
             var size = $"{ResultText.Plural(image.Shape[0], "channel")} of {string.Join(" × ", image.Shape.Skip(1))}";
             var window = image.FindWindow() is var (low, high) ? $", in the window from {low} to {high}" : "";
-            var classes = image.Labels?.Select(values => string.Join(" or ", values));
-            var labels = classes is null ? "" : $", for the labels {string.Join("; ", classes)}";
+            var labels = image.Labels is null ? "" : $", for the labels {ResultText.JoinWithAnd(image.NameClasses())}";
             return $"{describer.DescribeName(image.Column)}, as {size}{window}{labels}";
         }
     }

@@ -40,11 +40,11 @@ public static class SkippedFiles
     {
         var reasons = string.Join(", or ", broken.Select(rule => rule.Reason));
         var remedies = broken.Select(rule => rule.Advice).Where(advice => advice.Length > 0).Distinct()
-            .Append("Each hospital's log has the details. Once the files are corrected, or job.where excludes their "
-                + "rows, submit the job under another name.");
+            .Append("Each hospital's log describes the problem. Once the files are corrected, or job.where "
+                + "excludes their rows, submit the job under another name.");
         return new FaultException(new Fault(AnalysisFaults.TooManyLost,
-            $"The job has stopped, because it would skip {rows}, which is more than a fifth: {reasons}.", "job.inputs",
-            string.Join(' ', remedies)));
+            $"The job would skip {rows}, because {reasons}. It has stopped, since it may lose at most a fifth.",
+            "job.inputs", string.Join(' ', remedies)));
     }
 
     /// <summary>Counts one hospital's selected rows, and then those that lack a usable file.</summary>

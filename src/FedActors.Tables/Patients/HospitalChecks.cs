@@ -29,15 +29,16 @@ public static partial class HospitalChecks
 
     // Matches column names such as subject, id, patient_id, Fallnummer and id_paciente.
     [GeneratedRegex("""
-        ^(patient|subject|usubjid|participant|mrn|nhc|pid|ssn)$
+        ^(patient|subject|usubjid|participant|mrn|nhc|pid|ptid|ssn)$
         |^(id|nr)$
         |^(pat|patient|patienten|paciente|person|subject|subj|participant|proband|probanden|record|case|fall|study|trial|nhs|mrn|ehr)[ _.-]*
          (id|nr|no|num|number|nummer|identifier)$
+        |^(pat|patient|person|subject|subj|participant)[ _.-]*(uid|uuid|key|code|hash|pseudonym)$
         |^id[ _.-]*(patient|pat|paciente|subject|person)$
         """, RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex PatientIdNamePattern();
 
-    [GeneratedRegex("pat|paciente|person|subj|participant|proband|mrn", RegexOptions.IgnoreCase)]
+    [GeneratedRegex("pat|ptid|paciente|person|subj|participant|proband|mrn", RegexOptions.IgnoreCase)]
     private static partial Regex PersonNamePattern();
 
     /// <summary>Whether a column with this name usually tells whose row it is.</summary>

@@ -107,7 +107,7 @@ public record JobPatients(PatientRecords Train, PatientRecords Test) : IJobData,
                 $"Some patients have more than {maxRows} row{(maxRows == 1 ? "" : "s")}, so they add nothing.",
                 "The researcher can select one row of each patient with job.where, or raise "
                 + "job.privacy.rows-per-patient."));
-        if (table.BrokenRules.Find(rule => rule.Advice.Length > 0) is { } broken)
+        if (table.BrokenRules.Find(rule => rule is { Warns: false, Advice.Length: > 0 }) is { } broken)
             OnFinding(new LocalFinding($"{broken.Reason} These rows add nothing.", broken.Advice));
     }
 }

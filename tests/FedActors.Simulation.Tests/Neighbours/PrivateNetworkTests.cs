@@ -61,7 +61,7 @@ public sealed class PrivateNetworkTests : IDisposable
 
         Assert.That(result.Patients!.Dropped, Is.EqualTo(150).Within(5));
         Assert.That(
-            result.Warnings.Select(warning => warning.Text), Has.One.Match("About [56]% of the training patients' rows"));
+            result.Warnings.Select(warning => warning.Text), Has.One.Match("About [56]% of the training patients"));
     }
 
     // In the second case, every patient keeps one of their two rows.

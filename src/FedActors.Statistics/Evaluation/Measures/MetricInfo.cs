@@ -30,7 +30,7 @@ public sealed record MetricInfo(string Name, string Meaning, bool IsPercent = fa
             "Take two cases, one of which is known to have had the event earlier. The C-index is how often the model "
                 + "gave that case the higher hazard: 1 is perfect, 0.5 is a coin toss."),
         [Metric.Dice] = new("Dice",
-            "The overlap of the predicted and the true mask, as the mean over the patients: 1 is perfect, 0 is none."),
+            "The overlap of the predicted and the true mask: 1 is perfect, 0 is none."),
         [Metric.PartialLogLoss] = new("Partial log loss",
             "Minus the log partial likelihood, in nats per case. Lower is better."),
     };
