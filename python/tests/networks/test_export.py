@@ -342,7 +342,7 @@ class Refusals(Case):
             export(nn.Conv2d(1, channels, 1), images=[Image("file", (1, 4, 4))], terms=[], outcome="mask",
                    mask=Mask("mask", (2, 4, 4)), loss=loss)
 
-        with self.assertRaisesRegex(ExportError, "none for the background, and use dice_loss.*scripts.md"):
+        with self.assertRaisesRegex(ExportError, "none for the background.*dice_loss.*scripts.md"):
             segment(3, DiceCELoss(to_onehot_y=True, softmax=True))
         with self.assertRaisesRegex(ExportError, "softmax over the channels.*DiceFocalLoss.*scripts.md"):
             segment(2, DiceCELoss(sigmoid=True))

@@ -160,7 +160,7 @@ class TrainingTests(unittest.TestCase):
 
         with self.assertRaisesRegex(fa.JobError, "FA-4154.*mask"):
             fa.simulation(frame, files="scans").train(
-                fa.Mask("mask"), model=nn.Conv2d(1, 1, 1), inputs=[IMAGE], epsilon=50)
+                fa.Mask("mask"), model=nn.Conv2d(1, 1, 1), inputs=[IMAGE], epsilon=8)
 
     def test_a_perceptron_gets_the_listed_terms_and_goes_on_from_a_result(self):
         rows = np.arange(300)
