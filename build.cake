@@ -116,6 +116,14 @@ Task("Faults").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Sim
 // Attacks differential privacy with new hostile jobs for --minutes=N. With --seed=N, it begins at that seed.
 Task("Neighbours").IsDependentOn("Build").Does(() => Fuzz("New_seeds_find_no_patient_who_changes_more", minutes: "1"));
 
+// Compares the default training of networks with pooled PyTorch training, on the real images in the folder "shared".
+// It fails if a federated model is too far behind. --cases=skin-plain,glioma runs only some.
+Task("Drift").IsDependentOn("Build").Does(() =>
+{
+    if (StartProcess(torchPython, $"tests/drift/measure.py {Argument("cases", "").Replace(',', ' ')}") != 0)
+        throw new CakeException("A federated network is worse than allowed.");
+});
+
 // Attacks the runner of networks with new graphs for --minutes=N. With --seed=N, it begins at that seed.
 Task("HostileGraphs").Does(() =>
 {

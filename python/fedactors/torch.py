@@ -39,13 +39,15 @@ def load(model: Any, path: Union[str, "os.PathLike[str]"]) -> None:
 
 
 def dice_loss(output: Any, target: Any, smooth: float = 1.0) -> Any:
-    """Returns 1 minus the soft Dice of logits and a mask, as the mean over the rows of a batch.
+    """Returns 1 minus the soft Dice of logits and a mask, as the mean over the rows and classes of a batch.
 
+    :param output: Has the rows, the classes, and then two or three sizes. With only three dimensions, it has one class.
     :param smooth: Is added to overlap and size, so that an empty mask also has a gradient.
     """
-    predicted, target = output.sigmoid().flatten(1), target.flatten(1)
-    overlap = (predicted * target).sum(1)
-    return 1 - ((2 * overlap + smooth) / (predicted.sum(1) + target.sum(1) + smooth)).mean()
+    first_size = 2 if output.dim() > 3 else 1
+    predicted, target = output.sigmoid().flatten(first_size), target.reshape(output.shape).flatten(first_size)
+    overlap = (predicted * target).sum(-1)
+    return 1 - ((2 * overlap + smooth) / (predicted.sum(-1) + target.sum(-1) + smooth)).mean()
 
 
 def random_flip(*dims: int, p: float = 0.5) -> Callable[..., Any]:

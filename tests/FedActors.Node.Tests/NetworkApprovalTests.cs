@@ -1,5 +1,7 @@
 using System.Text.Json;
+using FedActors.Analyses;
 using FedActors.Client.JobFiles;
+using FedActors.Core.Steps;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Officer;
 using FedActors.Hospital.Records;
@@ -39,6 +41,30 @@ public sealed class NetworkApprovalTests : IDisposable
             Does.Contain("1 channel of 8 × 8").And.Contain("convolution").And.Contain("3 trained, 2 frozen")
                 .And.Contain($"12 bytes, SHA-256 {job.Terms.Weights}"));
     }
+
+    // The network has three weights.
+    [TestCase("", "fedsgd", "24 B per round in each direction, or 12.0 kB in 500 rounds", "a random 4% of")]
+    [TestCase("training.learning-rate = 0.1", "fedsgd", "500 rounds", "a random 4% of")]
+    [TestCase("training { algorithm = fedsgd, rounds = 40 }", "fedsgd", "40 rounds", "a random 50% of")]
+    [TestCase("training.rounds = 40", "fedavg", "12 B per round", "all training rows")]
+    [TestCase("training.epochs = 0.5", "fedavg", "20 rounds", "a random 50% of")]
+    public void The_page_gives_the_traffic_and_the_rows_of_the_jobs_algorithm(
+        string keys, string algorithm, string traffic, string rows)
+    {
+        var job = Compile(keys);
+
+        var page = CreatePage(Plan with { Jobs = [job] });
+
+        Assert.That(AnalysisRun.Open(job, AnalysisCatalog.BuiltIn.Create).Limits.Method, Is.EqualTo(algorithm));
+        Assert.That(page.Sections.SelectMany(section => section.Facts).Single(fact => fact.Name == "cnn").Text,
+            Does.Contain(traffic).And.Contain(rows));
+    }
+
+    [TestCase("training.batch-size = 8", "FA-1008")]
+    [TestCase("training { algorithm = fedsgd, epochs = 20 }", "epochs")]
+    [TestCase($"training.algorithm = fedsgd, {Private}", "only without differential privacy")]
+    public void A_setting_that_fedsgd_cannot_follow_is_refused(string keys, string reason) =>
+        Assert.That(() => Compile(keys), Throws.InstanceOf<FaultException>().With.Message.Contain(reason));
 
     [Test]
     public void The_page_of_a_private_study_asks_for_trust_in_the_author_of_its_network()

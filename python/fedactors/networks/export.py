@@ -20,6 +20,7 @@ from torch.nn.attention import SDPBackend, sdpa_kernel
 from torch.nn.modules.batchnorm import _NormBase
 from torch.utils._pytree import tree_leaves, tree_map
 
+from ..torch import dice_loss
 from ._graph import Graph, Node, Program
 from ._habits import changes_scale, find_untrained_norms, returns_probabilities
 from ._inputs import Image, Mask
@@ -36,9 +37,9 @@ _DEFAULT_LOSSES = {
     "binary": F.binary_cross_entropy_with_logits,
     "class": F.cross_entropy,
     "real": F.mse_loss,
-    "mask": F.binary_cross_entropy_with_logits,
 }
 _PLACEHOLDER = f"{CONSTANT}placeholder"  # NetworkFile.cs knows this name
+_DICE_SMOOTHING = 1e-5
 _OUTPUT_TOLERANCE = 1e-3
 _GRADIENT_TOLERANCE = 2e-2  # rounding can move a number across the kink of a ReLU
 
@@ -52,7 +53,7 @@ def export(
 
     :param model: Gets one tensor for each image, and then one with the terms.
     :param outcome: ``binary``, ``class``, ``real`` or ``mask``.
-    :param loss: Gets output and target. Default: the cross-entropy, or the squared error.
+    :param loss: Gets output and target. Default: the cross-entropy, plus Dice for a mask, or the squared error.
     :param augment: Gets the images and the mask in training, and returns all of them.
     :param trains: If false, the file only predicts, and all its weights are frozen.
     :raises ExportError: the network cannot travel as data, or would compute something else at a hospital.
@@ -186,7 +187,14 @@ class _Definition:
             wanted = self.find_logit_shape(target)
             fitting = _find_fitting(output, wanted)
             target = target.float().reshape(fitting[0].shape if fitting else wanted)
+        if self.loss is None and self.outcome == "mask":
+            return self._compute_mask_loss(output, target)
         return (self.loss or _DEFAULT_LOSSES[self.outcome])(output, target)
+
+    def _compute_mask_loss(self, output: torch.Tensor, target: torch.Tensor) -> torch.Tensor:
+        """With the cross-entropy alone, a network often learns to miss every small lesion."""
+        by_class = output.reshape(len(output), self.output_shape[0], 1, -1)
+        return F.binary_cross_entropy_with_logits(output, target) + dice_loss(by_class, target, _DICE_SMOOTHING)
 
     def call_augment(self, batch: Sequence[torch.Tensor]) -> Sequence[torch.Tensor]:
         if self.augment is None:

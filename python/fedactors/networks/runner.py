@@ -12,7 +12,7 @@ import sys
 from contextlib import nullcontext
 from importlib import import_module
 from types import SimpleNamespace
-from typing import Any, Sequence
+from typing import Any, Callable, Sequence
 
 import numpy as np
 import torch
@@ -98,16 +98,23 @@ class Runner:
 
     def add_gradients(self, rows: torch.Tensor, seeds: Sequence[int]) -> tuple[torch.Tensor, int]:
         """Without differential privacy: returns the sum of gradient and loss over the finite rows, and their count."""
+        return self._add_finite(self._differentiate_sum, rows, seeds)
+
+    def add_losses(self, rows: torch.Tensor, seeds: Sequence[int]) -> tuple[torch.Tensor, int]:
+        """As ``add_gradients``, but the sum has only the loss."""
+        return self._add_finite(lambda *part: self._sum_losses(self._split_weights(), *part).view(1), rows, seeds)
+
+    def _add_finite(self, add: Callable, rows: torch.Tensor, seeds: Sequence[int]) -> tuple[torch.Tensor, int]:
         if len(rows) <= self._max_rows:
-            total = self._differentiate_sum(rows, seeds)
+            total = add(rows, seeds)
             if total.abs().max().isfinite():
                 return total, len(rows)
             if len(rows) == 1:
                 return total.zero_(), 0
             del total
         half = len(rows) // 2
-        first, first_used = self.add_gradients(rows[:half], seeds[:half])
-        second, second_used = self.add_gradients(rows[half:], seeds[half:])
+        first, first_used = self._add_finite(add, rows[:half], seeds[:half])
+        second, second_used = self._add_finite(add, rows[half:], seeds[half:])
         return first.add_(second), first_used + second_used
 
     def _differentiate_each(self, columns: list[torch.Tensor]) -> torch.Tensor:
@@ -117,9 +124,12 @@ class Runner:
 
     def _differentiate_sum(self, rows: torch.Tensor, seeds: Sequence[int]) -> torch.Tensor:
         weights = [part.requires_grad_() for part in self._split_weights()]
-        loss = torch.vmap(self._compute_loss, (None, 0))(weights, self._add_draws(rows, seeds)).sum()
+        loss = self._sum_losses(weights, rows, seeds)
         gradients = torch.autograd.grad(loss, weights, materialize_grads=True)
         return torch.cat([part.detach().flatten() for part in [*gradients, loss]])
+
+    def _sum_losses(self, weights: list[torch.Tensor], rows: torch.Tensor, seeds: Sequence[int]) -> torch.Tensor:
+        return torch.vmap(self._compute_loss, (None, 0))(weights, self._add_draws(rows, seeds)).sum()
 
     def _compute_loss(self, weights: list[torch.Tensor], row: list[torch.Tensor]) -> torch.Tensor:
         nodes = [*self._network.trained, *self._inputs, self._network.target, *self._loss.draws]
@@ -240,6 +250,10 @@ class Session:
             return _reply(runner.encode(request["image"], self._read_numbers(body)))
         if kind == "trained":
             return _reply(runner.weights)
+        if kind == "sum":
+            add = runner.add_gradients if request["withGradient"] else runner.add_losses
+            total, used = add(*self._read_rows(body, request["rows"]))
+            return {"loss": total[-1].nan_to_num().item(), "used": used}, total[:-1].cpu().numpy()
         if kind == "step":
             total, used = runner.add_gradients(*self._read_rows(body, request["rows"]))
             if used:

@@ -75,7 +75,8 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
             MinimumCount = ChooseMinimumCount(job, settings.MinimumCount),
             Privacy = CompletePrivacy(settings.Privacy, job.Section("privacy"), terms.Participation),
         };
-        _settingReader.DefaultsOfChoice = (named, before) => analysis.ChooseDefaults(named, before, settings);
+        _settingReader.DefaultsOfChoice =
+            (named, keys, before) => analysis.ChooseDefaults(named, keys, before, settings);
         var analysisSettings = AnalysisReader.Read(analysis, job);
 
         job.Section("data");

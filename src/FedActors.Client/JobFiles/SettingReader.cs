@@ -30,7 +30,7 @@ internal sealed class SettingReader
 
     /// <summary>Gives the defaults of a section that is a <see cref="SettingChoice"/>.</summary>
     /// <inheritdoc cref="Core.Steps.AnalysisKind.ChooseDefaults" path="/param"/>
-    public delegate object ChooseDefaults(object? selectedOption, object before);
+    public delegate object ChooseDefaults(object? selectedOption, IReadOnlySet<string> givenKeys, object before);
 
     public ChooseDefaults? DefaultsOfChoice { get; set; }
 
@@ -117,18 +117,19 @@ internal sealed class SettingReader
         var selectedOption = section.Has(choice.Key)
             ? choice.FindOption(ReadName(section, choice.Key, names))!.Create()
             : null;
-        var record = DefaultsOfChoice!(selectedOption, before);
+        var allOptionFields = choice.Options.SelectMany(option => SettingFields.Of(option.Type))
+            .DistinctBy(field => field.Key).ToList();
+        var given = allOptionFields.Where(field => IsGiven(section, field)).Select(field => field.Key).ToHashSet();
+        var record = DefaultsOfChoice!(selectedOption, given, before);
         var fields = SettingFields.Of(record.GetType());
-        foreach (var field in fields.Where(field => IsGiven(section, field)))
+        foreach (var field in fields.Where(field => given.Contains(field.Key)))
             field.Property.SetValue(record, ReadScalarOrList(section, field));
 
-        var allOptionFields = choice.Options.SelectMany(option => SettingFields.Of(option.Type))
-            .DistinctBy(field => field.Key);
         var path = section.GetPath()["job.".Length..];
         foreach (var field in allOptionFields.ExceptBy(fields.Select(selected => selected.Key), other => other.Key))
         {
             // The command line may have switched to another option. The value is still validated.
-            if (IsGiven(section, field))
+            if (given.Contains(field.Key))
                 ReadScalarOrList(section, field);
             var owners = string.Join(" or ", choice.ListOwners(field.Key));
             KeysOfOtherOptions.Add(new UnusedSetting(

@@ -28,6 +28,17 @@ public static class PortableMath
         return Math.ScaleB(series, (int)exponent);
     }
 
+    /// <summary>The cosine of pi times x, with an absolute error of about 1e-15.</summary>
+    /// <param name="x">From -1 to 1.</param>
+    public static double CosPi(double x)
+    {
+        var square = Math.PI * x * (Math.PI * x);
+        var series = 1.0;
+        for (var k = 30; k > 0; k -= 2)
+            series = 1 - series * square / (k * (k - 1));
+        return series;
+    }
+
     /// <summary>The natural logarithm, with an absolute error of about 1e-16 times (1 + its size).</summary>
     /// <returns>Not finite unless x is finite and above 0.</returns>
     public static double Log(double x)

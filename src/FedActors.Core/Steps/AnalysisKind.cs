@@ -39,8 +39,9 @@ public abstract class AnalysisKind
     /// <summary>The defaults of a section that is a <see cref="SettingChoice"/>. A reader of job files asks this.
     /// </summary>
     /// <param name="named">The option that the job names, with its declared defaults; null if it names none.</param>
+    /// <param name="givenKeys">The keys of that section to which the job gives a value.</param>
     /// <param name="before">The analysis's settings, as far as they are declared before that section.</param>
-    public abstract object ChooseDefaults(object? named, object before, JobSettings job);
+    public abstract object ChooseDefaults(object? named, IReadOnlySet<string> givenKeys, object before, JobSettings job);
 
     /// <summary>The job with this <see cref="Revision"/>, and with the defaults that depend on other settings. The
     /// reader of a job file asks this once, before the job is signed. Two files that mean the same must give the same
@@ -76,8 +77,9 @@ public abstract class AnalysisKind<TSettings> : AnalysisKind where TSettings : n
 
     public sealed override object ReadOwnSettings(JobContext job) => ReadSettings(job);
 
-    public sealed override object ChooseDefaults(object? named, object before, JobSettings job) =>
-        ChooseDefaults(named, (TSettings)before, job);
+    public sealed override object ChooseDefaults(
+        object? named, IReadOnlySet<string> givenKeys, object before, JobSettings job) =>
+        ChooseDefaults(named, givenKeys, (TSettings)before, job);
 
     public sealed override JobContext AddDefaults(JobContext job, Func<string, bool> isGiven)
     {
@@ -99,7 +101,8 @@ public abstract class AnalysisKind<TSettings> : AnalysisKind where TSettings : n
     }
 
     /// <inheritdoc cref="AnalysisKind.ChooseDefaults"/>
-    protected virtual object ChooseDefaults(object? named, TSettings before, JobSettings job) =>
+    protected virtual object ChooseDefaults(
+        object? named, IReadOnlySet<string> givenKeys, TSettings before, JobSettings job) =>
         named ?? throw new NotSupportedException($"The analysis {Name} has no default for its choice.");
 
     /// <inheritdoc cref="AnalysisKind.AddDefaults"/>

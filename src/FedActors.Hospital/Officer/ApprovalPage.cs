@@ -119,6 +119,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             DescribeAccess(review, version))
         {
             GetDisplayName = review.FormatPerson,
+            LocalRows = review.Candidate?.Snapshot.Table.Rows,
         };
 
     private static AccessLevelText DescribeAccess(StudyReview review, SignedStudy version, params StudyJob[] extraJobs)

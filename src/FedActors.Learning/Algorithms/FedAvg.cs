@@ -1,9 +1,10 @@
+using FedActors.Core.Numerics;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Settings;
 
 namespace FedActors.Learning.Algorithms;
 
-/// <summary>How a hospital steps along the gradients of a network.</summary>
+/// <summary>The optimiser of a network.</summary>
 internal enum Optimizer { Adam = 1, Sgd = 2 }
 
 /// <summary>How the learning rate of a network changes.</summary>
@@ -14,7 +15,21 @@ internal enum RateSchedule { Cosine = 1, Constant = 2 }
 [Caption("federated averaging")]
 internal record FedAvg : LocalSgd
 {
-    private const int DefaultBatchSize = 32;
+    internal const int DefaultBatchSize = 32;
+
+    internal const string MeaningOfOptimizer = "torch only: adam, or sgd with a momentum of 0.9. Except with fedsgd, "
+        + "it starts anew in each round. Left out: adam.";
+
+    internal const string MeaningOfSchedule =
+        "torch only: cosine lowers the learning rate to 0 over all rounds, and constant keeps it. Left out: cosine.";
+
+    internal const string MeaningOfEpochs = "torch only: passes over a hospital's rows in each round; a fraction "
+        + "takes a sample. Left out: 1, and up to 5 at a hospital that would take fewer than 25 steps. With fedsgd, it "
+        + "is at most 1. Left out there: 20 divided by the rounds, or enough for a batch of 32 rows in all.";
+
+    internal const string MeaningOfWeightDecay =
+        "torch only: the weight decay, as in PyTorch's AdamW and SGD. Left out: 0.";
+
     private const int DefaultNetworkRounds = 20;
 
     // By default, a small hospital repeats its rows until it has taken so many steps.
@@ -26,23 +41,19 @@ internal record FedAvg : LocalSgd
     [Caption("Rows in each gradient step")]
     public int? BatchSize { get; init; }
 
-    [Setting("torch only: adam, or sgd with a momentum of 0.9. It starts anew in each round. Left out: adam.",
-        Example = "adam")]
+    [Setting(MeaningOfOptimizer, Example = "adam")]
     [Caption("Optimiser")]
     public Optimizer? Optimizer { get; init; }
 
-    [Setting("torch only: cosine lowers the learning rate to 0 over all rounds, and constant keeps it. Left out: "
-        + "cosine.", Example = "cosine")]
+    [Setting(MeaningOfSchedule, Example = "cosine")]
     [Caption("Schedule of the learning rate")]
     public RateSchedule? Schedule { get; init; }
 
-    [Setting("torch only: passes over a hospital's rows in each round; a fraction takes a sample. Left out: 1, and up "
-        + "to 5 at a hospital that would take fewer than 25 steps.", Example = "2", Minimum = 1e-3, Maximum = 1000)]
+    [Setting(MeaningOfEpochs, Example = "2", Minimum = 1e-3, Maximum = 1000)]
     [Caption("Epochs in each round")]
     public double? Epochs { get; init; }
 
-    [Setting("torch only: the weight decay, as in PyTorch's AdamW and SGD. Left out: 0.", Example = "0.01",
-        Maximum = 100)]
+    [Setting(MeaningOfWeightDecay, Example = "0.01", Maximum = 100)]
     [Caption("Weight decay")]
     public double? WeightDecay { get; init; }
 
@@ -59,21 +70,26 @@ internal record FedAvg : LocalSgd
         return (int)Math.Ceiling(epochs * rows);
     }
 
-    /// <summary>The learning rate of a network after so many rounds. Cosine: Loshchilov, Hutter, ICLR 2017.</summary>
-    public double ComputeRate(double roundsDone) =>
-        Schedule == RateSchedule.Constant ? LearningRate : LearningRate * (1 + double.CosPi(roundsDone / Rounds)) / 2;
+    /// <summary>The learning rate of a network after so many rounds.</summary>
+    public double ComputeRate(double roundsDone) => LearningRate * Decay(Schedule, roundsDone / Rounds);
 
     /// <summary>The algorithm with a learning rate for this network, unless the job gives one.</summary>
-    public FedAvg SuitNetwork(ModelPlan model)
+    public FedAvg SuitNetwork(ModelPlan model) =>
+        LearningRate > 0 ? this : this with { LearningRate = ChooseRate(model, Optimizer) };
+
+    /// <summary>The share of the learning rate that remains. Cosine: Loshchilov, Hutter, ICLR 2017.</summary>
+    /// <param name="progress">From 0 at the start of the training to 1 at its end.</param>
+    internal static double Decay(RateSchedule? schedule, double progress) =>
+        schedule == RateSchedule.Constant ? 1 : (1 + PortableMath.CosPi(progress)) / 2;
+
+    /// <summary>A network's default learning rate for batches of the default size.</summary>
+    internal static double ChooseRate(ModelPlan model, Optimizer? optimizer)
     {
-        if (LearningRate > 0)
-            return this;
         // The network returns a number in its own units, so a large target needs large weights.
         var size = Math.Max(1, Math.Abs(model.Design.Target.Centre ?? 0) + model.Unit);
-        if (Optimizer == Algorithms.Optimizer.Sgd)
-            return this with { LearningRate = 0.03 / size };
-        var rate = model.Network!.Images.IsEmpty ? Math.Min(0.2, 0.01 * Math.Sqrt(size)) : 0.003;
-        return this with { LearningRate = rate };
+        if (optimizer == Algorithms.Optimizer.Sgd)
+            return 0.03 / size;
+        return model.Network!.Images.IsEmpty ? Math.Min(0.2, 0.01 * Math.Sqrt(size)) : 0.003;
     }
 }
 

@@ -10,15 +10,16 @@ namespace FedActors.Learning.Algorithms;
 /// model.</summary>
 public abstract record LocalSgd() : TrainingAlgorithm(Rounds: 60)
 {
+    internal const string MeaningOfRate = "Length of a gradient step, above 0. auto: 0.5, or less with many inputs, "
+        + "because inputs that repeat each other need short steps: 16 divided by the number of inputs. If the target "
+        + "is a number: 2 divided by the number of inputs. For torch, see docs/research/pytorch.md.";
+
     [Setting("Gradient steps that a hospital takes in a round. auto: 5, and 1 in mode patient-distributed.",
         IsAutomatic = true, Minimum = 1, Maximum = 1_000_000)]
     [Caption("Gradient steps in each round")]
     public int LocalSteps { get; init; } = 5;
 
-    [Setting("Length of a gradient step, above 0. auto: 0.5, or less with many inputs, because inputs that repeat "
-        + "each other need short steps: 16 divided by the number of inputs. If the target is a number: 2 divided "
-        + "by the number of inputs. For torch, see docs/research/pytorch.md.", Minimum = 1e-12, Maximum = 1e6,
-        Word = "auto")]
+    [Setting(MeaningOfRate, Minimum = 1e-12, Maximum = 1e6, Word = "auto")]
     [Caption("Learning rate")]
     public double LearningRate { get; init; }
 

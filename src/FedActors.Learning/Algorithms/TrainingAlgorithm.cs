@@ -9,14 +9,15 @@ namespace FedActors.Learning.Algorithms;
 /// </summary>
 /// <param name="Rounds">The most rounds that improve the model.</param>
 [Setting(
-    "How the model is trained. Each algorithm has its own keys. Left out: newton for a regression without differential "
-        + "privacy. "
-    + "With differential privacy: dp-auto. Else fedavg. See docs/research/training.md.")]
+    "How the model is trained. Each algorithm has its own keys. Left out: dp-auto with differential privacy. Without "
+    + "it: newton for a regression, fedsgd for a torch model with at most a million trainable parameters unless the "
+    + "job sets rounds or epochs, and otherwise fedavg. See docs/research/training.md.")]
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "algorithm")]
 [JsonDerivedType(typeof(Newton), "newton")]
 [JsonDerivedType(typeof(DpAuto), "dp-auto")]
 [JsonDerivedType(typeof(DpSgd), "dp-sgd")]
 [JsonDerivedType(typeof(FedAvg), "fedavg")]
+[JsonDerivedType(typeof(FedSgd), "fedsgd")]
 [JsonDerivedType(typeof(FedProx), "fedprox")]
 [JsonDerivedType(typeof(FedAvgM), "fedavgm")]
 [JsonDerivedType(typeof(FedAdam), "fedadam")]
@@ -24,9 +25,8 @@ namespace FedActors.Learning.Algorithms;
 [JsonDerivedType(typeof(FedAdagrad), "fedadagrad")]
 public abstract record TrainingAlgorithm(
     [property: Setting("Rounds of training. auto: 500 for newton, which stops when it has converged; 100 for dp-auto, "
-        + "which takes fewer if the noise is large; 20 for torch without differential privacy. Else 60, and 300 in "
-        + "mode "
-        + "patient-distributed.", IsAutomatic = true, Minimum = 1, Maximum = 1_000_000)]
+        + "which takes fewer if the noise is large; 500 for fedsgd; otherwise 20 for torch without differential "
+        + "privacy. Else 60, and 300 in mode patient-distributed.", IsAutomatic = true, Minimum = 1, Maximum = 1_000_000)]
     [property: Caption("Most rounds of training")]
     int Rounds)
 {
@@ -51,11 +51,16 @@ public abstract record TrainingAlgorithm(
     public virtual double Penalty => 0;
 
     /// <summary>The algorithm of a job that names none.</summary>
-    public static TrainingAlgorithm ChooseDefault(ModelKind model, PrivacyPlan privacy)
+    /// <param name="setsLength">Whether the job sets its rounds or epochs. Twenty rounds of FedSGD would be only twenty
+    /// steps.</param>
+    public static TrainingAlgorithm ChooseDefault(ModelSettings model, PrivacyPlan privacy, bool setsLength)
     {
         if (privacy.HasNoise)
             return new DpAuto();
-        return ModelTraits.Of(model).HasHessian ? new Newton() : new FedAvg();
+        if (ModelTraits.Of(model.Kind).HasHessian)
+            return new Newton();
+        var isSmallNetwork = model.Network is not null && model.ToPlan().Layout.Length <= FedSgd.MaxDefaultParameters;
+        return isSmallNetwork && !setsLength ? new FedSgd() : new FedAvg();
     }
 
     /// <summary>The algorithm with its defaults for this privacy mode.</summary>

@@ -32,6 +32,11 @@ public interface INetworkRunner : IAsyncDisposable
     ValueTask ComputeAsync(
         NetworkPass pass, float[] weights, RowBlock block, float[][] outputs, CancellationToken cancellationToken);
 
+    /// <summary>Without differential privacy: adds the losses and gradients of any number of rows.</summary>
+    /// <param name="gradient">Receives the sum over the used rows. If it is null, only the loss is computed.</param>
+    ValueTask<BatchLoss> SumAsync(
+        float[] weights, RowBlock rows, float[]? gradient, CancellationToken cancellationToken);
+
     /// <summary>Takes one step for each batch with a new optimiser, and changes the weights in place.</summary>
     ValueTask<BatchLoss> TrainAsync(
         OptimizerOptions optimizer, float[] weights, IAsyncEnumerable<TrainingBatch> batches,

@@ -1,3 +1,4 @@
+using System.Numerics.Tensors;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using FedActors.Core.Steps;
@@ -18,6 +19,9 @@ namespace FedActors.Learning.Networks;
 public sealed class NetworkModel(INetworkRunner runner, ModelMetadata model)
 {
     private const string Where = "the hospital's query";
+
+    // A large sample goes to the runner in parts.
+    private const int MaxChunkRows = 256, MaxChunkValues = 1 << 24;
 
     private NetworkDescription Network => model.Network!;
 
@@ -83,6 +87,30 @@ public sealed class NetworkModel(INetworkRunner runner, ModelMetadata model)
             Patients = kept.Patients,
             TableRows = kept.Rows,
         };
+    }
+
+    /// <summary>Adds the losses, and perhaps the gradients, of a random sample of the records.</summary>
+    /// <param name="count">The size of the sample. It is drawn without replacement.</param>
+    /// <param name="seed">Decides the sample, and what the network draws.</param>
+    /// <param name="gradient">All zeros. It receives the sum, unless it is null.</param>
+    internal async ValueTask<BatchLoss> SumSampleAsync(
+        int count, ulong seed, float[] weights, PatientRecords records, float[]? gradient,
+        CancellationToken cancellationToken)
+    {
+        var rows = await OpenAsync(NetworkPass.Gradient, records, cancellationToken);
+        var random = new Random(seed.GetHashCode());
+        int[] order = [.. Enumerable.Range(0, records.Rows.Length)];
+        random.Shuffle(order);
+        var part = gradient is null ? null : new float[gradient.Length];
+        var total = new BatchLoss(0, 0);
+        foreach (var chunk in order.Take(count).Chunk(Math.Clamp(MaxChunkValues / rows.RowLength, 1, MaxChunkRows)))
+        {
+            var block = await FillAsync(rows, chunk, random, cancellationToken);
+            var (loss, used) = await runner.SumAsync(weights, block, part, cancellationToken);
+            total = new BatchLoss(total.Loss + loss, total.Used + used);
+            TensorPrimitives.Add<float>(gradient, part, gradient);
+        }
+        return total;
     }
 
     /// <summary>Takes the steps of one round, and changes the weights in place.</summary>

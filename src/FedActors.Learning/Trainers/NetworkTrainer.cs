@@ -18,6 +18,13 @@ namespace FedActors.Learning.Trainers;
 /// <param name="own">For the steps without differential privacy.</param>
 public sealed class NetworkTrainer(INetworkRunner runner, ModelMetadata model, HospitalRecords own) : ITrainer
 {
+    // A few bad rows can make up most of a smaller batch by chance.
+    private const int MinRowsForDivergence = 16;
+
+    // Every round measures its loss on the same sample, so that chance does not move the curve.
+    private const int RowsForLoss = 256;
+    private const ulong SeedForLoss = 0;
+
     private ModelMetadata _model = model;
     private HospitalRecords? _readable;
 
@@ -42,21 +49,12 @@ public sealed class NetworkTrainer(INetworkRunner runner, ModelMetadata model, H
         TrainingTask task, Memory<byte> update, CancellationToken cancellationToken)
     {
         var records = await SelectAsync(all => all.Train, cancellationToken);
-        var rows = records.Rows.Length;
         update.Span.Clear();
-        if (rows == 0)
+        if (records.Rows.Length == 0)
             return TrainingResult.WithoutPatients;
-        var plan = (FedAvg)task.Job.Training;
-        var weights = ReadWeights(task.Model);
-        var (loss, used) =
-            await Network.TrainAsync(plan, task.Round, task.Seed, weights, records, task.Progress, cancellationToken);
-        // A row whose loss is not finite takes its share out of the update's weight. So the result can tell of it.
-        var usedRows = rows * used / plan.CountRows(rows);
-        if (2 * usedRows < rows)
-            throw new HospitalFailedException(DivergenceAdvice.OfNetworks);
-        var start = MemoryMarshal.Cast<byte, float>(task.Model.Span);
-        TensorPrimitives.Subtract(weights, start, MemoryMarshal.Cast<byte, float>(update.Span));
-        return new TrainingResult(usedRows, loss / used);
+        if (task.Job.Training is FedSgd plan)
+            return await ComputeGradientAsync(plan, task, records, update, cancellationToken);
+        return await TakeLocalStepsAsync((FedAvg)task.Job.Training, task, records, update, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -92,6 +90,45 @@ public sealed class NetworkTrainer(INetworkRunner runner, ModelMetadata model, H
     }
 
     private static float[] ReadWeights(ReadOnlyMemory<byte> bytes) => [.. MemoryMarshal.Cast<byte, float>(bytes.Span)];
+
+    // A row whose loss is not finite takes its share out of the update's weight. So the result can tell of it.
+    private static long WeighUpdate(int rows, int attempted, long used)
+    {
+        if (2 * used < attempted && attempted >= Math.Min(rows, MinRowsForDivergence))
+            throw new HospitalFailedException(DivergenceAdvice.OfNetworks);
+        return rows * used / attempted;
+    }
+
+    // FedSGD: the update is the negative mean gradient of one mini-batch.
+    private async ValueTask<TrainingResult> ComputeGradientAsync(
+        FedSgd plan, TrainingTask task, PatientRecords records, Memory<byte> update,
+        CancellationToken cancellationToken)
+    {
+        var weights = ReadWeights(task.Model);
+        var gradient = new float[weights.Length];
+        var batch = plan.CountRows(records.Rows.Length, task.Job.Patients);
+        var (loss, used) =
+            await Network.SumSampleAsync(batch, task.Seed, weights, records, gradient, cancellationToken);
+        TensorPrimitives.Divide(gradient, -Math.Max(1, used), MemoryMarshal.Cast<byte, float>(update.Span));
+        return new TrainingResult(WeighUpdate(records.Rows.Length, batch, used), loss / used);
+    }
+
+    // FedAvg: the update is the change of the weights. The loss during the local steps would show how well the model
+    // fits this one hospital, which gets worse as the learning rate decays. So the round's model is measured first.
+    private async ValueTask<TrainingResult> TakeLocalStepsAsync(
+        FedAvg plan, TrainingTask task, PatientRecords records, Memory<byte> update,
+        CancellationToken cancellationToken)
+    {
+        var weights = ReadWeights(task.Model);
+        var before = await Network.SumSampleAsync(
+            RowsForLoss, SeedForLoss, weights, records, gradient: null, cancellationToken);
+        var (_, used) =
+            await Network.TrainAsync(plan, task.Round, task.Seed, weights, records, task.Progress, cancellationToken);
+        var start = MemoryMarshal.Cast<byte, float>(task.Model.Span);
+        TensorPrimitives.Subtract(weights, start, MemoryMarshal.Cast<byte, float>(update.Span));
+        var rows = records.Rows.Length;
+        return new TrainingResult(WeighUpdate(rows, plan.CountRows(rows), used), before.Loss / before.Used);
+    }
 
     private async ValueTask<PatientRecords> SelectAsync(
         Func<HospitalRecords, PatientRecords> choose, CancellationToken cancellationToken)

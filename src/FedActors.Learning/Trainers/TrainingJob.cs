@@ -9,6 +9,7 @@ using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
+using FedActors.Learning.Optimizers;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
@@ -87,6 +88,11 @@ public sealed record TrainingJob(
     /// <summary>Whether the job trains by gradient steps or by a script, without differential privacy. A few such
     /// updates can reveal every row, whatever the size and settings of the model.</summary>
     public bool TrainsWithoutNoise => !HasNoise && !OnlyEvaluates && !IsExactFit;
+
+    /// <summary>Whether each hospital takes several steps of its own in a round, without differential privacy.
+    /// </summary>
+    public bool TakesLocalSteps =>
+        TrainsWithoutNoise && Training is LocalSgd steps && (!Model.IsBuiltIn || steps.LocalSteps > 1);
 
     /// <summary>Whether the patients who would evaluate intermediate models include a group below the minimum
     /// count.</summary>
@@ -214,6 +220,10 @@ public sealed record TrainingJob(
             return false;
         return round == 0 || round == Rounds ? Evaluation.Selects : round % Evaluation.Every == 0;
     }
+
+    /// <summary>The server optimiser for a round of training, from 1.</summary>
+    public IAggregationStrategy CreateStrategy(int round) =>
+        Training is FedSgd plan ? plan.CreateStrategy(Model, Math.Max(1, Patients), round) : Steps.CreateStrategy();
 
     /// <summary>The metrics that the job declares, then those of its target.</summary>
     public ImmutableArray<Metric> ListMetrics() =>

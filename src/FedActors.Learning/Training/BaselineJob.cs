@@ -21,6 +21,7 @@ public sealed class BaselineJob
     private const int RoundsOfWideFit = 80;
 
     private readonly TrainingJob _job;
+    private readonly TrainingJob _together;
     private readonly CompiledJob _compiled;
     private AnalysisRun? _exactFit;                                             // the same for all patients
 
@@ -35,7 +36,10 @@ public sealed class BaselineJob
         };
         var context = new JobContext(federated.Job.Terms.WithoutStart() with { StartFrom = null }, settings);
         var evaluation = federated.Evaluation with { ByHospitals = federated.Evaluation.Selects, MinimumPatients = 1 };
+        if (federated.Training is FedSgd)
+            evaluation = evaluation with { Every = 1 };
         _job = new TrainingJob(context, federated.Model, ChooseAlgorithm(federated), evaluation);
+        _together = ChooseFederatedJob(_job);
         _compiled = context.Compile();
         MayStopEarly = IsWide(federated);
         StandardizesInputs = federated.IsDpAuto && federated.Model.IsBuiltIn;
@@ -55,11 +59,13 @@ public sealed class BaselineJob
 
     /// <summary>The steps of the analysis <c>train</c> that give the weights.</summary>
     /// <param name="rows">The number of training rows.</param>
-    public AnalysisRun Open(int rows)
+    /// <param name="isFederated">Whether several hospitals train together.</param>
+    public AnalysisRun Open(int rows, bool isFederated = false)
     {
         if (_job.IsExactFit)
             return _exactFit ??= AnalysisRun.Open(_compiled, _ => new TrainedRegression(_job, _ => _job));
-        return AnalysisRun.Open(_compiled, _ => TrainingRounds.Alone(_job with { Patients = rows }));
+        var job = isFederated ? _together : _job;
+        return AnalysisRun.Open(_compiled, _ => TrainingRounds.Alone(job with { Patients = rows }));
     }
 
     /// <summary>Creates the built-in trainer for these patients. It evaluates on all test patients of the
@@ -101,6 +107,8 @@ public sealed class BaselineJob
     {
         if (federated.Model.IsNetwork && federated.HasNoise)
             return new FedAvg().WithNetworkDefaults().SuitNetwork(federated.Model);
+        if (federated.Training is FedSgd plan)
+            return plan.ToLocalTraining(federated.Patients).SuitNetwork(federated.Model);
         if (!ModelTraits.Of(federated.Model.Kind).HasHessian)
             return federated.IsDpAuto ? new FedAvg().Suit(federated.Model) : federated.Training;
 
@@ -108,6 +116,15 @@ public sealed class BaselineJob
         // 2.
         var penalty = federated.IsDpAuto ? federated.Model.Features.Length / 4.0 : federated.Training.Penalty;
         return new Newton { L2 = penalty, Rounds = IsWide(federated) ? RoundsOfWideFit : 10 * Newton.DefaultRounds };
+    }
+
+    // A private network is compared with the default training that it would have without differential privacy.
+    private static TrainingJob ChooseFederatedJob(TrainingJob job)
+    {
+        if (!job.Model.IsNetwork || job.Model.Layout.Length > FedSgd.MaxDefaultParameters)
+            return job;
+        var settings = job.Job.Settings with { SecureAggregation = FedSgd.Encoding };
+        return job with { Job = job.Job with { Settings = settings }, Training = new FedSgd() };
     }
 
     // With dp-auto's strong penalty, the predictions of L-BFGS settle long before the last digits of its weights.

@@ -2,7 +2,8 @@
 //      They follow from the records of the committed rounds. With differential privacy, the records have no loss and no
 //      count.
 //  FA-4030:  the training of a hospital diverged, or the median loss of the last rounds is 5 % above the first loss, or
-//            more than half of the gain is lost.
+//            more than half of the gain is lost. The noisy losses of FedSGD are averaged over stretches of rounds. A
+//            script measures its loss during its local steps, so good evaluations excuse a moderate rise.
 //  FA-4031:  a hospital's update was longer than the range: in any round of a script, else in more than half of them.
 //  FA-4032:  a round without dropouts counted fewer patients than the job has, probably because of the weight cap.
 //  FA-4035:  a running statistic was beyond its range.
@@ -10,10 +11,13 @@
 
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
+using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Faults;
 
 namespace FedActors.Learning.Training;
@@ -24,8 +28,15 @@ internal static class ConvergenceCheck
 {
     private const int MinRounds = 3;
     private const int LastRounds = 5;
+    private const int Stretches = 20;
+    private const double CriticalValue = 6;
+    private const double Tolerance = 0.05;
+    private const double MaxExcusedFactor = 10;
     private const int MaxNamed = 3;
     private const double MaxRoundingStep = 1e-6;
+
+    // Adam's epsilon. It scales any larger gradient up to a full step.
+    private const double MaxGradientStep = 1e-8;
 
     // The default weight cap. A job with a smaller cap limits large hospitals on purpose.
     private const int DefaultCap = 4096;
@@ -33,12 +44,14 @@ internal static class ConvergenceCheck
     /// <summary>The warnings, most serious first. Empty if training goes well, or if it uses differential privacy.
     /// </summary>
     /// <param name="job">With its inputs decided.</param>
-    /// <param name="rounds">The committed rounds of training, from the first on.</param>
-    public static IEnumerable<Fault> ListWarnings(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    /// <param name="allRounds">The job's committed rounds, from the first on.</param>
+    public static IEnumerable<Fault> ListWarnings(TrainingJob job, IReadOnlyList<RoundRecord> allRounds)
     {
         if (job.IsExactFit || job.HasNoise)
             return [];
-        var divergence = CheckFailures(job, rounds) ?? CheckLosses(job, rounds);
+        var rounds = RoundRecord.ListIterations(allRounds);
+        var isExcused = job.Model.IsScript && HasKeptItsQuality(job.Metric, allRounds);
+        var divergence = CheckFailures(job, rounds) ?? CheckLosses(job, rounds, isExcused);
         // If a model of FedActors diverges, a larger range would make it worse.
         var clipping = divergence is null || job.Model.IsScript ? CheckClippedUpdates(job, rounds) : null;
         var missingWeight = CheckCap(job, rounds) ?? CheckSkippedRows(job, rounds);
@@ -56,23 +69,49 @@ internal static class ConvergenceCheck
             job, $"The training of a hospital diverged {failures:#,0} times: weights or loss were not finite.");
     }
 
-    private static Fault? CheckLosses(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    private static bool HasKeptItsQuality(Metric metric, IReadOnlyList<RoundRecord> rounds)
+    {
+        var values = rounds.ListEvaluations().OrderBy(test => test.Key).Select(test => test.Value.GetValue(metric));
+        if (values.ToList() is not [var first, .., var last])
+            return false;
+        var gain = metric.IsHigherBetter ? last - first : first - last;
+        return gain >= -Tolerance * Math.Abs(first);
+    }
+
+    private static Fault? CheckLosses(TrainingJob job, IReadOnlyList<RoundRecord> rounds, bool isExcused)
     {
         if (rounds.Any(round => double.IsInfinity(round.Loss)))
             return DescribeDivergence(job, $"The training loss of a hospital was beyond {DecodedSum.MaxLoss:0e0}.");
         var losses = rounds.Select(round => round.Loss).Where(double.IsFinite).ToArray();
         if (losses.Length < MinRounds)
             return null;
+        var noise = 0.0;
+        if (job.Training is FedSgd)
+            (losses, noise) = AverageStretches(losses);
         var first = losses[0];
         var lowest = losses.Min();
         var last = Median(losses[^Math.Min(LastRounds, losses.Length / 2)..]);
         // The loss of a script can be negative.
-        var hasRisen = last > first + 0.05 * Math.Abs(first);
+        var hasRisen = last > first + Tolerance * Math.Abs(first);
         var isGainLost = lowest < first - 0.1 * Math.Abs(first) && last > (first + lowest) / 2;
-        if (!hasRisen && !isGainLost)
-            return null;
         var from = isGainLost ? lowest : first;
+        if (!hasRisen && !isGainLost || last - from <= noise)
+            return null;
+        if (isExcused && last < MaxExcusedFactor * Math.Abs(first))
+            return null;
         return DescribeDivergence(job, $"The training loss rose from {from:0.0000} to {last:0.0000}.");
+    }
+
+    // Also gives the difference between two means that chance can explain. It follows from the typical change between
+    // neighbouring rounds, which for normal noise is about one standard deviation.
+    private static (double[] Means, double Noise) AverageStretches(double[] losses)
+    {
+        var length = losses.Length / Stretches;
+        if (length < 2)
+            return (losses, 0);
+        var deviation = Median([.. losses.Zip(losses[1..], (before, after) => Math.Abs(after - before))]);
+        double[] means = [.. losses.Chunk(length).Where(part => part.Length == length).Select(part => part.Average())];
+        return (means, CriticalValue * deviation / Math.Sqrt(length));
     }
 
     private static Fault? CheckClippedUpdates(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
@@ -138,7 +177,7 @@ internal static class ConvergenceCheck
         if (job.Model.IsBuiltIn)
             return null;
         var step = rounds.Select(round => ComputeRoundingStep(job, round)).DefaultIfEmpty().Max();
-        if (step <= MaxRoundingStep)
+        if (step <= (job.Training is FedSgd ? MaxGradientStep : MaxRoundingStep))
             return null;
         return new Fault(TrainingFaults.UpdatesRounded,
             FormattableString.Invariant($"The hospitals' updates were rounded to steps of about {step:0.0e0}."),
@@ -165,10 +204,15 @@ internal static class ConvergenceCheck
         return string.Join(", ", names.Take(MaxNamed)) + (names.Count > MaxNamed ? " and others" : "");
     }
 
-    private static Fault DescribeDivergence(TrainingJob job, string what) => job.Model.IsScript
-        ? new Fault(TrainingFaults.TrainingRanAway, what, "job.model.run", DivergenceAdvice.ChecksOfScripts)
-        : new Fault(
-            TrainingFaults.TrainingRanAway, $"Training ran away. {what}", "job.training", DivergenceAdvice.Checks);
+    private static Fault DescribeDivergence(TrainingJob job, string what)
+    {
+        if (job.Model.IsScript)
+            return new Fault(TrainingFaults.TrainingRanAway, what, "job.model.run", DivergenceAdvice.ChecksOfScripts);
+        var advice = DivergenceAdvice.Checks;
+        if (job is { Model.IsNetwork: true, TakesLocalSteps: true })
+            advice += $" 3. If the hospitals differ, the cause can be client drift. {ClientDrift.Advise(job)}";
+        return new Fault(TrainingFaults.TrainingRanAway, $"Training ran away. {what}", "job.training", advice);
+    }
 
     private static double Median(double[] values)
     {

@@ -27,10 +27,10 @@ internal sealed class NextGlobalModel(IAggregationStrategy strategy, ModelLayout
 
     private ElementType Element => layout.Element;
 
-    /// <summary>Creates the server update for a job.</summary>
-    public static NextGlobalModel For(TrainingJob job)
+    /// <summary>Creates the server update for a round of a job's training, from 1.</summary>
+    public static NextGlobalModel For(TrainingJob job, int round = 1)
     {
-        var strategy = job.Steps.CreateStrategy();
+        var strategy = job.CreateStrategy(round);
         if (job.Privacy.IsDistributed)
             strategy = new NoisyGradientStep(job, strategy);
         return new NextGlobalModel(strategy, job.Model.Layout) { NoisyLength = job.Noise?.Dimension };

@@ -46,6 +46,9 @@ internal static class PlanRules
         if (job.Model.IsScript && job.Training is FedProx)
             yield return Conflict(Key, "fedprox changes the steps of the training. A script takes its steps itself.",
                 "Use fedavg, fedavgm, fedadam, fedyogi or fedadagrad. Or pull the weights back in the script.");
+        if (job.Training is FedSgd && (!job.Model.IsNetwork || job.HasNoise))
+            yield return Conflict(Key, "fedsgd trains only PyTorch networks, and only without differential privacy.",
+                "Remove the key. With differential privacy, the default also sends one gradient in each round.");
         if (job.Training is DpAuto or DpSgd && !job.HasNoise)
             yield return Conflict(
                 Key, $"{job.Training.Name} adds differential privacy, which this job does not ask for.",

@@ -10,6 +10,8 @@ namespace FedActors.Learning.Training;
 /// </summary>
 internal static class TrainDefaults
 {
+    private const int EvaluationsOfFedSgd = 20;
+
     /// <inheritdoc cref="AnalysisKind.AddDefaults"/>
     public static JobContext Add(TrainSettings settings, JobContext job, Func<string, bool> isGiven)
     {
@@ -19,6 +21,13 @@ internal static class TrainDefaults
             job = job.With(job.Privacy with { EvaluationShare = 1 });
         if (settings.Training is Newton && !isGiven("evaluation.every"))
             settings = settings with { Evaluation = settings.Evaluation with { Every = 1 } };
+        if (settings.Training is FedSgd)
+        {
+            job = job with { Settings = job.Settings with { SecureAggregation = SuitGradients(job, isGiven) } };
+            var every = Math.Max(1, settings.Training.Rounds / EvaluationsOfFedSgd);
+            if (!isGiven("evaluation.every"))
+                settings = settings with { Evaluation = settings.Evaluation with { Every = every } };
+        }
         if (settings.Model.Hidden is [ModelSettings.DefaultNeurons])
             settings = settings with { Model = settings.Model with { Hidden = null } };
         return job.WithOwn(settings);
@@ -36,6 +45,18 @@ internal static class TrainDefaults
         .. ListForValidation(settings, job.Privacy),
         new("privacy.rows-per-patient", "a training takes all rows of a patient", "choose another analysis"),
     ];
+
+    private static SecureAggregationPlan SuitGradients(JobContext job, Func<string, bool> isGiven)
+    {
+        var given = job.Settings.SecureAggregation;
+        if (given.RingBits == 32)
+            return given;
+        return FedSgd.Encoding with
+        {
+            Range = isGiven("secure-aggregation.range") ? given.Range : FedSgd.Encoding.Range,
+            WeightCap = isGiven("secure-aggregation.weight-cap") ? given.WeightCap : FedSgd.Encoding.WeightCap,
+        };
+    }
 
     private static IEnumerable<UnusedSetting> ListForPrivacy(JobContext job) => job.HasNoise
         ? []
@@ -62,6 +83,8 @@ internal static class TrainDefaults
             "training.local-steps", "training.learning-rate", "training.l2"),
         Newton => UnusedSetting.List("the algorithm newton takes no gradient steps", "set training.algorithm = fedavg",
             "training.local-steps", "training.learning-rate", "training.batch-size"),
+        FedSgd => UnusedSetting.List("fedsgd takes its batch size from the epochs in each round",
+            "set training.algorithm = fedavg", "training.batch-size"),
         _ => [],
     };
 

@@ -36,9 +36,11 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
         return outline.HasNoise ? new AnalysisSequence(ListPartsWithNoise(outline)) : TrainingRounds.Alone(outline);
     }
 
-    protected override object ChooseDefaults(object? named, TrainSettings before, JobSettings job)
+    protected override object ChooseDefaults(
+        object? named, IReadOnlySet<string> givenKeys, TrainSettings before, JobSettings job)
     {
-        var algorithm = (TrainingAlgorithm?)named ?? TrainingAlgorithm.ChooseDefault(before.Model.Kind, job.Privacy);
+        var algorithm = (TrainingAlgorithm?)named
+            ?? TrainingAlgorithm.ChooseDefault(before.Model, job.Privacy, givenKeys.Overlaps(["rounds", "epochs"]));
         if (before.Model.Kind == ModelKind.Torch && !job.Privacy.HasNoise && algorithm is FedAvg plan)
             return plan.WithNetworkDefaults();
         return algorithm.WithDefaults(job.Privacy.Mode);
@@ -88,7 +90,8 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
         if (!job.IsExactFit)
             yield return new TrainingRounds(job, inputs.GetCompletedJob);
         if (job.TrainsWithoutNoise)
-            yield return new PublicationStage(new AnalysisLimits(0), (_, result) => AnalysisLimits.WarnOfRows(result));
+            yield return new PublicationStage(new AnalysisLimits(0),
+                (_, result) => AnalysisLimits.WarnOfRows(ClientDrift.ExplainDifferences(result, job)));
         var tests = ListExactEvaluations(job, inputs.GetCompletedJob);
         if (ModelTraits.Of(job.Model.Kind).HasHessian)
         {

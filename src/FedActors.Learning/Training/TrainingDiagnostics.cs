@@ -37,7 +37,7 @@ internal static class TrainingDiagnostics
             result = result.Explain("The loss curve has noise. Each patient's loss was cut to the range from 0 to "
                 + $"{NumberText.Of(GradientAndLoss.ChooseMaxLoss(job.Model), 3)}.");
 
-        foreach (var fault in ConvergenceCheck.ListWarnings(job, iterations))
+        foreach (var fault in ConvergenceCheck.ListWarnings(job, rounds))
             result = result.Warn(fault.Number, $"{fault.What} {fault.Fix}");
         var sampleSize = SampleSizeCheck.TryCreate(job, RoundSummary.CountInvited(rounds));
         if (sampleSize?.Verdict != SampleSizeVerdict.TooFew || result.Metrics is not null)

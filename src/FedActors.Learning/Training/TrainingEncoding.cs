@@ -1,4 +1,5 @@
 using FedActors.Core.Quantization;
+using FedActors.Learning.Algorithms;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Faults;
@@ -26,6 +27,9 @@ internal static class TrainingEncoding
         var layout = job.Model.Layout;
         var ringBits = ChooseRingBits(job, hospitals);
         var typicalWeight = ringBits == 32 ? FindTypicalWeight(job, hospitals) : null;
+        // Gradients need every bit, and no hospital has more rows than all of them together.
+        if (ringBits == 64 && job is { Training: FedSgd, Patients: > 0 })
+            typicalWeight = (int)Math.Min(job.Patients, rules.WeightCap);
         var values = job.Noise?.Dimension ?? layout.Length;
         var counts = job.Model.IsScript && !job.HasNoise ? 1 : 0;               // see ScriptRounds
         var encoding = new FixedPointEncoding(ringBits, hospitals, rules.WeightCap, rules.Range, values, counts,

@@ -8,7 +8,7 @@ public static class TrainingFaults
     /// <summary>The job finished, but its training loss rose or training diverged at a hospital. The model is probably
     /// not useful. The console, the report, <c>job show</c> and <c>rounds explain</c> show this warning. In jobs with
     /// differential privacy, hospitals do not report their loss, so this warning does not appear. For a script, the
-    /// warning only says that the script's own loss rose. Then check the script.</summary>
+    /// warning says that the script's own loss rose, unless the hospitals' evaluations show a healthy training.</summary>
     /// <remedy>Check that all inputs are scaled. In a federation, ask each hospital to look for "should check its data"
     /// in its log: a unit may differ. Then look for placeholder values such as 999999. Lower the learning rate only if
     /// both are correct: otherwise the warning disappears, but the model stays bad. Do not raise
@@ -59,6 +59,13 @@ public static class TrainingFaults
     /// <remedy>Check that the script calls its optimizer, that its learning rate is above 0, and that it sends the
     /// weights of the model that it has trained.</remedy>
     public static readonly FaultNumber NoWeightChanged = new(4038, ExitCode.Done);
+
+    /// <summary>A warning in a simulation's result. The federated model is clearly worse than the same model trained
+    /// on the pooled data. If the hospitals take several local steps in each round, the usual cause is
+    /// [client drift](../research/training.md#client-drift).</summary>
+    /// <remedy>For a network, use <c>fedsgd</c> if the hospitals can afford its traffic. Otherwise take fewer local
+    /// steps in each round, and run more rounds.</remedy>
+    public static readonly FaultNumber WorseThanPooled = new(4039, ExitCode.Done);
 
     /// <summary>The job asks for differential privacy, but FedActors cannot limit what one patient adds with this model
     /// or algorithm. The job is refused.</summary>

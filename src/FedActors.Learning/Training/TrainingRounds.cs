@@ -1,6 +1,7 @@
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Learning.Algorithms;
 using FedActors.Learning.Evaluation;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
@@ -28,7 +29,7 @@ internal sealed class TrainingRounds(TrainingJob job, Func<AnalysisState, Traini
         get
         {
             var weights = CountMaxWeights();
-            var vectors = 1 + job.Steps.CreateStrategy().FirstState(1).Length;
+            var vectors = 1 + job.CreateStrategy(round: 1).FirstState(1).Length;
             var testLength = CountTests() > 0 ? new InterimTest(job.WithWidestDesign(), GlobalModel.None).Length : 0;
             return new MaxVectorLengths(testLength)
             {
@@ -84,12 +85,13 @@ internal sealed class TrainingRounds(TrainingJob job, Func<AnalysisState, Traini
         var resolved = resolveJob(state);
         if (IsTestDue(state))
             return ApplyTestResult(resolved, state, sum);
+        var round = CountTrainedRounds(state) + 1;
         if (job.Model.IsScript)
         {
             var before = state.Find<ScriptRounds>() ?? ScriptRounds.None;
-            state = state.With(before.Add(CountTrainedRounds(state) + 1, sum.Decoded));
+            state = state.With(before.Add(round, sum.Decoded));
         }
-        var next = Advance(resolved, state.Weights.As(resolved.Model.Layout), sum.Decoded);
+        var next = Advance(resolved, round, state.Weights.As(resolved.Model.Layout), sum.Decoded);
         return state with { Weights = next, Loss = ReadLoss(state, sum) };
     }
 
@@ -198,7 +200,7 @@ internal sealed class TrainingRounds(TrainingJob job, Func<AnalysisState, Traini
             yield break;
         }
 
-        yield return $"changes of {weights}";
+        yield return job.Training is FedSgd ? $"mini-batch gradients of {weights}" : $"changes of {weights}";
         yield return "the model's mean error on the training patients";
         var split = job.Evaluation.Selects ? "validation" : "test";
         if (CountTests() > 0)
@@ -239,14 +241,14 @@ internal sealed class TrainingRounds(TrainingJob job, Func<AnalysisState, Traini
             + "neither trained nor tested the model. The curve of the training shows their metric.");
     }
 
-    private static GlobalModel Advance(TrainingJob resolved, GlobalModel model, DecodedSum sum)
+    private static GlobalModel Advance(TrainingJob resolved, int round, GlobalModel model, DecodedSum sum)
     {
         // The model would not change, so the next round would fail in the same way.
         if (sum.Failed == sum.Parties)
             throw new FaultException(DivergenceAdvice.Fault("Training diverged at all hospitals."));
         try
         {
-            return NextGlobalModel.For(resolved).Advance(model, sum);
+            return NextGlobalModel.For(resolved, round).Advance(model, sum);
         }
         catch (FaultException e) when (resolved.Model.IsScript)
         {

@@ -5,7 +5,9 @@ using FedActors.Core.Studies;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Reports.Wording;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Inputs;
@@ -29,6 +31,9 @@ public sealed class StudyDescription(
 
     /// <summary>Returns a person's display name. The default is the person's name in the federation.</summary>
     public Func<string, string> GetDisplayName { get; init; } = name => name;
+
+    /// <summary>The rows that the reader's hospital has for the study; null if that is not known.</summary>
+    public int? LocalRows { get; init; }
 
     private ColumnLabels Labels => field ??= new(dictionary);
 
@@ -117,6 +122,9 @@ public sealed class StudyDescription(
             facts.AddRange(DescribeNetwork(model, describer));
         if (job.Run.Model is ITableModel { Facts: { Script: not null, Layout: var layout } })
             facts.Add(new("Weights", $"{layout.Length:#,0} in {ResultText.Plural(layout.Tensors.Length, "tensor")}."));
+        if (job.Run.Model is TrainingJob training
+            && TrainingWorkload.Estimate(training, plan.Hospitals.Length) is { } workload)
+            facts.AddRange(DescribeWorkload(workload));
         var changedSettings = new ChangedSettings(describer).List(job.Job, analyses.Find(settings.Analysis)!);
         facts.AddRange(changedSettings.Select(setting => setting with { Text = $"{setting.Text}." }));
         facts.AddRange(job.Job.Terms.Files.Select(DescribeFile));
@@ -171,6 +179,27 @@ public sealed class StudyDescription(
         new($"File {Quotation.Quote(file.Name)}", $"{file.Bytes:#,0} bytes, SHA-256 {file.Sha256}.");
 
     private static string QuoteOrNotStated(string text) => text.Length == 0 ? NotStated : Quotation.QuoteProse(text);
+
+    private IEnumerable<Fact> DescribeWorkload(TrainingWorkload workload)
+    {
+        var total = ResultText.Bytes(workload.BytesPerRound * workload.Rounds);
+        yield return new("Expected traffic", $"about {ResultText.Bytes(workload.BytesPerRound)} per round in "
+            + $"each direction, or {total} in {ResultText.Plural(workload.Rounds, "round")}.");
+        yield return new("Rows in each round", DescribeRows(workload));
+    }
+
+    private string DescribeRows(TrainingWorkload workload)
+    {
+        if (workload.Passes is not { } passes)
+            return "the script decides.";
+        if (passes >= 1)
+            return LocalRows is { } all ? $"all training rows, which are up to {all:#,0} here." : "all training rows.";
+        var here = LocalRows is { } rows
+            ? $", or up to {Math.Ceiling(passes * rows):#,0} of the {rows:#,0} rows here"
+            : "";
+        var growth = workload.GrowsForFewRows ? " The share is larger if the whole study has very few rows." : "";
+        return $"a random {NumberText.Of(100 * passes, 2)}% of the training rows{here}.{growth}";
+    }
 
     private string DescribeExploring() => plan.Explore.Jobs == 0
         ? "Any other job without differential privacy waits for a decision, and counts towards the access level."

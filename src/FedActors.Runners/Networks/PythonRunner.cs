@@ -132,6 +132,17 @@ public sealed class PythonRunner : INetworkRunner
     }
 
     /// <inheritdoc/>
+    public async ValueTask<BatchLoss> SumAsync(
+        float[] weights, RowBlock rows, float[]? gradient, CancellationToken cancellationToken)
+    {
+        using var lease = await SemaphoreLease.TakeAsync(_weightsLock, cancellationToken);
+        await SendWeightsAsync(weights, cancellationToken);
+        var request = new { type = "sum", rows = rows.Seeds.Length, withGradient = gradient is not null };
+        var sum = await AskAsync(request, [rows.Seeds, rows.Values], [gradient ?? []], cancellationToken);
+        return new BatchLoss(sum.Loss, sum.Used);
+    }
+
+    /// <inheritdoc/>
     public async ValueTask<BatchLoss> TrainAsync(
         OptimizerOptions optimizer, float[] weights, IAsyncEnumerable<TrainingBatch> batches,
         CancellationToken cancellationToken)

@@ -105,7 +105,7 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
                 patients[hospital.Hospital] =
                     new ModelPatients(hospital.TrainRecords!, hospital.TestRecords!, trainers[^1]);
             }
-            var run = _job.Open(sample.Rows);
+            var run = _job.Open(sample.Rows, isFederated: hospitals.Length > 1);
             // The job's initial weights are valid only with the job's input scaling.
             var state = InMemoryRun.Run(
                 run, _job.StandardizesInputs ? GlobalModel.None : InitialModel, patients, cancellationToken);

@@ -140,6 +140,8 @@ internal sealed class Comparison : IDisposable
             : Baselines.LeftOut(_job.Data);
 
         var summary = RunMetrics.CreateSummary(_job, model, testPredictions, _threshold, finished, baselines, privacy);
+        result = WarnOfGap(result, summary);
+        _results.WriteResult(result);
         var remarks = ListRemarks(summary, result, testPredictions).ToList();
         summary = summary with
         {
@@ -158,15 +160,19 @@ internal sealed class Comparison : IDisposable
             var painter = new OverlayPainter(_job, model.Weights);
             view = view with { Overlays = await painter.DrawAsync(testPredictions, cancellationToken) };
         }
-        return report with { Notes = report.Notes.AddRange(remarks), Comparison = view };
+        return report with { Result = result, Notes = report.Notes.AddRange(remarks), Comparison = view };
     }
+
+    /// <inheritdoc cref="ClientDrift.WarnOfGap"/>
+    public JobResult WarnOfGap(JobResult result, RunSummary summary) =>
+        ClientDrift.WarnOfGap(result, Model.Plan, summary.Federated, summary.Pooled);
 
     public ComparedRun CreateComparedRun(RunSummary summary, FinishedJob finished)
     {
         var nouns = CaseNouns.Choose(_job.Opened.Source.Story, Model.Facts, new Labels(_job.Opened.Job.Columns).Name);
         return new ComparedRun(summary, [.. _roundLog.Lines], nouns, WasFinished(finished), _roundLog.CommittedBefore)
         {
-            Warning = Model.FindWarning(RoundRecord.ListIterations(finished.Rounds)),
+            Warning = Model.FindWarning(finished.Rounds),
         };
     }
 

@@ -83,7 +83,7 @@ public sealed class SimulationRun
         var outcome = new RunOutcome(result, _job.Source.Story, _options.FolderOf(_job.Run.Job.ShortName));
         _comparison?.AdoptImputedValues(result);
         if (_comparison?.FindStored(finished) is { } stored)
-            return outcome with { Comparison = stored };
+            return outcome with { Result = _comparison.WarnOfGap(result, stored.Summary), Comparison = stored };
 
         var notes = _job.Notes.Except(result.Warnings.Select(warning => warning.Text));
         var view = new ReportView(result, outcome.Story)
@@ -103,7 +103,8 @@ public sealed class SimulationRun
             view = await _comparison.CompareAsync(view, finished, _findings.List(), privacy, cancellationToken);
             if (_leaveOneOut is not null)
                 view = await _leaveOneOut.AddToAsync(view, _comparison.Folder.Trainers, cancellationToken);
-            outcome = outcome with { Comparison = _comparison.CreateComparedRun(view.Comparison!.Summary, finished) };
+            var compared = _comparison.CreateComparedRun(view.Comparison!.Summary, finished);
+            outcome = outcome with { Result = view.Result, Comparison = compared };
         }
         results.WriteReport(view);
         return outcome;

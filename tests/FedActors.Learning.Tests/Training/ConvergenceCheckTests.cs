@@ -1,9 +1,12 @@
 using FedActors.Core.Results;
+using FedActors.Learning.Algorithms;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.TestKit.Tables;
 
 namespace FedActors.Learning.Tests.Training;
@@ -81,6 +84,7 @@ public sealed class ConvergenceCheckTests
             hasDropout ? [new Dropout(new HospitalId("a"), RoundPhase.Training, DropReason.Silent, "")] : [],
             default)
         {
+            Iteration = 1,
             Loss = 0.69,
             TotalWeight = counted,
         };
@@ -100,6 +104,38 @@ public sealed class ConvergenceCheckTests
         Assert.That($"{fault}", Does.Contain("FA-4030").And.Contain("script").And.Not.Contain("learning-rate"));
     }
 
+    [TestCase(0.75, false)]
+    [TestCase(0.55, true)]
+    public void A_scripts_loss_may_rise_a_little_unless_its_evaluations_get_worse(double lastAuroc, bool warns)
+    {
+        var plan = Plans.Small().ForScript("chest", "bias 1").Bind();
+        RoundRecord[] rounds = [.. Rounds([0.3, 0.4, 0.45, 0.5]), Evaluate(0.7, round: 2), Evaluate(lastAuroc, 4)];
+
+        Assert.That(ConvergenceCheck.ListWarnings(plan, rounds).Any(), Is.EqualTo(warns));
+
+        static RoundRecord Evaluate(double auroc, int round) => Rounds([double.NaN])[0] with
+        {
+            Iteration = 0,
+            Figures = [new Metrics { N = 100, Auroc = auroc }.ToFigure(Metric.Auroc, round)],
+        };
+    }
+
+    [TestCase(0, false)]
+    [TestCase(0.3, true)]
+    public void The_noise_of_mini_batches_is_no_divergence_but_a_trend_is(double rise, bool warns)
+    {
+        var plan = Plans.Small().Bind() with { Training = new FedSgd() };
+        for (var seed = 0; seed < 100; seed++)
+        {
+            var random = new Random(seed);
+            var losses = Enumerable.Range(0, 500).Select(k => 0.3 + 0.3 * random.NextDouble() + rise * k / 500);
+
+            var codes = ConvergenceCheck.ListWarnings(plan, Rounds([.. losses])).Select(fault => fault.Code);
+
+            Assert.That(codes.Contains("FA-4030"), Is.EqualTo(warns), $"seed {seed}");
+        }
+    }
+
     private static Fault? Of(RoundRecord[] rounds) =>
         ConvergenceCheck.ListWarnings(Plans.Small().Bind(), rounds).SingleOrDefault();
 
@@ -107,6 +143,7 @@ public sealed class ConvergenceCheckTests
     [
         .. losses.Select(loss => new RoundRecord(new RoundId("job", 1, 1), [new HospitalId("a")], [], default)
         {
+            Iteration = 1,
             Loss = loss,
             TotalWeight = 60,
             Shortened = shortened,

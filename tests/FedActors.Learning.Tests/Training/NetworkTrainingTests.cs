@@ -255,6 +255,7 @@ public sealed class NetworkTrainingTests
             Model = NextGlobalModel.For(Plan).Advance(Model, sum);
             _records.Add(new RoundRecord(new RoundId("job", 1, 1), cohort, [], default)
             {
+                Iteration = _records.Count + 1,
                 TotalWeight = sum.TotalWeight,
                 Shortened = sum.Shortened,
                 TensorsBeyond = step.NameTensorsBeyond(sum),

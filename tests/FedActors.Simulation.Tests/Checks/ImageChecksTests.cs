@@ -244,6 +244,10 @@ public sealed class ImageChecksTests : IDisposable
             NetworkPass pass, float[] weights, RowBlock block, float[][] outputs, CancellationToken token) =>
             throw new NotSupportedException();
 
+        public ValueTask<BatchLoss> SumAsync(
+            float[] weights, RowBlock rows, float[]? gradient, CancellationToken cancellationToken) =>
+            throw new NotSupportedException();
+
         public ValueTask<BatchLoss> TrainAsync(
             OptimizerOptions optimizer, float[] weights, IAsyncEnumerable<TrainingBatch> batches,
             CancellationToken token) =>

@@ -97,6 +97,10 @@ internal sealed class MadeUpNetwork(NetworkDescription network, float drift) : I
         return default;
     }
 
+    public ValueTask<BatchLoss> SumAsync(
+        float[] weights, RowBlock rows, float[]? gradient, CancellationToken cancellationToken) =>
+        throw new NotSupportedException();
+
     public ValueTask<BatchLoss> TrainAsync(
         OptimizerOptions optimizer, float[] weights, IAsyncEnumerable<TrainingBatch> batches,
         CancellationToken cancellationToken) =>

@@ -136,6 +136,10 @@ public sealed class FormulaTests
     public void The_portable_logarithm_equals_that_of_the_platform() => Gen.Double[1e-300, 1e300].Sample(
         x => Math.Abs(PortableMath.Log(x) - Math.Log(x)) <= 4e-16 * (1 + Math.Abs(Math.Log(x))));
 
+    [Test]
+    public void The_portable_cosine_equals_that_of_the_platform() =>
+        Gen.Double[-1, 1].Sample(x => Math.Abs(PortableMath.CosPi(x) - double.CosPi(x)) <= 4e-15);
+
     private static Gen<string> Choose(params string[] texts) => Gen.Int[0, texts.Length - 1].Select(k => texts[k]);
 
     private static bool IsReadOrRefused(string formula)

@@ -1,0 +1,36 @@
+using FedActors.Learning.Algorithms;
+using FedActors.Learning.Trainers;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>What the training of a network or a script asks of each hospital, for the officer who approves it.
+/// </summary>
+/// <param name="BytesPerRound">The size of a hospital's upload, and also of the aggregate that it downloads.</param>
+/// <param name="Rounds">The most rounds of training.</param>
+/// <param name="Passes">The passes over the training rows in each round; null if a script decides that.</param>
+/// <param name="GrowsForFewRows">Whether the passes are a default that is raised for a small dataset.</param>
+public sealed record TrainingWorkload(long BytesPerRound, int Rounds, double? Passes, bool GrowsForFewRows = false)
+{
+    /// <summary>Null for a built-in model, whose traffic is negligible, and for a job that trains nothing.</summary>
+    public static TrainingWorkload? Estimate(TrainingJob job, int hospitals)
+    {
+        if (job.Model.IsBuiltIn || job.OnlyEvaluates)
+            return null;
+        // The size of a word does not depend on the number of rows, once they have been counted.
+        var bits = job.IsDpAuto ? 64 : TrainingEncoding.ChooseRingBits(job with { Patients = 1 }, hospitals);
+        var workload = new TrainingWorkload((long)job.StepLength * bits / 8, job.Rounds, Passes: null);
+        return job.Training switch
+        {
+            _ when job.Model.IsScript => workload,
+            DpAuto => workload with { Passes = 1 },
+            LocalSgd steps when job.HasNoise => workload with { Passes = steps.LocalSteps * job.Privacy.SamplingRate },
+            FedSgd plan => workload with
+            {
+                Passes = plan.ChooseShare(allRows: long.MaxValue),
+                GrowsForFewRows = plan.Epochs is null,
+            },
+            FedAvg plan => workload with { Passes = plan.Epochs ?? 1 },
+            _ => workload,
+        };
+    }
+}

@@ -1,0 +1,172 @@
+"""Measures how close the default training of a network comes to pooled training: dotnet cake --target=Drift
+
+Arguments name the cases, and default to all. Each figure is the mean of three runs. The pooled baseline is ordinary
+PyTorch training: Adam with a cosine schedule, batches of 32, and 20 epochs. To measure other settings than the
+defaults, put them into FEDACTORS_TRAINING, as in {"algorithm": "fedavg"}.
+"""
+
+import json
+import os
+import subprocess
+import sys
+import tempfile
+import time
+import zipfile
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import torch
+from torch import nn
+from torch.nn import functional as F
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "python"))
+
+import fedactors as fa
+
+DATA = ROOT.parent / "shared/data"
+PROGRAM = ROOT / "src/FedActors.Cli/bin/Release/net10.0/fedactors"
+IMAGE = fa.Image("file", (3, 32, 32))
+SEEDS = (1, 2, 3)
+MIN_DICE = 0.45
+
+
+def plain():
+    return nn.Sequential(
+        nn.Conv2d(3, 8, 4, 2), nn.GroupNorm(2, 8), nn.ReLU(), nn.Conv2d(8, 16, 3, 2), nn.GroupNorm(2, 16), nn.ReLU(),
+        nn.AdaptiveAvgPool2d(2), nn.Flatten(), nn.Linear(64, 1))
+
+
+class Gated(nn.Module):
+    def __init__(self):
+        super().__init__()
+        self.stem = nn.Conv2d(3, 12, 4, 4)
+        self.mix = nn.Conv2d(12, 12, 3, padding=1, groups=12)
+        self.gate = nn.Linear(12, 12)
+        self.head = nn.Linear(24, 1)
+
+    def forward(self, x):
+        x = F.silu(self.stem(4 * x - 2))
+        x = x + self.mix(x) * self.gate(x.mean((2, 3))).sigmoid()[..., None, None]
+        return self.head(torch.cat([x.mean((2, 3)), x.amax((2, 3))], 1))
+
+
+class UNet(nn.Module):
+    def __init__(self):
+        def block(before, after, stride=1):
+            return nn.Sequential(nn.Conv2d(before, after, 3, stride, 1), nn.GroupNorm(2, after), nn.ReLU())
+
+        super().__init__()
+        self.top = block(3, 6)
+        self.down = nn.Sequential(block(6, 12, 2), block(12, 12, 2), block(12, 6))
+        self.up = block(6, 6)
+        self.head = nn.Conv2d(6, 1, 1)
+        nn.init.constant_(self.head.bias, -4)
+
+    def forward(self, x):
+        x = self.top(4 * x - 1)
+        return self.head(self.up(x + F.interpolate(self.down(x), scale_factor=4)))
+
+
+def unpack(dataset, folder):
+    """Extracts the images, and returns the dataset's index with paths relative to the folder."""
+    for path in (DATA / dataset).glob("*.zip"):
+        zipfile.ZipFile(path).extractall(folder)
+    paths = {path.name: path.relative_to(folder) for path in sorted(folder.rglob("*"), reverse=True) if path.is_file()}
+    index = pd.read_csv(DATA / dataset / "index.csv")
+    found = [name if (folder / name).exists() else paths[Path(name).name] for name in index.file]
+    return index.assign(file=found, hospital="h" + index.hospital.astype(str))
+
+
+def load_classification(dataset, unit, folder):
+    index = unpack(dataset, folder).drop_duplicates(unit)
+    return index[["file", "hospital"]].assign(sick=index.label == 1, held_out=index.split == "test")
+
+
+def train_federated(network, frame, target, seed, folder):
+    """Returns the summary of a simulation with default settings."""
+    name = target if isinstance(target, str) else target.column
+    dictionary = {"file": {"type": "file"}, name: {"type": "boolean" if name == "sick" else "file"}}
+    frame.to_csv(folder / "patients.csv", index=False)
+    fa.write_network(folder / "network.safetensors", target, network, [IMAGE], dictionary)
+    job = {
+        "name": "drift", "seed": seed, "model": {"kind": "torch", "file": "network.safetensors"}, "inputs": ["file"],
+        "target": name, "dictionary": dictionary, "data": {"query": "SELECT * FROM 'patients.csv'"},
+        "training": json.loads(os.environ.get("FEDACTORS_TRAINING", "{}")),
+    }
+    (folder / "job.conf").write_text("job " + json.dumps(job, indent=1))
+    command = [PROGRAM, "simulate", "job.conf", "--no-comparison", "--fresh"]
+    done = subprocess.run(command, cwd=folder, capture_output=True, text=True)
+    if done.returncode:
+        sys.exit(done.stderr)
+    return json.loads((folder / "out/drift/summary.json").read_text())
+
+
+def train_pooled(network, images, frame):
+    """Returns the AUROC on the held-out images."""
+    sick, held_out = torch.tensor(frame.sick.to_numpy()), torch.tensor(frame.held_out.to_numpy())
+    dataset = torch.utils.data.TensorDataset(images[~held_out], sick[~held_out].float())
+    loader = torch.utils.data.DataLoader(dataset, batch_size=32, shuffle=True)
+    optimizer = torch.optim.Adam(network.parameters(), 0.003)
+    schedule = torch.optim.lr_scheduler.CosineAnnealingLR(optimizer, 20 * len(loader))
+    for _ in range(20):
+        for batch, labels in loader:
+            optimizer.zero_grad()
+            F.binary_cross_entropy_with_logits(network(batch)[:, 0], labels).backward()
+            optimizer.step()
+            schedule.step()
+    scores = network(images[held_out])[:, 0].detach()
+    differences = scores[sick[held_out], None] - scores[~sick[held_out]]
+    return (differences.sign().mean().item() + 1) / 2
+
+
+def report(name, figures, summaries):
+    codes = sorted({warning[:7] for summary in summaries for warning in summary["warnings"] if warning[:3] == "FA-"})
+    runs = ", ".join(f"{figure:.3f}" for figure in figures)
+    print(f"  {name}: {np.mean(figures):.3f} ({runs}) {' '.join(codes)}", flush=True)
+    return np.mean(figures)
+
+
+def compare_classifier(dataset, unit, build, allowed_gap, folder):
+    frame = load_classification(dataset, unit, folder)
+    images = torch.from_numpy(np.stack([fa.read_image(folder / file, IMAGE) for file in frame.file]))
+    summaries, pooled = [], []
+    for seed in SEEDS:
+        torch.manual_seed(seed)
+        network = build()
+        summaries.append(train_federated(network, frame, "sick", seed, folder))
+        pooled.append(train_pooled(network, images, frame))
+    federated = report("federated AUROC", [summary["federated"]["auroc"] for summary in summaries], summaries)
+    return report("pooled AUROC", pooled, []) - federated <= allowed_gap
+
+
+def segment_gliomas(folder):
+    frame = unpack("glioma", folder)[["file", "mask", "hospital", "patient", "held_out"]]
+    summaries = []
+    for seed in SEEDS:
+        torch.manual_seed(seed)
+        summaries.append(train_federated(UNet(), frame, fa.Mask("mask"), seed, folder))
+    return report("federated Dice", [summary["federated"]["dice"] for summary in summaries], summaries) >= MIN_DICE
+
+
+CASES = {
+    "skin-plain": lambda folder: compare_classifier("skin-lesions", "lesion", plain, 0.035, folder),
+    "skin-gated": lambda folder: compare_classifier("skin-lesions", "lesion", Gated, 0.035, folder),
+    "xray-plain": lambda folder: compare_classifier("child-chest-xray", "patient", plain, 0.015, folder),
+    "xray-gated": lambda folder: compare_classifier("child-chest-xray", "patient", Gated, 0.015, folder),
+    "glioma": segment_gliomas,
+}
+
+if __name__ == "__main__":
+    os.environ.update(FEDACTORS_PROGRAM=str(PROGRAM), FEDACTORS_PYTHON=sys.executable)
+    torch.set_num_threads(1)
+    failed = []
+    for case in sys.argv[1:] or CASES:
+        print(case, flush=True)
+        start = time.monotonic()
+        with tempfile.TemporaryDirectory() as scratch:
+            if not CASES[case](Path(scratch)):
+                failed.append(case)
+        print(f"  {time.monotonic() - start:.0f} s")
+    sys.exit(f"Too far behind: {', '.join(failed)}" if failed else 0)
