@@ -61,6 +61,7 @@ public sealed class NetworkApprovalTests : IDisposable
     }
 
     [TestCase("training.batch-size = 8", "FA-1008")]
+    [TestCase("secure-aggregation.ring-bits = 32", "64 bits")]
     [TestCase("training { algorithm = fedsgd, epochs = 20 }", "epochs")]
     [TestCase($"training.algorithm = fedsgd, {Private}", "only without differential privacy")]
     public void A_setting_that_fedsgd_cannot_follow_is_refused(string keys, string reason) =>

@@ -87,6 +87,16 @@ class FedSgdTests(unittest.TestCase):
             frame, "sick", F.binary_cross_entropy_with_logits, {"epochs": 0.05, "learning-rate": 0.01},
             lambda weights: torch.optim.Adam(weights, 0.01))
 
+    def test_an_unlucky_batch_of_rows_without_a_finite_loss_does_not_end_the_job(self):
+        frame = self.draw([f"{row}.png" for row in range(100)]).assign(dose=self.random.uniform(0, 3, 100).round(1))
+
+        fit = fa.simulation(frame).train(
+            "dose", model=self.net, inputs=[IMAGE], training={"algorithm": "fedsgd", "rounds": 30, "epochs": 0.05},
+            loss=lambda output, target: (output - (2 - target).sqrt()).square().mean(),
+            evaluation={"held-out": 0})
+
+        self.assertRegex(" ".join(fit.warnings), "FA-4093.*not finite")
+
     def train_on_different_hospitals(self, intercepts, **training):
         rows = np.arange(1500)
         frame = pd.DataFrame({"hospital": rows % 3, "age": self.random.normal(0, 1, 1500).round(1)})

@@ -10,6 +10,7 @@ using FedActors.Core.Settings;
 using FedActors.Learning.Models;
 using FedActors.Learning.Optimizers;
 using FedActors.Protocol.Settings;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Learning.Algorithms;
 
@@ -71,8 +72,7 @@ internal sealed record FedSgd() : TrainingAlgorithm(Rounds: 500)
     /// <inheritdoc cref="ChooseShare" path="/param"/>
     public IAggregationStrategy CreateStrategy(ModelPlan model, long allRows, int round)
     {
-        var rate = LearningRate > 0 ? LearningRate : FedAvg.ChooseRate(model, Optimizer) * ScaleRate(allRows);
-        rate *= FedAvg.Decay(Schedule, (round - 1.0) / Rounds);
+        var rate = ChooseRate(model, allRows) * FedAvg.Decay(Schedule, (round - 1.0) / Rounds);
         var decay = WeightDecay ?? 0;
         if (!UsesAdam)
             return new WeightDecay(new ServerMomentum(rate, Momentum), shrinkage: 0, penalty: decay);
@@ -87,22 +87,38 @@ internal sealed record FedSgd() : TrainingAlgorithm(Rounds: 500)
         return new WeightDecay(adam, shrinkage: rate * decay, penalty: 0);
     }
 
-    /// <summary>Ordinary mini-batch training with the same optimiser, for the comparison with data in one place.
-    /// </summary>
+    /// <summary>Ordinary mini-batch training with the same optimiser, for the comparison with data in one place. It
+    /// makes at least the default passes, so that a job that is too short cannot look as good.</summary>
     /// <inheritdoc cref="ChooseShare" path="/param"/>
     public FedAvg ToLocalTraining(long allRows)
     {
         var local = new FedAvg().WithNetworkDefaults();
-        var hasDefaultPasses = Epochs is null && Rounds >= DefaultPasses;
+        var passes = Rounds * Epochs;
         return local with
         {
-            Epochs = hasDefaultPasses ? null : Rounds * ChooseShare(allRows) / local.Rounds,
+            Epochs = passes > DefaultPasses ? passes / local.Rounds : null,
             LearningRate = LearningRate / ScaleRate(allRows),
             Optimizer = Optimizer,
             Schedule = Schedule,
             WeightDecay = WeightDecay,
         };
     }
+
+    /// <summary>Describes the training for a result's methods.</summary>
+    /// <inheritdoc cref="ChooseShare" path="/param"/>
+    public string Describe(ModelPlan model, long allRows)
+    {
+        var share = NumberText.Of(100 * ChooseShare(allRows), 2);
+        var optimizer = UsesAdam ? "AdamW" : "SGD with momentum";
+        var schedule = Schedule == RateSchedule.Constant ? "constant" : "cosine";
+        return "The network was trained by federated SGD: in each round, every hospital sent the gradient of a random "
+            + $"{share}% of its training rows. The optimiser was {optimizer}, with a learning rate of "
+            + $"{NumberText.Of(ChooseRate(model, allRows), 3)}, a {schedule} schedule and a weight decay of "
+            + $"{NumberText.Of(WeightDecay ?? 0)}.";
+    }
+
+    private double ChooseRate(ModelPlan model, long allRows) =>
+        LearningRate > 0 ? LearningRate : FedAvg.ChooseRate(model, Optimizer) * ScaleRate(allRows);
 
     private double ScaleRate(long allRows)
     {

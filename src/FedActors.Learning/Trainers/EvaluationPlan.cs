@@ -18,8 +18,8 @@ public sealed record EvaluationPlan
     /// </summary>
     public const double DefaultValidation = 0.125;
 
-    [Setting("Number of rounds between two evaluations. The last model is always evaluated. auto: 5, and 1 for newton.",
-        IsAutomatic = true, Minimum = 1, Maximum = 1_000_000)]
+    [Setting("Number of rounds between two evaluations. The last model is always evaluated. auto: 5, 1 for newton, "
+        + "and a twentieth of the rounds for fedsgd.", IsAutomatic = true, Minimum = 1, Maximum = 1_000_000)]
     [Caption("Rounds between two tests")]
     public int Every { get; init; } = 5;
 

@@ -18,9 +18,6 @@ namespace FedActors.Learning.Trainers;
 /// <param name="own">For the steps without differential privacy.</param>
 public sealed class NetworkTrainer(INetworkRunner runner, ModelMetadata model, HospitalRecords own) : ITrainer
 {
-    // A few bad rows can make up most of a smaller batch by chance.
-    private const int MinRowsForDivergence = 16;
-
     // Every round measures its loss on the same sample, so that chance does not move the curve.
     private const int RowsForLoss = 256;
     private const ulong SeedForLoss = 0;
@@ -91,12 +88,10 @@ public sealed class NetworkTrainer(INetworkRunner runner, ModelMetadata model, H
 
     private static float[] ReadWeights(ReadOnlyMemory<byte> bytes) => [.. MemoryMarshal.Cast<byte, float>(bytes.Span)];
 
-    // A row whose loss is not finite takes its share out of the update's weight. So the result can tell of it.
-    private static long WeighUpdate(int rows, int attempted, long used)
+    private static void RequireMostlyFinite(long used, int attempted)
     {
-        if (2 * used < attempted && attempted >= Math.Min(rows, MinRowsForDivergence))
+        if (2 * used < attempted)
             throw new HospitalFailedException(DivergenceAdvice.OfNetworks);
-        return rows * used / attempted;
     }
 
     // FedSGD: the update is the negative mean gradient of one mini-batch.
@@ -110,7 +105,15 @@ public sealed class NetworkTrainer(INetworkRunner runner, ModelMetadata model, H
         var (loss, used) =
             await Network.SumSampleAsync(batch, task.Seed, weights, records, gradient, cancellationToken);
         TensorPrimitives.Divide(gradient, -Math.Max(1, used), MemoryMarshal.Cast<byte, float>(update.Span));
-        return new TrainingResult(WeighUpdate(records.Rows.Length, batch, used), loss / used);
+        // A few bad rows can make up most of a small batch by chance, so a larger sample decides about divergence.
+        if (2 * used < batch)
+        {
+            var sample = await Network.SumSampleAsync(
+                RowsForLoss, SeedForLoss, weights, records, new float[weights.Length], cancellationToken);
+            RequireMostlyFinite(sample.Used, Math.Min(RowsForLoss, records.Rows.Length));
+        }
+        // A row whose loss is not finite takes its share out of the update's weight, so that the result can report it.
+        return new TrainingResult(records.Rows.Length * used / batch, loss / used);
     }
 
     // FedAvg: the update is the change of the weights. The loss during the local steps would show how well the model
@@ -127,7 +130,8 @@ public sealed class NetworkTrainer(INetworkRunner runner, ModelMetadata model, H
         var start = MemoryMarshal.Cast<byte, float>(task.Model.Span);
         TensorPrimitives.Subtract(weights, start, MemoryMarshal.Cast<byte, float>(update.Span));
         var rows = records.Rows.Length;
-        return new TrainingResult(WeighUpdate(rows, plan.CountRows(rows), used), before.Loss / before.Used);
+        RequireMostlyFinite(used, plan.CountRows(rows));
+        return new TrainingResult(rows * used / plan.CountRows(rows), before.Loss / before.Used);
     }
 
     private async ValueTask<PatientRecords> SelectAsync(

@@ -63,8 +63,8 @@ public static class ClientDrift
             return "Let the script take fewer steps in each round, and run more rounds.";
         if (job.Model.IsBuiltIn)
             return "Set training.local-steps = 1, and run more rounds.";
-        return "Set training.algorithm = fedsgd and remove rounds, epochs and batch-size, if the hospitals can afford "
-            + "the traffic of 500 rounds.";
+        return "Replace all training settings with algorithm = fedsgd, if the hospitals can afford the traffic of 500 "
+            + "rounds.";
     }
 
     private static bool IsClearlyWorse(Metric metric, EvaluatedMetrics federated, double pooled)

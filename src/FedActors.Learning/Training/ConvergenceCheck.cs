@@ -31,12 +31,9 @@ internal static class ConvergenceCheck
     private const int Stretches = 20;
     private const double CriticalValue = 6;
     private const double Tolerance = 0.05;
-    private const double MaxExcusedFactor = 10;
+    private const double ExplosionFactor = 10;
     private const int MaxNamed = 3;
     private const double MaxRoundingStep = 1e-6;
-
-    // Adam's epsilon. It scales any larger gradient up to a full step.
-    private const double MaxGradientStep = 1e-8;
 
     // The default weight cap. A job with a smaller cap limits large hospitals on purpose.
     private const int DefaultCap = 4096;
@@ -80,6 +77,10 @@ internal static class ConvergenceCheck
 
     private static Fault? CheckLosses(TrainingJob job, IReadOnlyList<RoundRecord> rounds, bool isExcused)
     {
+        if (job.Model.IsNetwork && rounds is [{ Loss: double.PositiveInfinity }, ..])
+            return new Fault(TrainingFaults.TrainingRanAway,
+                $"The loss was beyond {DecodedSum.MaxLoss:0e0} from the start, so the training cannot be checked.",
+                "job.target", "A network learns such large numbers poorly. Give the target a larger unit.");
         if (rounds.Any(round => double.IsInfinity(round.Loss)))
             return DescribeDivergence(job, $"The training loss of a hospital was beyond {DecodedSum.MaxLoss:0e0}.");
         var losses = rounds.Select(round => round.Loss).Where(double.IsFinite).ToArray();
@@ -87,7 +88,13 @@ internal static class ConvergenceCheck
             return null;
         var noise = 0.0;
         if (job.Training is FedSgd)
+        {
+            var start = losses[0];
             (losses, noise) = AverageStretches(losses);
+            // An early explosion would make the rest of the training look like progress.
+            if (losses.Max() > ExplosionFactor * Math.Max(Math.Abs(start), Math.Abs(losses.Min())))
+                return DescribeDivergence(job, $"The training loss rose from {start:0.0000} to {losses.Max():0.0000}.");
+        }
         var first = losses[0];
         var lowest = losses.Min();
         var last = Median(losses[^Math.Min(LastRounds, losses.Length / 2)..]);
@@ -97,7 +104,7 @@ internal static class ConvergenceCheck
         var from = isGainLost ? lowest : first;
         if (!hasRisen && !isGainLost || last - from <= noise)
             return null;
-        if (isExcused && last < MaxExcusedFactor * Math.Abs(first))
+        if (isExcused && last < ExplosionFactor * Math.Abs(first))
             return null;
         return DescribeDivergence(job, $"The training loss rose from {from:0.0000} to {last:0.0000}.");
     }
@@ -177,7 +184,7 @@ internal static class ConvergenceCheck
         if (job.Model.IsBuiltIn)
             return null;
         var step = rounds.Select(round => ComputeRoundingStep(job, round)).DefaultIfEmpty().Max();
-        if (step <= (job.Training is FedSgd ? MaxGradientStep : MaxRoundingStep))
+        if (step <= MaxRoundingStep)
             return null;
         return new Fault(TrainingFaults.UpdatesRounded,
             FormattableString.Invariant($"The hospitals' updates were rounded to steps of about {step:0.0e0}."),

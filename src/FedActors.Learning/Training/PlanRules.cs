@@ -49,6 +49,9 @@ internal static class PlanRules
         if (job.Training is FedSgd && (!job.Model.IsNetwork || job.HasNoise))
             yield return Conflict(Key, "fedsgd trains only PyTorch networks, and only without differential privacy.",
                 "Remove the key. With differential privacy, the default also sends one gradient in each round.");
+        if (job.Training is FedSgd && job.SecureAggregation.RingBits != FedSgd.Encoding.RingBits)
+            yield return Conflict("secure-aggregation.ring-bits", "The gradients of fedsgd need 64 bits.",
+                "Remove the key, or set training.algorithm = fedavg.");
         if (job.Training is DpAuto or DpSgd && !job.HasNoise)
             yield return Conflict(
                 Key, $"{job.Training.Name} adds differential privacy, which this job does not ask for.",

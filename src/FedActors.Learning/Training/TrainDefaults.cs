@@ -49,10 +49,9 @@ internal static class TrainDefaults
     private static SecureAggregationPlan SuitGradients(JobContext job, Func<string, bool> isGiven)
     {
         var given = job.Settings.SecureAggregation;
-        if (given.RingBits == 32)
-            return given;
-        return FedSgd.Encoding with
+        return new SecureAggregationPlan
         {
+            RingBits = given.RingBits == 0 ? FedSgd.Encoding.RingBits : given.RingBits,
             Range = isGiven("secure-aggregation.range") ? given.Range : FedSgd.Encoding.Range,
             WeightCap = isGiven("secure-aggregation.weight-cap") ? given.WeightCap : FedSgd.Encoding.WeightCap,
         };

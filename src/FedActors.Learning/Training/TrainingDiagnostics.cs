@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Learning.Algorithms;
 using FedActors.Learning.Networks;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
@@ -33,6 +34,8 @@ internal static class TrainingDiagnostics
             .Add(ParticipationRow.Table.Write(rows));
         result = WarnOfOtherCount(result, counted: rounds[0], [.. included.Keys.Order(StringComparer.Ordinal)]);
 
+        if (job.Training is FedSgd plan)
+            result = result.Explain(plan.Describe(job.Model, job.Patients));
         if (job.Model.IsNetwork && job.HasNoise)
             result = result.Explain("The loss curve has noise. Each patient's loss was cut to the range from 0 to "
                 + $"{NumberText.Of(GradientAndLoss.ChooseMaxLoss(job.Model), 3)}.");

@@ -18,7 +18,7 @@ public sealed record TrainingWorkload(long BytesPerRound, int Rounds, double? Pa
             return null;
         // The size of a word does not depend on the number of rows, once they have been counted.
         var bits = job.IsDpAuto ? 64 : TrainingEncoding.ChooseRingBits(job with { Patients = 1 }, hospitals);
-        var workload = new TrainingWorkload((long)job.StepLength * bits / 8, job.Rounds, Passes: null);
+        var workload = new TrainingWorkload((long)job.Model.Layout.Length * bits / 8, job.Rounds, Passes: null);
         return job.Training switch
         {
             _ when job.Model.IsScript => workload,

@@ -195,10 +195,12 @@ public sealed class StudyDescription(
         if (passes >= 1)
             return LocalRows is { } all ? $"all training rows, which are up to {all:#,0} here." : "all training rows.";
         var here = LocalRows is { } rows
-            ? $", or up to {Math.Ceiling(passes * rows):#,0} of the {rows:#,0} rows here"
+            ? $", which would be {Math.Ceiling(passes * rows):#,0} if all {rows:#,0} rows here trained"
             : "";
-        var growth = workload.GrowsForFewRows ? " The share is larger if the whole study has very few rows." : "";
-        return $"a random {NumberText.Of(100 * passes, 2)}% of the training rows{here}.{growth}";
+        var growth = workload.GrowsForFewRows
+            ? " The share grows if all hospitals together would use fewer than 32 rows."
+            : "";
+        return $"a random {NumberText.Of(100 * passes, 2)}% of the training rows and at least one{here}.{growth}";
     }
 
     private string DescribeExploring() => plan.Explore.Jobs == 0

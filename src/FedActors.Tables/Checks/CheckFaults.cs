@@ -13,7 +13,8 @@ public static class CheckFaults
     /// <summary>A warning in a result. At some hospitals, a column differs widely from that of the others: it is empty
     /// or constant, has a heap at one value, lies far away as with another unit, or has other shares. The result uses
     /// these values as they are. A real difference of the patients can cause it too. For a network, the warning also
-    /// covers images that are much darker or brighter, and masks that cover much more or less.</summary>
+    /// covers images that are much darker or brighter, and masks that cover much more or less. If the outcome differs,
+    /// a training with local steps can suffer from [client drift](../research/training.md#client-drift).</summary>
     /// <remedy>Ask the data officers. The console of each such hospital shows the details under "Check your data". A
     /// hospital corrects its query, declares the code under <c>missing</c> or exports its images again, and renews the
     /// study. Then run the job under a new name. If the data are right, the officer marks the finding as checked, and

@@ -136,6 +136,15 @@ public sealed class ConvergenceCheckTests
         }
     }
 
+    [Test]
+    public void An_early_explosion_of_mini_batch_losses_is_not_taken_for_a_bad_start()
+    {
+        var plan = Plans.Small().Bind() with { Training = new FedSgd() };
+        double[] losses = [0.69, 1000, 800, 300, .. Enumerable.Repeat(0.9, 196)];
+
+        Assert.That(ConvergenceCheck.ListWarnings(plan, Rounds(losses)).Single().Code, Is.EqualTo("FA-4030"));
+    }
+
     private static Fault? Of(RoundRecord[] rounds) =>
         ConvergenceCheck.ListWarnings(Plans.Small().Bind(), rounds).SingleOrDefault();
 
