@@ -41,7 +41,8 @@ public abstract class AnalysisKind
     /// <param name="named">The option that the job names, with its declared defaults; null if it names none.</param>
     /// <param name="givenKeys">The keys of that section to which the job gives a value.</param>
     /// <param name="before">The analysis's settings, as far as they are declared before that section.</param>
-    public abstract object ChooseDefaults(object? named, IReadOnlySet<string> givenKeys, object before, JobSettings job);
+    public abstract object ChooseDefaults(
+        object? named, IReadOnlySet<string> givenKeys, object before, JobSettings job);
 
     /// <summary>The job with this <see cref="Revision"/>, and with the defaults that depend on other settings. The
     /// reader of a job file asks this once, before the job is signed. Two files that mean the same must give the same

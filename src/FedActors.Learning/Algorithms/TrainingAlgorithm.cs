@@ -25,8 +25,9 @@ namespace FedActors.Learning.Algorithms;
 [JsonDerivedType(typeof(FedAdagrad), "fedadagrad")]
 public abstract record TrainingAlgorithm(
     [property: Setting("Rounds of training. auto: 500 for newton, which stops when it has converged; 100 for dp-auto, "
-        + "which takes fewer if the noise is large; 500 for fedsgd; otherwise 20 for torch without differential "
-        + "privacy. Else 60, and 300 in mode patient-distributed.", IsAutomatic = true, Minimum = 1, Maximum = 1_000_000)]
+        + "which takes fewer if the noise is large; 500 for fedsgd; otherwise 20 for torch without "
+        + "differential privacy. Else 60, and 300 in mode patient-distributed.",
+        IsAutomatic = true, Minimum = 1, Maximum = 1_000_000)]
     [property: Caption("Most rounds of training")]
     int Rounds)
 {

@@ -8,7 +8,8 @@ public static class TrainingFaults
     /// <summary>The job finished, but its training loss rose or training diverged at a hospital. The model is probably
     /// not useful. The console, the report, <c>job show</c> and <c>rounds explain</c> show this warning. In jobs with
     /// differential privacy, hospitals do not report their loss, so this warning does not appear. For a script, the
-    /// warning says that the script's own loss rose, unless the hospitals' evaluations show a healthy training.</summary>
+    /// warning says that the script's own loss rose, unless the hospitals' evaluations show a healthy training.
+    /// </summary>
     /// <remedy>Check that all inputs are scaled. In a federation, ask each hospital to look for "should check its data"
     /// in its log: a unit may differ. Then look for placeholder values such as 999999. Lower the learning rate only if
     /// both are correct: otherwise the warning disappears, but the model stays bad. Do not raise
