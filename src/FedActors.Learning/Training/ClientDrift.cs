@@ -1,6 +1,5 @@
 using FedActors.Core.Results;
 using FedActors.Learning.Trainers;
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
 using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Checks;
