@@ -63,11 +63,14 @@ internal sealed class AnalysisSettingsReader
     {
         _startsFromJob = job.Has(JobSource.StartKey);
         _settingReader.ListChoices = analysis.ListChoices;
-        if (analysis is ValidateKind && job.Section("model").Has(FileKey))
+        if (EvaluatesFinishedModel(analysis) && job.Section("model").Has(FileKey))
             EvaluatedModelFolder = ReadOwnNetwork(job, job.Section("model"));
         var settings = _settingReader.Read(analysis.SettingsType, job);
         return EvaluatedModelFolder?.AddTo(settings, job.Section("model")) ?? settings;
     }
+
+    private static bool EvaluatesFinishedModel(AnalysisKind analysis) =>
+        analysis.SettingsType.GetProperties().Any(key => key.PropertyType.IsAssignableTo(typeof(IFinishedSection)));
 
     private static ImmutableArray<NamedContrast> ReadContrasts(HoconReader section) =>
         [.. section.KeysAsWritten.Select(name => new NamedContrast(name, section.Text(name)))];

@@ -97,8 +97,9 @@ public sealed class NetworkPredictor(TrainedModel model, ImmutableArray<string> 
                 continue;
             }
             var row = records.Rows[numbers.Count];
-            numbers.Add(MeasureShareInside(answer, classes: Network.Mask.Shape[0]));
-            if (double.IsNaN(numbers[^1]))
+            var share = MeasureShareInside(answer, classes: Network.Mask.Shape[0]);
+            numbers.Add(share);
+            if (double.IsNaN(share))
                 continue;
             var image = FileReference.Find(Network, index: 0, records.Table, row)!.Value;
             var decoded = await local.Runner.ReadAsync(image, cancellationToken);

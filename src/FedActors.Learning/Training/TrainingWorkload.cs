@@ -1,3 +1,4 @@
+using FedActors.Core.Results;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Trainers;
 
@@ -12,9 +13,9 @@ namespace FedActors.Learning.Training;
 public sealed record TrainingWorkload(long BytesPerRound, int Rounds, double? Passes, bool GrowsForFewRows = false)
 {
     /// <summary>Null for a built-in model, whose traffic is negligible, and for a job that trains nothing.</summary>
-    public static TrainingWorkload? Estimate(TrainingJob job, int hospitals)
+    public static TrainingWorkload? Estimate(IJobModel? model, int hospitals)
     {
-        if (job.Model.IsBuiltIn || job.OnlyEvaluates)
+        if (model is not TrainingJob { Model.IsBuiltIn: false, OnlyEvaluates: false } job)
             return null;
         // The size of a word does not depend on the number of rows, once they have been counted.
         var bits = job.IsDpAuto ? 64 : TrainingEncoding.ChooseRingBits(job with { Patients = 1 }, hospitals);

@@ -122,8 +122,7 @@ public sealed class StudyDescription(
             facts.AddRange(DescribeNetwork(model, describer));
         if (job.Run.Model is ITableModel { Facts: { Script: not null, Layout: var layout } })
             facts.Add(new("Weights", $"{layout.Length:#,0} in {ResultText.Plural(layout.Tensors.Length, "tensor")}."));
-        if (job.Run.Model is TrainingJob training
-            && TrainingWorkload.Estimate(training, plan.Hospitals.Length) is { } workload)
+        if (TrainingWorkload.Estimate(job.Run.Model, plan.Hospitals.Length) is { } workload)
             facts.AddRange(DescribeWorkload(workload));
         var changedSettings = new ChangedSettings(describer).List(job.Job, analyses.Find(settings.Analysis)!);
         facts.AddRange(changedSettings.Select(setting => setting with { Text = $"{setting.Text}." }));

@@ -29,15 +29,16 @@ public static class TargetRows
         selection.Outcome = ReadDeclared(dictionary, target.Name);
         selection.Time = ReadDeclared(dictionary, target.Time);
         if (target.Name.Length > 0)
-            selection.Event = Test(target.Name, (column, row) => column.Number(row) == 1);
+            selection.Event = Expression.Test(target.Name, (column, row) => column.Number(row) == 1);
         return target.SelectRows(selection);
     }
 
     /// <summary>Is true if a row has a value in this column, which may have any type.</summary>
-    public static Expression HasValue(string name) => Test(name, (column, row) => !column.IsMissing(row));
+    public static Expression HasValue(string name) => Expression.Test(name, (column, row) => !column.IsMissing(row));
 
     /// <summary>Is true if a model can learn the target of a row.</summary>
-    public static Expression TestLearnable(this TargetPlan target) => Test(target.Columns[^1], target.IsLearnable);
+    public static Expression TestLearnable(this TargetPlan target) =>
+        Expression.Test(target.Columns[^1], target.IsLearnable);
 
     /// <summary>A decided target of one column, as the model sees it: 0 or 1, a class, or a scaled number.</summary>
     public static Expression ReadOutcome(this TargetPlan target)
@@ -70,15 +71,4 @@ public static class TargetRows
 
     private static Expression ReadNumber(string name) =>
         Expression.FromColumn(new DeclaredColumn(name, ColumnType.Number));
-
-    internal static Expression Test(string name, Func<Column, int, bool> holds)
-    {
-        return new Expression(ValueKind.Condition, Open) { Columns = [name] };
-
-        ValueReader Open(Table table)
-        {
-            var column = table.Find(name)!;
-            return ValueReader.ReadEach(row => holds(column, row) ? 1 : 0);
-        }
-    }
 }

@@ -104,6 +104,18 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> CreateR
 
     public bool IsYesOrNo => Kind is ValueKind.Boolean or ValueKind.Condition;
 
+    /// <summary>A condition on one column of any type. The test receives the column and a row.</summary>
+    internal static Expression Test(string name, Func<Column, int, bool> holds)
+    {
+        return new Expression(ValueKind.Condition, Open) { Columns = [name] };
+
+        ValueReader Open(Table table)
+        {
+            var column = table.Find(name)!;
+            return ValueReader.ReadEach(row => holds(column, row) ? 1 : 0);
+        }
+    }
+
     /// <summary>A declared column or a variable. The type must not be file.</summary>
     public static Expression FromColumn(DeclaredColumn declared)
     {

@@ -1,6 +1,5 @@
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
-using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Patients;
@@ -24,10 +23,10 @@ public static class SkippedFiles
             $"Declare the values to segment, as in fa.Mask(\"{column}\", labels=[1, 2, 4]), and store them as whole "
             + "numbers in a PNG, NIfTI or DICOM file.");
         yield return new RowRule($"the file in '{column}' is missing or unreadable",
-            TargetRows.Test(column, (files, row) => !IsUnreadable(files, row)), Warns: true);
+            Expression.Test(column, (files, row) => !IsUnreadable(files, row)), Warns: true);
 
         RowRule Exclude(FileDefect defect, string reason, string advice) =>
-            new(reason, TargetRows.Test(column, (files, row) => files.GetDefect(row) != defect), Warns: true)
+            new(reason, Expression.Test(column, (files, row) => files.GetDefect(row) != defect), Warns: true)
             {
                 Advice = advice,
             };

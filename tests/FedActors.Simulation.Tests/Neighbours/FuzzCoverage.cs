@@ -13,6 +13,7 @@ internal sealed class FuzzCoverage
     [
         "any: privacy.mode = off",
         "train: patients-per-coefficient", "train: training.algorithm = newton", "train: training.algorithm = sum",
+        "train: training.algorithm = fedsgd",
         "train: training.batch-size", "train: evaluation.keep = best", "train: evaluation.patience",
         "train: model.kind = script",
         "train: model.statistics", "train: evaluation.metrics", "train: evaluation.validation",
