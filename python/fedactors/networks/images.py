@@ -75,7 +75,7 @@ def decode_mask(
     if image is not None:
         inside = place(inside, mask, image)
     shares = _resize(orient(inside, image or mask.grid), shape[1:])
-    # A lesion that is smaller than the network's pixels keeps one of them. Its patient would else count as healthy.
+    # A lesion smaller than one of the network's pixels keeps one pixel, or its patient would count as healthy.
     for channel in shares:
         if channel.any():
             channel.flat[channel.argmax()] = 1

@@ -1,17 +1,11 @@
 """The Dice of each class and the overlays, in simulations of networks whose answers are known."""
 
 import base64
-import contextlib
 import html
 import io
-import os
 import re
 import sys
-import tempfile
-import unittest
-import warnings
 from pathlib import Path
-from unittest import mock
 
 import nibabel
 import numpy as np
@@ -19,13 +13,13 @@ import pandas as pd
 import PIL.Image
 import torch
 from numpy.testing import assert_allclose, assert_array_equal
+from simulation_case import SimulationCase
 from torch import nn
 
 sys.path.insert(0, str(Path(__file__).parents[2]))
 
 import fedactors as fa
 
-PROGRAM = Path(__file__).parents[3] / "src/FedActors.Cli/bin/Release/net10.0/fedactors"
 VOLUME = fa.Image("file", (1, 6, 8, 10), window=(0, 255))
 STILL = {"rounds": 1, "learning-rate": 1e-6}
 
@@ -59,14 +53,7 @@ def mark_bright_voxels(weights):
     return nn.Sequential(first, last)
 
 
-class DiceTests(unittest.TestCase):
-    def setUp(self):
-        self.enterContext(contextlib.chdir(self.enterContext(tempfile.TemporaryDirectory())))
-        self.enterContext(mock.patch.dict(
-            os.environ, FEDACTORS_PROGRAM=str(PROGRAM), FEDACTORS_PYTHON=sys.executable, OMP_NUM_THREADS="1"))
-        self.enterContext(warnings.catch_warnings(action="ignore", category=fa.JobWarning))
-        self.enterContext(contextlib.redirect_stderr(io.StringIO()))
-
+class DiceTests(SimulationCase):
     def test_a_network_that_finds_nothing_gets_no_credit_for_healthy_patients(self):
         frame = draw_patients([draw_tumour([]) * (number % 10 < 3) for number in range(60)])
 

@@ -1,20 +1,14 @@
 """FedSGD against plain PyTorch on the pooled data. Build the solution first: dotnet build -c Release"""
 
-import contextlib
 import copy
-import io
-import os
 import sys
-import tempfile
-import unittest
-import warnings
 from pathlib import Path
-from unittest import mock
 
 import numpy as np
 import pandas as pd
 import PIL.Image
 import torch
+from simulation_case import SimulationCase
 from torch import nn
 from torch.nn import functional as F
 
@@ -22,18 +16,13 @@ sys.path.insert(0, str(Path(__file__).parents[2]))
 
 import fedactors as fa
 
-PROGRAM = Path(__file__).parents[3] / "src/FedActors.Cli/bin/Release/net10.0/fedactors"
 IMAGE = fa.Image("file", shape=(1, 4, 4))
 SIZES = {"large": 60, "medium": 37, "tiny": 3}
 
 
-class FedSgdTests(unittest.TestCase):
+class FedSgdTests(SimulationCase):
     def setUp(self):
-        self.enterContext(contextlib.chdir(self.enterContext(tempfile.TemporaryDirectory())))
-        self.enterContext(mock.patch.dict(
-            os.environ, FEDACTORS_PROGRAM=str(PROGRAM), FEDACTORS_PYTHON=sys.executable, OMP_NUM_THREADS="1"))
-        self.enterContext(warnings.catch_warnings(action="ignore", category=fa.JobWarning))
-        self.enterContext(contextlib.redirect_stderr(io.StringIO()))
+        super().setUp()
         torch.manual_seed(1)
         self.random = np.random.default_rng(1)
         self.net = nn.Sequential(nn.Flatten(), nn.Linear(16, 5), nn.Tanh(), nn.Linear(5, 1))

@@ -1,22 +1,16 @@
 """The calls of docs/research/pytorch.md on drawn images. Build the solution first: dotnet build -c Release"""
 
-import contextlib
-import io
 import json
-import os
 import subprocess
 import sys
-import tempfile
-import unittest
-import warnings
 from pathlib import Path
-from unittest import mock
 
 import numpy as np
 import pandas as pd
 import PIL.Image
 import torch
 from numpy.testing import assert_allclose
+from simulation_case import PROGRAM, SimulationCase
 from torch import nn
 from torch.nn import functional as F
 
@@ -25,7 +19,6 @@ sys.path.insert(0, str(Path(__file__).parents[2]))
 import fedactors as fa
 from fedactors.torch import dice_loss, random_flip
 
-PROGRAM = Path(__file__).parents[3] / "src/FedActors.Cli/bin/Release/net10.0/fedactors"
 IMAGE = fa.Image("file", shape=(1, 8, 8))
 PRIVACY = {"mode": "patient-distributed", "epsilon": 8}
 DICTIONARY = {"file": {"type": "file"}, "sick": {"type": "boolean"}}
@@ -54,13 +47,9 @@ def run(*arguments):
     return subprocess.run([PROGRAM, *arguments], capture_output=True, text=True)
 
 
-class TrainingTests(unittest.TestCase):
+class TrainingTests(SimulationCase):
     def setUp(self):
-        self.enterContext(contextlib.chdir(self.enterContext(tempfile.TemporaryDirectory())))
-        self.enterContext(mock.patch.dict(
-            os.environ, FEDACTORS_PROGRAM=str(PROGRAM), FEDACTORS_PYTHON=sys.executable, OMP_NUM_THREADS="1"))
-        self.enterContext(warnings.catch_warnings(action="ignore", category=fa.JobWarning))
-        self.progress = self.enterContext(contextlib.redirect_stderr(io.StringIO()))
+        super().setUp()
         torch.manual_seed(1)
         self.cnn = nn.Sequential(nn.Conv2d(1, 4, 4, 4), nn.Tanh(), nn.Flatten(), nn.Linear(16, 1))
 

@@ -29,7 +29,7 @@ internal sealed record FedSgd() : TrainingAlgorithm(Rounds: 500)
     // The learning rate grows with the square root of the batch size (Malladi et al., NeurIPS 2022), up to this factor.
     private const double MaxRateFactor = 4;
 
-    // PyTorch's defaults.
+    // The same as in the local steps of FedAvg. Adam's constants are PyTorch's defaults.
     private const double Momentum = 0.9, Beta1 = 0.9, Beta2 = 0.999, Epsilon = 1e-8;
 
     [Setting(LocalSgd.MeaningOfRate, Minimum = 1e-12, Maximum = 1e6, Word = "auto")]
@@ -88,7 +88,7 @@ internal sealed record FedSgd() : TrainingAlgorithm(Rounds: 500)
     }
 
     /// <summary>Ordinary mini-batch training with the same optimiser, for the comparison with data in one place. It
-    /// makes at least the default passes, so that a job that is too short cannot look as good.</summary>
+    /// makes at least the default number of passes, so that the comparison exposes an undertrained job.</summary>
     /// <inheritdoc cref="ChooseShare" path="/param"/>
     public FedAvg ToLocalTraining(long allRows)
     {

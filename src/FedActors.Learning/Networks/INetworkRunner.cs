@@ -38,7 +38,8 @@ public interface INetworkRunner : IAsyncDisposable
         float[] weights, RowBlock rows, float[]? gradient, CancellationToken cancellationToken);
 
     /// <summary>Takes one step for each batch with a new optimiser, and changes the weights in place.</summary>
-    ValueTask<BatchLoss> TrainAsync(
+    /// <returns>The number of rows whose loss and gradient were finite.</returns>
+    ValueTask<long> TrainAsync(
         OptimizerOptions optimizer, float[] weights, IAsyncEnumerable<TrainingBatch> batches,
         CancellationToken cancellationToken);
 }

@@ -7,13 +7,13 @@ namespace FedActors.Learning.Networks;
 /// <param name="Common">The pixels that are in both masks.</param>
 internal readonly record struct MaskOverlap(double Common, double Predicted, double True)
 {
-    /// <summary>1 if the true mask has the class, and else 0.</summary>
+    /// <summary>1 if the true mask has the class, otherwise 0.</summary>
     public double Presence => Math.Min(1, True);
 
     /// <summary>From 0 to 1. It is 0 if the true mask lacks the class.</summary>
     public double Dice => 2 * Common / Math.Max(1, Predicted + True);
 
-    /// <summary>1 if only the predicted mask has the class, and else 0.</summary>
+    /// <summary>1 if only the predicted mask has the class, otherwise 0.</summary>
     public double FalseFinding => (1 - Presence) * Math.Min(1, Predicted);
 
     /// <summary>The overlap of each class in one row.</summary>

@@ -116,7 +116,8 @@ public sealed class NetworkModel(INetworkRunner runner, ModelMetadata model)
     /// <summary>Takes the steps of one round, and changes the weights in place.</summary>
     /// <param name="round">From 1.</param>
     /// <param name="seed">Decides the order of the rows, and what the network draws.</param>
-    internal async ValueTask<BatchLoss> TrainAsync(
+    /// <inheritdoc cref="INetworkRunner.TrainAsync" path="/returns"/>
+    internal async ValueTask<long> TrainAsync(
         FedAvg plan, int round, ulong seed, float[] weights, PatientRecords records, IProgress<StepProgress>? progress,
         CancellationToken cancellationToken)
     {

@@ -125,7 +125,7 @@ public sealed class NetworkTrainer(INetworkRunner runner, ModelMetadata model, H
         var weights = ReadWeights(task.Model);
         var before = await Network.SumSampleAsync(
             RowsForLoss, SeedForLoss, weights, records, gradient: null, cancellationToken);
-        var (_, used) =
+        var used =
             await Network.TrainAsync(plan, task.Round, task.Seed, weights, records, task.Progress, cancellationToken);
         var start = MemoryMarshal.Cast<byte, float>(task.Model.Span);
         TensorPrimitives.Subtract(weights, start, MemoryMarshal.Cast<byte, float>(update.Span));

@@ -20,9 +20,11 @@ public static class ClientDrift
     /// clearly worse than the pooled one, by the job's chosen metric or by its first.</summary>
     public static JobResult WarnOfGap(JobResult result, TrainingJob job, EvaluatedMetrics federated, Metrics pooled)
     {
+        if (!job.TrainsWithoutNoise)
+            return result;
         var metric = job.ListMetrics().Take(1).Prepend(job.Metric)
             .FirstOrDefault(metric => IsClearlyWorse(metric, federated, pooled.GetValue(metric)));
-        if (!job.TrainsWithoutNoise || metric is null)
+        if (metric is null)
             return result;
         var advice = job.TakesLocalSteps
             ? $"The likely cause is client drift, in which local steps pull the model apart. {Advise(job)}"

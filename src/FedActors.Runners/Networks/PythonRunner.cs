@@ -143,7 +143,7 @@ public sealed class PythonRunner : INetworkRunner
     }
 
     /// <inheritdoc/>
-    public async ValueTask<BatchLoss> TrainAsync(
+    public async ValueTask<long> TrainAsync(
         OptimizerOptions optimizer, float[] weights, IAsyncEnumerable<TrainingBatch> batches,
         CancellationToken cancellationToken)
     {
@@ -152,15 +152,15 @@ public sealed class PythonRunner : INetworkRunner
         _sentWeights = null;
         var (name, weightDecay, proximalMu) = optimizer;
         await AskAsync(new { type = "optimizer", name, weightDecay, proximalMu }, [], [], cancellationToken);
-        var total = new BatchLoss(0, 0);
+        var used = 0L;
         await foreach (var (rows, learningRate) in batches)
         {
             var request = new { type = "step", rows = rows.Seeds.Length, learningRate };
             var step = await AskAsync(request, [rows.Seeds, rows.Values], [], cancellationToken);
-            total = new BatchLoss(total.Loss + step.Loss, total.Used + step.Used);
+            used += step.Used;
         }
         await AskAsync(new { type = "trained" }, [], [weights], cancellationToken);
-        return total;
+        return used;
     }
 
     /// <summary>Ends both processes, and forgets the images.</summary>

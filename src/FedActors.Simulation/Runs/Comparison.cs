@@ -141,7 +141,8 @@ internal sealed class Comparison : IDisposable
 
         var summary = RunMetrics.CreateSummary(_job, model, testPredictions, _threshold, finished, baselines, privacy);
         result = WarnOfGap(result, summary);
-        _results.WriteResult(result);
+        if (!ReferenceEquals(result, finished.Result))
+            _results.WriteResult(result);
         var remarks = ListRemarks(summary, result, testPredictions).ToList();
         summary = summary with
         {

@@ -248,7 +248,7 @@ public sealed class ImageChecksTests : IDisposable
             float[] weights, RowBlock rows, float[]? gradient, CancellationToken cancellationToken) =>
             throw new NotSupportedException();
 
-        public ValueTask<BatchLoss> TrainAsync(
+        public ValueTask<long> TrainAsync(
             OptimizerOptions optimizer, float[] weights, IAsyncEnumerable<TrainingBatch> batches,
             CancellationToken token) =>
             throw new NotSupportedException();

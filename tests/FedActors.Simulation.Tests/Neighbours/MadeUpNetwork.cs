@@ -101,7 +101,7 @@ internal sealed class MadeUpNetwork(NetworkDescription network, float drift) : I
         float[] weights, RowBlock rows, float[]? gradient, CancellationToken cancellationToken) =>
         throw new NotSupportedException();
 
-    public ValueTask<BatchLoss> TrainAsync(
+    public ValueTask<long> TrainAsync(
         OptimizerOptions optimizer, float[] weights, IAsyncEnumerable<TrainingBatch> batches,
         CancellationToken cancellationToken) =>
         throw new NotSupportedException();
