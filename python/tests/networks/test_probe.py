@@ -166,6 +166,13 @@ class Training(SimulationCase):
                 self.assertIn("is a linear probe", " ".join(fit.json["methods"]))
                 self.assertEqual([warning[:7] for warning in fit.warnings], ["FA-4094"])
 
+    def test_with_noise_a_probe_warns_if_its_features_differ_widely_in_size(self):
+        net = Net(lambda net, x, _: net.head(x * torch.tensor([1.0, 1, 1, 100, 100, 100])), 6)
+
+        fit = fa.simulation(self.frame, compare=False).train("sick", model=net, inputs=[IMAGE], epsilon=8)
+
+        self.assertIn("Scale the features to a similar size", " ".join(fit.warnings))
+
     def test_the_trained_module_gives_the_predictions_of_the_result(self):
         fit = self.train("size", 100, epsilon=8)
 

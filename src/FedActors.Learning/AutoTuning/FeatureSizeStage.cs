@@ -2,13 +2,15 @@
 //      A column of a table has a declared range, but a feature can have any size. So one noisy histogram finds the most
 //      common order of magnitude of a patient's features, and InputScalingStage starts from there.
 //  Bins:     one for each power of 4. A patient is split between the two nearest, so the pair with the most patients
-//            also gives a size between them.
-//  Privacy:  a patient's two shares add up to 1, and the sum clips them like any other vector.
+//            also gives a size between them. One more total measures the share of features that are tiny beside that
+//            size, because one scale cannot suit them all, and the noise may hide their own.
+//  Privacy:  a patient's vector has a length of at most 1, and the sum clips it like any other vector.
 //  Source:   Karwa, Vadhan, "Finite sample differentially private confidence intervals", ITCS 2018, section 3.
 
 using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Learning.Evaluation;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Tables.Faults;
@@ -22,6 +24,12 @@ internal sealed class FeatureSizeStage(TrainingJob job) : IAnalysis
     // The bins reach from 4^-12 to 4^12.
     private const int MiddleBin = 12;
     private const int Bins = 2 * MiddleBin + 1;
+    private const int Length = Bins + 1;
+
+    // A feature is tiny if it is not zero, but below this fraction of the patient's root mean square. That is true of
+    // 4% of normally distributed features, and of less than 1% of those of our pretrained backbone.
+    private const double TinyFraction = 0.05;
+    private const double MaxTinyShare = 0.15;
 
     // Noise alone gives a pair of bins so many standard deviations in about 1 of 200 jobs.
     private const double CriticalValue = 3.5;
@@ -34,7 +42,7 @@ internal sealed class FeatureSizeStage(TrainingJob job) : IAnalysis
         "counts of patients by the size of their images' features, with differential privacy", rounds: 1,
         job.Budget.ToParts(Allocation.LargestShare));
 
-    public MaxVectorLengths MaxVectorLengths => new(Bins);
+    public MaxVectorLengths MaxVectorLengths => new(Length);
 
     /// <summary>Whether the job trains a linear probe on images.</summary>
     public static bool AppliesTo(TrainingJob job) => job.Model is { IsProbe: true, Network.Probe.Features: > 0 };
@@ -58,25 +66,39 @@ internal sealed class FeatureSizeStage(TrainingJob job) : IAnalysis
     {
         if (state.Sums > 0)
             return null;
-        var question = job.CreateQuestion(state, Bins, () => new SizeHistogram(job.Model.Network!.Probe!));
+        var question = job.CreateQuestion(state, Length, () => new SizeHistogram(job.Model.Network!.Probe!));
         return job.Ask(state, "prepare", Allocation.ChooseParts(job, state, Bins), question);
     }
 
-    public AnalysisState Update(AnalysisState state, DecryptedSum sum) =>
-        FindPeak(sum.Totals, sum.Noise) is { } size ? state.With(new FeatureSize(size)) : state;
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum)
+    {
+        if (FindPeak(sum.Totals, sum.Noise) is not { } size)
+            return state;
+        var means = state.Find<NoisyCounts>()!.Divide(sum);
+        var isUneven = means.Values[Bins] > MaxTinyShare + 2 * means.Noise;
+        return state.With(new FeatureSize(size, isUneven));
+    }
 
     public JobResult Finish(AnalysisState state, JobResult result)
     {
-        if (state.Find<FeatureSize>() is not null)
-            return result.Explain("A noisy histogram found the first scale of the features.");
+        if (state.Find<FeatureSize>() is not { } size)
+        {
+            return result.Warn(AnalysisFaults.NoiseCaveat,
+                "The noise hid the size of the features, so the training assumed that they are about 1. Either the "
+                + "patients are too few for this epsilon, or the frozen layers return only zeros. Test the model "
+                + "before any use.");
+        }
+        result = result.Explain("A noisy histogram found the first scale of the features.");
+        if (!size.IsUneven)
+            return result;
         return result.Warn(AnalysisFaults.NoiseCaveat,
-            "The noise hid the size of the features, so the training assumed that they are about 1. Either the "
-            + "patients are too few for this epsilon, or the frozen layers return only zeros. Test the model before "
-            + "any use.");
+            "Many features are more than 20 times smaller than the rest, so the noise may have drowned them and the "
+            + "model may be much less accurate than it could be. Scale the features to a similar size inside the "
+            + "module, and train again.");
     }
 
     [StatePart("feature-size")]
-    private sealed record FeatureSize(double Value);
+    private sealed record FeatureSize(double Value, bool IsUneven);
 
     private sealed record SizeHistogram(LinearProbe Probe) : IPatientQuery
     {
@@ -91,12 +113,34 @@ internal sealed class FeatureSizeStage(TrainingJob job) : IAnalysis
                 squares += row.Weight * DeterministicSum.Dot(afterTerms, afterTerms);
             }
             // Features that are all zero have no size. Such a patient takes the same steps, but adds nothing.
-            var share = squares > 0 ? 1 : 0;
-            var logOfSize = PortableMath.Log((squares + (1 - share)) / Probe.Features) / 2;
+            var hasSize = squares > 0 ? 1 : 0;
+            var meanSquare = (squares + (1 - hasSize)) / Probe.Features;
+            var tinyShare = MeasureTinyShare(patient, TinyFraction * Math.Sqrt(meanSquare));
+            var share = hasSize * Math.Sqrt(Math.Max(0, 1 - tinyShare * tinyShare));
+            var logOfSize = PortableMath.Log(meanSquare) / 2;
             var position = Math.Clamp(MiddleBin + logOfSize / LogOfBase, 0, Bins - 1);
             var lower = Math.Min((int)position, Bins - 2);
             vector[lower] = share * (lower + 1 - position);
             vector[lower + 1] = share * (position - lower);
+            vector[Bins] = tinyShare;
+        }
+
+        private double MeasureTinyShare(PatientRows patient, double limit)
+        {
+            var tiny = 0.0;
+            var nonZero = 0.0;
+            foreach (var row in patient)
+            {
+                var terms = row.Terms.Length - Probe.Features;
+                for (var feature = 0; feature < Probe.Features; feature++)
+                {
+                    var size = Math.Abs(row.Terms[feature < Probe.TermsAt ? feature : feature + terms]);
+                    var weight = size > 0 ? row.Weight : 0;
+                    nonZero += weight;
+                    tiny += size < limit ? weight : 0;
+                }
+            }
+            return nonZero > 0 ? tiny / nonZero : 0;
         }
     }
 }
