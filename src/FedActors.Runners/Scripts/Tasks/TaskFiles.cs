@@ -110,6 +110,8 @@ internal sealed record TaskFiles(string Root, string Id)
     {
         foreach (var suffix in (string[])[DoneSuffix, ResultSuffix, PredictionsSuffix, MetricsSuffix, ImagesSuffix])
             UntrustedFiles.DeleteFile(GetResultPath(suffix));
+        // The script cannot write to this folder. Once it is empty, deleting it needs no sandboxed process.
+        UntrustedFiles.DeleteFile(GetTaskPath(WeightsFile));
         await UntrustedFiles.TryDeleteFolderAsync(Folder);
     }
 
