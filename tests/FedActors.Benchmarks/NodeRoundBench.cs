@@ -74,7 +74,7 @@ internal sealed record NodeRoundBench(int Hospitals, int Parameters, int Rounds)
         var study = RehearsedStudy.Load(options, long.MaxValue, cancellationToken);
         var weights = HasProgram ? Parameters : study.Setup.Model!.Facts.Layout.Length;
         // A few small rounds of the floor end before the runtime has compiled them.
-        var least = weights <= MaxInputs + 1 && Hospitals <= 20 ? MinFloorRounds : 0;
+        var least = weights <= MaxInputs + 1 ? MinFloorRounds : 0;
         // The speed of a shared machine changes from second to second. So the floor too must run for some seconds.
         var rounds = least > 0 ? Math.Max(FloorRoundsForEach * Rounds, least) : Rounds;
         var floor = new LeanRound(FreePorts.Reserve(), folder, Hospitals, weights, Math.Max(WarmUp, least), rounds);
