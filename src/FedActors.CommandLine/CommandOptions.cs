@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Globalization;
 
 namespace FedActors.CommandLine;
 
@@ -23,7 +24,7 @@ public static class CommandOptions
         var option = WithDefault(name, placeholder, description, defaultValue);
         option.Validators.Add(result =>
         {
-            if (result.Tokens is [var token] && long.TryParse(token.Value, out var value)
+            if (result.Tokens is [var token] && long.TryParse(token.Value, CultureInfo.InvariantCulture, out var value)
                 && (value < min || value > max))
                 result.AddError($"{name} {value} is out of range: {min} to {max}.");
         });

@@ -86,7 +86,6 @@ public sealed record SimulatedFederation
     public async Task<SimulationResult> RunAsync(
         string job, Action<RoundRecord>? onRound = null, CancellationToken cancellationToken = default)
     {
-        InvariantGlobalization.Require();
         var file = JobFile.FromText(job, JobPath, overrides: [], Analyses);
         var progress = new Progress(onRound);
         if (file.HasQuery)

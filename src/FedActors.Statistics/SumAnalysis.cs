@@ -106,7 +106,7 @@ public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings> where TSe
 
         public virtual AnalysisLimits Limits => new(plan.Rounds)
         {
-            Sums = [$"{plan.Length:#,0} totals of the analysis {analysis.Name}"],
+            Sums = [Invariant($"{plan.Length:#,0} totals of the analysis {analysis.Name}")],
             MaxCells = plan.Length,
         };
 

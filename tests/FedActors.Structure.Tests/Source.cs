@@ -18,6 +18,7 @@ internal sealed class Source
         global using System.Net.Http;
         global using System.Threading;
         global using System.Threading.Tasks;
+        global using static System.FormattableString;
 
         """;
 

@@ -13,6 +13,7 @@ internal static class StartupHook
             CountNode();
         if (Environment.GetEnvironmentVariable(JobBrake.Variable) is { } brake)
             new JobBrake(brake).AttachToProcess();
+        HostCulture.AttachToProcess();
         LiveHeap.Offer();
     }
 

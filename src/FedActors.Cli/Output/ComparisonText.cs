@@ -21,7 +21,8 @@ internal static class ComparisonText
             { AlreadyFinished: true } =>
                 $"{summary.Job} was already finished, so nothing was trained. Use --fresh to start over.",
             { ResumedAfterRound: > 0 } =>
-                $"{summary.Job}: {summary.Rounds:#,0} rounds, resumed after round {outcome.ResumedAfterRound:#,0}.",
+                Invariant($"{summary.Job}: {summary.Rounds:#,0} rounds, ")
+                + Invariant($"resumed after round {outcome.ResumedAfterRound:#,0}."),
             _ =>
                 $"{summary.Job}: {ResultText.Plural(summary.Rounds, "round")} in "
                     + $"{ResultText.Duration(TimeSpan.FromSeconds(Math.Max(0, summary.DurationSeconds)))}.",
@@ -70,7 +71,7 @@ internal static class ComparisonText
         {
             foreach (var row in summary.Alone.ListRows(defaultMeanLabel: "Mean of the above"))
             {
-                var trainedOn = row.IsMean ? "" : $" ({row.Metrics.TrainedOn:#,0} {words.Case})";
+                var trainedOn = row.IsMean ? "" : Invariant($" ({row.Metrics.TrainedOn:#,0} {words.Case})");
                 AddRow(table, row.Label + trainedOn, row.Metrics);
             }
             table.AddEmptyRow();

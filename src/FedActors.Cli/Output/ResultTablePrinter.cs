@@ -67,6 +67,6 @@ internal static class ResultTablePrinter
             return $"{ResultText.Capitalize(ResultText.DescribePatients(result))} of {hospitals}";
         var shown = PublishedStatistics.Read(result);
         var records = shown.Records == shown.Patients ? "" : $" with {ResultText.Count(shown.Records)} records";
-        return $"{shown.Patients:#,0} patients{records} of {hospitals}";
+        return Invariant($"{shown.Patients:#,0} patients{records} of {hospitals}");
     }
 }

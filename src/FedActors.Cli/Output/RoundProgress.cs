@@ -55,10 +55,10 @@ internal sealed class RoundProgress : IRunObserver
             _startedAt = _terminal.Clock.GetTimestamp();
             _metricName = header.MetricName;
             _isOpenEnded = header.OpenEnd is not null;
-            _title = $"{header.Job}: {header.Algorithm}, {header.Hospitals:#,0} hospitals, "
+            _title = Invariant($"{header.Job}: {header.Algorithm}, {header.Hospitals:#,0} hospitals, ")
                 + (header.OpenEnd ?? ResultText.Plural(header.Rounds, "round"));
             if (header.CommittedRounds > 0 && header.CommittedRounds < header.Rounds)
-                _title += $", continuing after round {header.CommittedRounds:#,0}";
+                _title += Invariant($", continuing after round {header.CommittedRounds:#,0}");
             if (_live is null)
                 _terminal.ProgressText.WriteLine(_title);
             else
@@ -129,7 +129,7 @@ internal sealed class RoundProgress : IRunObserver
     private string[] CreateTableRow(RoundLine line, int totalRounds) =>
     [
         FormatRound(line, totalRounds),
-        $"{line.Included.Length:#,0}",
+        Invariant($"{line.Included.Length:#,0}"),
         FormatDroppedHospitals(line),
         ResultText.Number(line.Loss),
         _metricName.Length == 0 ? "" : ResultText.Number(line.Main),
@@ -140,7 +140,7 @@ internal sealed class RoundProgress : IRunObserver
     ];
 
     private string FormatRound(RoundLine line, int totalRounds) =>
-        _isOpenEnded ? $"{line.Round:#,0}" : $"{line.Round:#,0}/{totalRounds:#,0}";
+        _isOpenEnded ? Invariant($"{line.Round:#,0}") : Invariant($"{line.Round:#,0}/{totalRounds:#,0}");
 
     private string FormatTimeLeft(RoundLine line, int totalRounds) =>
         ResultText.Duration(EstimateTimeLeft(totalRounds - line.Round));
@@ -207,7 +207,7 @@ internal sealed class RoundProgress : IRunObserver
     private static string FormatHospitalMetrics(RoundLine line) => line.ByHospitals is not { } metrics
         ? ""
         : string.Concat(metrics.ListLeading().Select(metric =>
-            $"; {MetricInfo.Of(metric).Name} measured by the hospitals for round {line.Round - 1:#,0}: "
+            Invariant($"; {MetricInfo.Of(metric).Name} measured by the hospitals for round {line.Round - 1:#,0}: ")
                 + FormatMetric(metrics, metric)));
 
     // For a researcher's own program, the table has no metric column, so the cell itself names the metric.
@@ -232,7 +232,7 @@ internal sealed class RoundProgress : IRunObserver
     {
         0 => "0",
         <= 2 => string.Join(", ", line.Dropped.Select(dropped => dropped.Hospital)),
-        _ => $"{line.Dropped[0].Hospital} and {line.Dropped.Length - 1:#,0} more",
+        _ => Invariant($"{line.Dropped[0].Hospital} and {line.Dropped.Length - 1:#,0} more"),
     };
 
     private static string FormatDropReasons(RoundLine line) => line.Dropped.Length == 0

@@ -49,7 +49,7 @@ public sealed class NetworkPredictor(TrainedModel model, ImmutableArray<string> 
                 string.Join(' ', Notes.Prepend("No row has a prediction.")), folders[0],
                 "Name the folder of the images with a second --data, or in Python with files=."));
         if (lost > 0)
-            Notes.Add($"Rows without a prediction: {lost:#,0} of {table.Rows:#,0}.");
+            Notes.Add(Invariant($"Rows without a prediction: {lost:#,0} of {table.Rows:#,0}."));
         return numbers;
     }
 

@@ -125,7 +125,8 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
             yield return "Not all hospitals of the study have signed. The signers alone could have made this result.";
         yield return "The members file is that of the export. Ask the office whether it has revoked a signer since.";
         foreach (var former in Members.Revoked.Where(revoked => Name(Signed).Contains(revoked.Name)))
-            yield return $"The office replaced the key of {former.Name} on {former.At.UtcDateTime:u}. Only the office "
+            yield return Invariant(
+                $"The office replaced the key of {former.Name} on {former.At.UtcDateTime:u}. Only the office ")
                 + "vouches for the new key. Ask this hospital whether it has signed.";
     }
 

@@ -23,7 +23,7 @@ internal static class BracketedRoot
         var fb = function(b);
         if (!(fa > 0) || !(fb <= 0))
             throw new ArgumentException(
-                $"The function must be above 0 at {a} and at most 0 at {b}, but is {fa} and {fb}.");
+                Invariant($"The function must be above 0 at {a} and at most 0 at {b}, but is {fa} and {fb}."));
 
         var t = 0.5;
         for (var evaluations = 0; Math.Abs(b - a) > tolerance * Math.Max(Math.Abs(a), Math.Abs(b))

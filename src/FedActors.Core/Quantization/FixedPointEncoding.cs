@@ -56,7 +56,8 @@ public sealed record FixedPointEncoding : UpdateEncoding
         ArgumentOutOfRangeException.ThrowIfLessThan(values, 1);
         ArgumentOutOfRangeException.ThrowIfNegative(counts);
         if (!(range > 0) || !double.IsFinite(range))
-            throw new ArgumentException($"The range must be finite and above 0, not {range}.", nameof(range));
+            throw new ArgumentException(
+                Invariant($"The range must be finite and above 0, not {range}."), nameof(range));
         RingBits = ringBits;
         Parties = parties;
         WeightCap = weightCap;
@@ -66,7 +67,7 @@ public sealed record FixedPointEncoding : UpdateEncoding
         ScaleBits = Math.Min(maxScaleBits, ChooseScaleBits(ringBits, parties, typicalWeight ?? weightCap, range));
         if (ScaleBits < 0)
             throw new ArgumentException(
-                $"{parties} parties with weight {weightCap} and range {range} do not fit in a ring with "
+                Invariant($"{parties} parties with weight {weightCap} and range {range} do not fit in a ring with ")
                     + $"{ringBits} bits.", nameof(ringBits));
         // The margin covers the rounding of a word, and of this calculation.
         var largestWord = 1.99 * CountCap;

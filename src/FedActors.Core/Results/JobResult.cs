@@ -76,6 +76,7 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
 
     /// <summary>Display labels, by the names of columns, values (<c>sex=F</c>), terms and groups. Null if no
     /// name has any.</summary>
+    [JsonConverter(typeof(OrdinalDictionaryConverter<string>))]
     public ImmutableSortedDictionary<string, string>? Labels { get; init; }
 
     public ImmutableArray<StepHospitals> Steps { get; init; } = [];
@@ -147,7 +148,8 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
     /// ignored.</summary>
     public JobResult AddLabel(string name, string label)
     {
-        var labels = (Labels ?? ImmutableSortedDictionary<string, string>.Empty).WithComparers(StringComparer.Ordinal);
+        var labels = Labels?.WithComparers(StringComparer.Ordinal)
+            ?? ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
         return label.Length == 0 || label == name || labels.ContainsKey(name)
             ? this
             : this with { Labels = labels.Add(name, label) };

@@ -24,7 +24,7 @@ public readonly record struct PublishedCount
     /// </summary>
     public static PublishedCount Unrounded(double count) => double.IsFinite(count) ? new(count) : Hidden;
 
-    public override string ToString() => FormattableString.Invariant($"{Value:#,0}");
+    public override string ToString() => Invariant($"{Value:#,0}");
 
     internal sealed class NumberOrNull : JsonConverter<PublishedCount>
     {

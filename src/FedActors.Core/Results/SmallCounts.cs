@@ -37,7 +37,7 @@ public sealed record SmallCounts(int Minimum)
 
     /// <summary>A rounded count for readers, such as "1,810" or "≤7".</summary>
     public string Write(double rounded) =>
-        double.IsNaN(rounded) ? $"≤{LargestHidden}" : FormattableString.Invariant($"{rounded:#,0}");
+        double.IsNaN(rounded) ? $"≤{LargestHidden}" : Invariant($"{rounded:#,0}");
 
     /// <summary>As <see cref="Write"/>, but "about 1,810" unless counts are exact.</summary>
     public string WriteRounded(double rounded) =>

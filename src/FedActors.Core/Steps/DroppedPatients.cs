@@ -36,14 +36,16 @@ public static class DroppedPatients
         var noise = Math.Sqrt(counts.Sum(count => count.MeasureTotalVariance()));
         var patients = result.Patients ?? PatientCounts.Unknown with { Noise = Math.Ceiling(noise) };
         result = result with { Patients = patients with { Dropped = dropped, DroppedNoise = Math.Ceiling(noise) } };
-        result = result.Explain($"The noisy count of selected patients who added nothing is {dropped:#,0}, give or "
-            + $"take {2 * Math.Ceiling(noise):#,0}. This count costs no further epsilon.");
+        result = result.Explain(
+            Invariant($"The noisy count of selected patients who added nothing is {dropped:#,0}, give or ")
+            + Invariant($"take {2 * Math.Ceiling(noise):#,0}. This count costs no further epsilon."));
 
         var selected = dropped + double.MaxNumber(0, patients.Used) + double.MaxNumber(0, patients.HeldOut);
         if (dropped <= Math.Max(CriticalValue * noise, WarningShare * selected))
             return result;
-        var share = double.IsNaN(patients.Used) ? "" : $" ({100 * dropped / selected:0} %)";
-        return result.Warn(JobFaults.PatientsDropped, $"About {dropped:#,0} of the selected patients{share} were "
+        var share = double.IsNaN(patients.Used) ? "" : Invariant($" ({100 * dropped / selected:0} %)");
+        return result.Warn(JobFaults.PatientsDropped,
+            Invariant($"About {dropped:#,0} of the selected patients{share} were ")
             + "dropped, so the result may be biased. They lack a value in the outcome, a term or a group, or have no "
             + "usable image or mask. Or a term is not finite for them, or they have more rows than "
             + "privacy.rows-per-patient allows.");

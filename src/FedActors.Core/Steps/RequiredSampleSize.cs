@@ -30,6 +30,6 @@ public sealed record RequiredSampleSize(string Purpose, double Patients, double 
     }
 
     private static string Name(double patients, double? events) => events is null
-        ? FormattableString.Invariant($"{patients:#,0} patients")
-        : FormattableString.Invariant($"{patients:#,0} patients and {events:#,0} events (of the rarer outcome)");
+        ? Invariant($"{patients:#,0} patients")
+        : Invariant($"{patients:#,0} patients and {events:#,0} events (of the rarer outcome)");
 }

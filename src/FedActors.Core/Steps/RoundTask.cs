@@ -96,8 +96,8 @@ public sealed record RoundTask(
         if (Step.FullWeight is not { } full || sum.TotalWeight >= min * full)
             return null;
         return new Fault(JobFaults.TooFewHospitals,
-            $"The survivors of round {State.Sums + 1} hold {(double)sum.TotalWeight / full:P1} of the patients, the "
-                + $"job asks for {min:P1}.",
+            Invariant($"The survivors of round {State.Sums + 1} hold {(double)sum.TotalWeight / full:P1} of the ")
+                + Invariant($"patients, the job asks for {min:P1}."),
             "job.participation.minimum-sample-share",
             "Continue in a new job with start-from. Name the large hospitals in job.participation.require, so that "
                 + "rounds wait for them.");

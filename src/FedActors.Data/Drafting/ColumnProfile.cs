@@ -115,7 +115,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         var isFreeText = nonMissing >= 20 && values.Length > 0.5 * nonMissing;
         var noun = values.Length == 1 ? "value" : "values";
         return new ColumnProfile(column.Name, isFreeText ? "text" : "category", missing,
-            $"{values.Length:#,0} {noun}: {ListFrequentValues(column, rows)}", Advise());
+            Invariant($"{values.Length:#,0} {noun}: {ListFrequentValues(column, rows)}"), Advise());
 
         string AdviseOnTextDates()
         {

@@ -41,7 +41,8 @@ public static class DictionaryDraft
         var nonMissing = Enumerable.Range(0, rows).Count(row => !column.IsMissing(row));
         if (column.DistinctValues.Length > MaxLevels
             || nonMissing >= MinRowsForCardinalityCheck && 2 * column.DistinctValues.Length > nonMissing)
-            return $"'{column.Name}' has {column.DistinctValues.Length:#,0} different words, as names, ids or numbers "
+            return Invariant(
+                $"'{column.Name}' has {column.DistinctValues.Length:#,0} different words, as names, ids or numbers ")
                 + "with a unit have. Convert or group them in the query, or declare the column in a dictionary.";
         return null;
     }
@@ -149,7 +150,7 @@ public static class DictionaryDraft
 
     // Parses the decimal text instead of multiplying, because 3 * 0.1 is not 0.3 in binary floating point.
     private static double TimesPowerOfTen(double mantissa, int power) =>
-        double.Parse($"{(long)mantissa}e{power}", CultureInfo.InvariantCulture);
+        double.Parse(Invariant($"{(long)mantissa}e{power}"), CultureInfo.InvariantCulture);
 
     private static ImmutableArray<string> ListValuesWhere(Column column, Func<string, bool> isWanted) =>
         [.. column.DistinctValues.Where(isWanted).Order(StringComparer.Ordinal)];

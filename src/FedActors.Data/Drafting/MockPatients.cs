@@ -38,7 +38,7 @@ public static class MockPatients
             ColumnType.Boolean => random.NextUniform() < 0.3 ? "1" : "0",
             ColumnType.Category => column.Values[(int)(random.NextUniform() * column.Values.Length)],
             ColumnType.File => $"{column.Name}/{patient}",
-            _ => $"{DrawNumber(column, random):R}",
+            _ => Invariant($"{DrawNumber(column, random):R}"),
         };
     }
 

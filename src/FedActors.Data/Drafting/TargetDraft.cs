@@ -70,7 +70,7 @@ public sealed record TargetDraft(TargetPlan Plan, string? Condition)
             return isClear ? null : throw Ask($"Which value of '{entry.Name}' means the event?", choices);
         }
         if (column.HadBooleans && Table.ParseBoolean(value) is var answer and (0 or 1))
-            value = $"{answer}";
+            value = Invariant($"{answer}");
         if (!values.Contains(value))
             throw Ask($"No patient has '{value}' in '{entry.Name}'.", choices);
         if (!column.IsText)

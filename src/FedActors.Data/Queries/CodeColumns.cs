@@ -74,7 +74,8 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
         var typeDescription = string.Join(", ", types.Select(column => $"{column.Name} {column.Type}"));
         // For the name lab, the pattern matches: lab STRUCT(value DOUBLE).
         CheckTexts(
-            table, types, [], name => Regex.IsMatch(typeDescription, $@"(?i)(?<!\w){Regex.Escape(name)}""? STRUCT\("));
+            table, types, [], name => Regex.IsMatch(typeDescription, $@"(?i)(?<!\w){Regex.Escape(name)}""? STRUCT\(",
+                RegexOptions.CultureInvariant));
     }
 
     // parents: the fields that contain these columns, the outermost first.

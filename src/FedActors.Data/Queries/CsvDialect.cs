@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.RegularExpressions;
 
 namespace FedActors.Data.Queries;
@@ -21,7 +22,7 @@ internal sealed partial class CsvDialect(string arguments, IReadOnlySet<string> 
     public string Encoding => Find("encoding")?.ToLowerInvariant() ?? "utf-8";
 
     /// <summary>The number of lines above the table.</summary>
-    public int Skip => int.TryParse(Find("skip"), out var lines) ? lines : 0;
+    public int Skip => int.TryParse(Find("skip"), CultureInfo.InvariantCulture, out var lines) ? lines : 0;
 
     /// <summary>Whether the query says what the first line is.</summary>
     public bool DeclaresHeader => Gives("header", "names", "column_names", "columns");

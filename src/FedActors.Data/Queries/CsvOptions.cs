@@ -141,7 +141,8 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
 
     // For the column status, the pattern matches: status = 'dead', "status"::text <> 'x', status NOT IN ('a').
     private bool IsComparedWithString(string column) => Regex.IsMatch(source.Query,
-        $@"(?i)(?<!\w){Regex.Escape(column)}""?(::\w+)?[\s)]*" + @"(=|<>|!=|(NOT\s+)?(I?LIKE|IN\s*\())\s*'");
+        $@"(?i)(?<!\w){Regex.Escape(column)}""?(::\w+)?[\s)]*" + @"(=|<>|!=|(NOT\s+)?(I?LIKE|IN\s*\())\s*'",
+            RegexOptions.CultureInvariant);
 
     // Rejects totals and remarks at the end of a file. Such a line would count as a patient, turn numeric columns into
     // text, or hide all other lines.

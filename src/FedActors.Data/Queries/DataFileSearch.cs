@@ -88,7 +88,7 @@ internal static partial class DataFileSearch
         var root = Path.GetDirectoryName(pattern[..(wildcard + 1)])!;
         var matcher = OperatingSystem.IsLinux() ? new Matcher(StringComparison.Ordinal) : new Matcher();
         // The matcher does not know ?, so a second filter checks it.
-        matcher.AddInclude(Regex.Replace(pattern[root.Length..], @"[*?]*\?[*?]*", "*"));
+        matcher.AddInclude(Regex.Replace(pattern[root.Length..], @"[*?]*\?[*?]*", "*", RegexOptions.CultureInvariant));
         matcher.AddExclude("**/.*").AddExclude("**/.*/**");
         var simple = pattern.Replace('\\', '/').Replace("**/", "*");
         return matcher.GetResultsInFullPath(root)

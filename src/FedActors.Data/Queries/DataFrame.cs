@@ -62,7 +62,8 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
             column => column.Name == entry.Name) is not { Values: null, ValueLabels: [_, ..] labels })
             return null;
         var examples = TruncatedList.Of(
-            [.. labels.Select(valueLabel => $"{Column.ParseNumber(valueLabel.Value)} = {valueLabel.Label}")]);
+            [.. labels.Select(valueLabel =>
+                Invariant($"{Column.ParseNumber(valueLabel.Value)} = {valueLabel.Label}"))]);
         return entry.Type switch
         {
             ColumnType.Category =>

@@ -67,7 +67,8 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
             return new CheckedColumn(column, DataFrame.CreateInfiniteValueFault(column.Name));
         if (!IsOutside(min) && !IsOutside(max))
             return new CheckedColumn(numbers, null);
-        var range = $"{declared.Minimum ?? double.NegativeInfinity} to {declared.Maximum ?? double.PositiveInfinity}";
+        var range = Invariant(
+            $"{declared.Minimum ?? double.NegativeInfinity} to {declared.Maximum ?? double.PositiveInfinity}");
         return new CheckedColumn(column, FindViolation(column, row => IsOutside(numbers.Number(row)),
             $"is outside its range of {range}",
             "Check the unit, and correct the values in the query. If they are real, agree on a wider range."));
@@ -187,9 +188,10 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         var rows = Enumerable.Range(0, table.Rows).Where(isWrong).ToList();
         if (rows.Count == 0)
             return null;
-        var what = $"'{column.Name}' {problem} in {rows.Count:#,0} of {table.Rows:#,0} rows.";
+        var what = Invariant($"'{column.Name}' {problem} in {rows.Count:#,0} of {table.Rows:#,0} rows.");
         if (source.MayQuote)
-            what += $" The first is row {rows[0] + 1:#,0}, with '{UntrustedText.Safe(column.Text(rows[0])!)}'.";
+            what += Invariant(
+                $" The first is row {rows[0] + 1:#,0}, with '{UntrustedText.Safe(column.Text(rows[0])!)}'.");
         foreach (var text in rows.Select(row => column.Text(row)!).Distinct().Take(MaxComparedValues))
         {
             var allowed = suggestAllowed?.Invoke(text) ?? [];
@@ -204,7 +206,7 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         if (table.Find(PatientRoles.Hospital) is { } hospitals)
         {
             var counts = rows.CountBy(row => hospitals.Text(row) ?? "no hospital")
-                .Select(pair => $"{pair.Value:#,0} at {pair.Key}");
+                .Select(pair => Invariant($"{pair.Value:#,0} at {pair.Key}"));
             what += $" Records with such a value: {TruncatedList.Of([.. counts])}.";
         }
         return new Fault(AnalysisFaults.DictionaryBroken, what, source.Where,

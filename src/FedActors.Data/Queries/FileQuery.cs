@@ -88,9 +88,9 @@ internal sealed partial class FileQuery
             return file;
         var code = SqlLiterals.Token().Replace(_sql, token => token.Value.StartsWith('"') ? token.Value : " ");
         var namePattern = $@"(?i)(?<!\w){Regex.Escape(name)}";
-        var isMentioned = Regex.IsMatch(code, namePattern + @"(?!\w)");
+        var isMentioned = Regex.IsMatch(code, namePattern + @"(?!\w)", RegexOptions.CultureInvariant);
         // Matches labs.crp, labs['crp'] or to_json(labs).
-        var isUsedAsTable = Regex.IsMatch(code, namePattern + @"""?\s*[.\[)]");
+        var isUsedAsTable = Regex.IsMatch(code, namePattern + @"""?\s*[.\[)]", RegexOptions.CultureInvariant);
         var allFiles = SqlLiterals.Token().Matches(_sql).SelectMany(token => token.Groups["file"].Captures);
         var isUnique = allFiles.Count(other => SqlSyntaxTree.Same(GetShortName(other.Value), name)) == 1;
         var isFree = isUnique && !isMentioned;

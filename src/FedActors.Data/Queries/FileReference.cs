@@ -19,7 +19,7 @@ internal sealed record FileReference(
     /// <summary>Whether DuckDB infers column types from values. Parquet has fixed types, and a query can read a whole
     /// CSV file as text.</summary>
     public bool GuessesTypes => Paths.Any(path => FileReaders.Choose(path) != FileReaders.Parquet)
-        && !Regex.IsMatch(UserOptions ?? "", @"(?i)\ball_varchar\s*:?=\s*true");
+        && !Regex.IsMatch(UserOptions ?? "", @"(?i)\ball_varchar\s*:?=\s*true", RegexOptions.CultureInvariant);
 
     /// <summary>The SQL that replaces the file names in the query.</summary>
     /// <param name="options">Further arguments for the reader, each after a comma.</param>

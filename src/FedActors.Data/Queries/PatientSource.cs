@@ -32,7 +32,7 @@ public sealed record PatientSource(string Query, string Where)
 
     /// <summary>The expected SHA-256 of files, by the name in the query. Other files may have any content.</summary>
     public ImmutableSortedDictionary<string, Digest> Sha256 { get; init; } =
-        ImmutableSortedDictionary<string, Digest>.Empty;
+        ImmutableSortedDictionary<string, Digest>.Empty.WithComparers(StringComparer.Ordinal);
 
     /// <summary>Whether one patient must not change the row of another. A privacy ledger depends on this.</summary>
     public bool KeepsPatientsApart { get; init; }

@@ -46,7 +46,7 @@ public static partial class PatientSqlQuery
             && e is DbException or OperationCanceledException)
         {
             throw new FaultException(new Fault(DataFaults.QueryFailed,
-                $"The query took longer than {source.TimeLimit.TotalSeconds:0} s.", source.Where,
+                Invariant($"The query took longer than {source.TimeLimit.TotalSeconds:0} s."), source.Where,
                 "Make the query smaller, or raise time-limit beside it."));
         }
         catch (DbException e)

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Globalization;
 using System.Text.RegularExpressions;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
@@ -37,9 +38,12 @@ internal static partial class QueryFaults
         // A server's message begins with its state, which helps nobody here.
         if (message.StartsWith($"{state}: ", StringComparison.Ordinal))
             message = message[(state.Length + 2)..];
-        var line = Position().Match(message) is { Success: true } position
-            ? $" in line {source.Query.Take(int.Parse(position.Groups["place"].Value) - 1).Count('\n'.Equals) + 1}"
-            : "";
+        var line = "";
+        if (Position().Match(message) is { Success: true } position)
+        {
+            var place = int.Parse(position.Groups["place"].Value, CultureInfo.InvariantCulture);
+            line = $" in line {source.Query.Take(place - 1).Count('\n'.Equals) + 1}";
+        }
         message = Position().Replace(message, "");
         // Only three classes are about the query itself. 42: syntax and rights. 25: read-only. 0A: not supported.
         var said = state switch
@@ -66,7 +70,8 @@ internal static partial class QueryFaults
         var line = message.Split('\n')[0];
         char[] around = ['\'', '"', ' ', .. Quotes];
         var strange = Values().Matches(line).FirstOrDefault(value => !Regex.IsMatch(
-            query, $@"(?<!\w){Regex.Escape(value.Value.Trim(around))}(?!\w)", RegexOptions.IgnoreCase));
+            query, $@"(?<!\w){Regex.Escape(value.Value.Trim(around))}(?!\w)",
+                RegexOptions.IgnoreCase | RegexOptions.CultureInvariant));
         return strange is null ? line : $"{line[..strange.Index]}...";
     }
 

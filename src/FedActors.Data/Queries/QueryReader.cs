@@ -57,7 +57,8 @@ internal static class QueryReader
                 catch (Exception e) when (IsUnreadable(e))
                 {
                     throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
-                        $"The database's driver cannot read '{columns[i].Name}' in row {count + 1:#,0}.", source.Where,
+                        Invariant($"The database's driver cannot read '{columns[i].Name}' in row {count + 1:#,0}."),
+                        source.Where,
                         e is DecoderFallbackException ? QueryFaults.ServerEncoding
                             : "Look for an impossible value, such as an infinite date or a word among numbers. Or let "
                                 + "the query convert the column to a number or to text."));
@@ -97,7 +98,8 @@ internal static class QueryReader
         if ((long)rows * OverheadBytesPerRow
             + columns.Sum(column => column.Bytes) > source.MemoryMegabytes * 1_000_000L)
             throw new FaultException(new Fault(DataFaults.QueryFailed,
-                $"The query returns more than {rows:#,0} rows. They need more than {source.MemoryMegabytes:#,0} MB.",
+                Invariant($"The query returns more than {rows:#,0} rows. ")
+                + Invariant($"They need more than {source.MemoryMegabytes:#,0} MB."),
                 source.Where, "Check that each join has a condition. If the rows are right, raise memory beside the "
                 + "query."));
     }

@@ -87,9 +87,10 @@ internal static partial class QueryRules
     {
         // For the column age, this matches: years AS age, or "Years" AS "age". Group 1 is the word before AS.
         var aliasPattern = $"(?i)(\\w+)\"?\\s+AS\\s+\"?{Regex.Escape(column.Name)}\\b";
-        return Regex.Matches(query, aliasPattern).Select(alias => alias.Groups[1].Value).Append(column.Name)
+        return Regex.Matches(query, aliasPattern, RegexOptions.CultureInvariant).Select(alias =>
+            alias.Groups[1].Value).Append(column.Name)
             .Select(name => Regex.Escape(name.Replace("'", "''", StringComparison.Ordinal)))
-            .Any(name => Regex.IsMatch(query, TypeEntryPattern(name)));
+            .Any(name => Regex.IsMatch(query, TypeEntryPattern(name), RegexOptions.CultureInvariant));
 
         // For the name age, this matches the start of the entry in: types = {'age': 'DOUBLE'}.
         static string TypeEntryPattern(string name) => $"(?i)[{{,]\\s*['\"]?{name}['\"]?\\s*:\\s*'\\w";

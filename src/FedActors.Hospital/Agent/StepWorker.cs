@@ -95,7 +95,7 @@ internal sealed class StepWorker : ReceiveActor
             _next = now + (long)ProgressEvery.TotalMilliseconds;
             var left = TimeSpan.FromMilliseconds((double)(now - _start) / value.Done * (value.Total - value.Done));
             log.Info("{Hospital} trains {RoundId}: {Done} of {Total} steps are done, about {TimeLeft} are left",
-                hospital, id, value.Done, value.Total, $"{left:hh\\:mm\\:ss}");
+                hospital, id, value.Done, value.Total, Invariant($"{left:hh\\:mm\\:ss}"));
         }
     }
 }

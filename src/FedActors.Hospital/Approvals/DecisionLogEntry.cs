@@ -22,7 +22,7 @@ public sealed record DecisionLogEntry(string Kind, string Officer, string Subjec
         StudyEvent.IncidentAcknowledged e => new("incident-acknowledged", e.Officer, $"incident {e.Incident}"),
         StudyEvent.ScopeRecorded { Officer.Length: > 0 } e => new("new-population", e.Officer, e.Scope.Scope),
         StudyEvent.LedgerReconciled e => new("ledger-reconciled", e.Officer, "privacy ledger"),
-        StudyEvent.Restored { BackupAt: { } taken } => new("backup-restored", "", $"backup of {taken:u}"),
+        StudyEvent.Restored { BackupAt: { } taken } => new("backup-restored", "", Invariant($"backup of {taken:u}")),
         StudyEvent.RulesNoted { IsNewPolicy: true, AreNewOptOuts: true } =>
             new("rules-changed", "", "policy and opt-outs"),
         StudyEvent.RulesNoted { IsNewPolicy: true } => new("rules-changed", "", "policy"),

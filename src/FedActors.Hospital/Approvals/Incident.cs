@@ -62,7 +62,7 @@ public sealed record Incident(int Number, ImmutableList<StudyEvent.ReadingFailed
     {
         var text = $"Incident {Number}: {Describe()}";
         if (Acknowledgement is { } seen)
-            return $"{text} {seen.Officer} acknowledged it at {seen.At:u}: {seen.Reason}";
+            return Invariant($"{text} {seen.Officer} acknowledged it at {seen.At:u}: {seen.Reason}");
         return IsSteeredFit
             ? $"{text} A partner may have manipulated the fit to read rows."
             : $"{text} It stops all jobs with differential privacy until you acknowledge it.";

@@ -25,7 +25,8 @@ public sealed record RollbackLoss(RecordHead Seen, long Decisions, long Releases
             $"At {Seen.At:u}, this node's decisions numbered {Seen.Decisions:#,0}, and its release record had "
             + $"{Seen.Releases.Entries:#,0} entries. The copy has {Decisions:#,0} and {Releases:#,0}, with those "
             + $"made since it was put back.");
-        var rules = LacksRules ? $" The policy or the list of opt-outs was changed at {Seen.RulesAt:u}." : "";
+        var rules =
+            LacksRules ? Invariant($" The policy or the list of opt-outs was changed at {Seen.RulesAt:u}.") : "";
         return $"{counts}{rules} Anything later may be lost too.";
     }
 }

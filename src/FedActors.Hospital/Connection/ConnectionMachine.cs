@@ -380,7 +380,8 @@ internal sealed class ConnectionMachine(
         // Two sites may differ by this much on whether a certificate is valid.
         return (hub - Now).Duration() > Certificates.ClockSkewTolerance
             ? new Fault(
-                HospitalFaults.ClockOff, $"This machine's clock says {Now:u}, and the hub's clock says {hub:u}.", "",
+                HospitalFaults.ClockOff,
+                    Invariant($"This machine's clock says {Now:u}, and the hub's clock says {hub:u}."), "",
                 "Set the wrong clock. The hospital then takes part again.")
             : null;
     }

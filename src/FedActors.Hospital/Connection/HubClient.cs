@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Security;
@@ -241,7 +242,8 @@ public sealed class HubClient : IHubClient
     private static long ReadResumeOffset(HttpResponseMessage response, HostPort hub, long fileLength)
     {
         if (response.Headers.TryGetValues(HubHeaders.NextByte, out var values)
-            && long.TryParse(values.Single(), out var offset) && offset >= 0 && offset <= fileLength)
+            && long.TryParse(values.Single(), CultureInfo.InvariantCulture, out var offset) && offset >= 0
+            && offset <= fileLength)
             return offset;
         throw CreateBadResponseException(hub, "The hub does not say which byte it expects.");
     }

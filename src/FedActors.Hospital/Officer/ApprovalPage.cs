@@ -142,9 +142,10 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         [
             new("Columns", description.DescribeColumns(job.Limits.Columns)),
             new("What leaves",
-                $"At most {job.Limits.MaxRounds:#,0} rounds of sums. {StudyDescription.DescribeSums([job])}"),
+                Invariant(
+                    $"At most {job.Limits.MaxRounds:#,0} rounds of sums. {StudyDescription.DescribeSums([job])}")),
             new("Its result", job.Limits.MaxCells > 0
-                ? $"Its largest table has up to {job.Limits.MaxCells:#,0} figures."
+                ? Invariant($"Its largest table has up to {job.Limits.MaxCells:#,0} figures.")
                 : "A model or a test, with its figures."),
             new("Noise", noise),
             new("How to read", Quotation.Legend),
@@ -184,7 +185,8 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var changes = new StudyChanges(CreateDescription(review, earlier), description).List().ToList();
         if (review is { Amendment: not null, Candidate: { } candidate })
             changes.Add(new Fact("Patients", candidate.IsRenewal
-                ? $"The new columns need a new copy, of today's {candidate.Snapshot.Patients:#,0} patients. They "
+                ? Invariant(
+                    $"The new columns need a new copy, of today's {candidate.Snapshot.Patients:#,0} patients. They ")
                     + "differ from the present copy, so earlier results become outdated, and running jobs end. "
                     + "Exploring goes on, so a repeated job can reveal the difference."
                 : "The copy gains the new columns. Its patients and their other values stay the same."));
@@ -202,12 +204,14 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         if (review.LacksSnapshot)
             return $"The copy of {dataset} is MISSING.";
         if (review is { HasApproval: true, Study.Approval: { } approval })
-            return $"A copy of {approval.Patients:#,0} patients of {dataset} ({review.Study.Snapshot}). Later changes "
+            return Invariant(
+                $"A copy of {approval.Patients:#,0} patients of {dataset} ({review.Study.Snapshot}). Later changes ")
                 + "do not reach the study.";
         if (review.Candidate is not { } candidate)
             return $"The {dataset}.";
-        var optedOut = candidate.OptedOut == 0 ? "" : $" Another {candidate.OptedOut:#,0} have opted out.";
-        return $"Today's {candidate.Snapshot.Patients:#,0} patients of {dataset}.{optedOut} The copy stays here, and "
+        var optedOut = candidate.OptedOut == 0 ? "" : Invariant($" Another {candidate.OptedOut:#,0} have opted out.");
+        return Invariant(
+            $"Today's {candidate.Snapshot.Patients:#,0} patients of {dataset}.{optedOut} The copy stays here, and ")
             + "is deleted when the study ends.";
     }
 
@@ -253,18 +257,18 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             .Concat(study.Jobs.Select(job => job.Accepted).OfType<StudyEvent>()).OrderBy(decision => decision.At);
 
     private static string DescribeDecision(StudyEvent decision, StudyEntry study) =>
-        $"{decision.At:u}: " + decision switch
+        Invariant($"{decision.At:u}: ") + decision switch
         {
             StudyEvent.StudyApproved e =>
-                $"{e.Officer} approved version {e.Version}, with snapshot {e.Number} of {e.Patients:#,0} patients. "
-                    + $"{e.Warnings}",
+                Invariant($"{e.Officer} approved version {e.Version}, ")
+                    + Invariant($"with snapshot {e.Number} of {e.Patients:#,0} patients. {e.Warnings}"),
             StudyEvent.StudyReceived { Study.Plan: { IsRetracted: true } } e =>
                 $"{e.Study.Author} retracted the study.",
             StudyEvent.StudyReceived e => $"Version {e.Study.Plan.Version} arrived from {e.Study.Author}.",
             StudyEvent.AmendmentRefused e => $"{e.Officer} refused version {e.Version}. {e.Reason}",
             StudyEvent.ResultAccepted e => $"{e.Officer} released the result of job {e.Job}.",
             StudyEvent.Restored { BackupAt: null } e => $"The node {e.Describe()}.",
-            StudyEvent.Restored e => $"The node was restored from its backup of {e.BackupAt:u}.",
+            StudyEvent.Restored e => Invariant($"The node was restored from its backup of {e.BackupAt:u}."),
             StudyEvent.JobDecided e => $"{e.Officer} {(e.IsApproved ? "approved" : "refused")} job {e.Job}. {e.Reason}",
             StudyEvent.StudyRefused e when study.Approvals.Any(approval => approval.At <= e.At) =>
                 $"{e.Officer} withdrew. {e.Reason}",

@@ -131,9 +131,9 @@ public sealed class ReleaseListing(string? study, string? job)
         if (_jobs.Count == 0 && _deletions.Count == 0 && (study ?? job) is not null)
             output.WriteLine("No entry has this study and job.");
         output.WriteLine(
-            $"The record is {State}. It has {_head.Entries:#,0} entries, the first of {FormatTime(begun)}.");
+            Invariant($"The record is {State}. It has {_head.Entries:#,0} entries, the first of {FormatTime(begun)}."));
         if (_knownLinkEntryNumber is { } number)
-            output.WriteLine($"The given link matches: the record is unchanged up to entry {number:#,0}.");
+            output.WriteLine(Invariant($"The given link matches: the record is unchanged up to entry {number:#,0}."));
         output.WriteLine($"Link {_head.Link}");
         output.WriteLine("Save the link where this machine's administrators cannot change it. Compare it later with "
             + "--link. --csv FILE writes every entry.");
@@ -234,16 +234,16 @@ public sealed class ReleaseListing(string? study, string? job)
         {
             var noise = first.Entry.Epsilon is { } epsilon ? $"epsilon {NumberText.Of(epsilon)}" : "none";
             var end = _signatures.Count > 0 ? "signed" : "not signed";
-            return [$"{Study}.{Job}", FormatNames(_people), FormatTime(_last), $"{Vectors:#,0}", noise,
+            return [$"{Study}.{Job}", FormatNames(_people), FormatTime(_last), Invariant($"{Vectors:#,0}"), noise,
                 _rejections.Count > 0 ? "a sum was REJECTED" : end];
         }
 
         public IEnumerable<KeyValuePair<string, string>> ListFacts()
         {
-            var steps = string.Join(", ", _steps.Select(step => $"{step.Value:#,0} in step {step.Key}"));
+            var steps = string.Join(", ", _steps.Select(step => Invariant($"{step.Value:#,0} in step {step.Key}")));
             yield return new("asked by", FormatNames(_people));
             yield return new("when", $"{FormatTime(first.Time)} to {FormatTime(_last)}");
-            yield return new("released", $"{Vectors:#,0} vectors ({steps}), {_bytes:#,0} bytes");
+            yield return new("released", Invariant($"{Vectors:#,0} vectors ({steps}), {_bytes:#,0} bytes"));
             yield return new("protection", string.Join("; ", _sums));
             yield return new("columns", FormatNames(_columns));
             yield return new("snapshot", FormatNames(_snapshots));

@@ -39,7 +39,7 @@ internal sealed class ScriptSources(
             if (ReadLines(file) is { } lines)
                 yield return Describe(file, lines);
             else
-                unshown.Add(new Fact(Name(file), $"{file.Bytes:#,0} bytes, SHA-256 {file.Sha256}."));
+                unshown.Add(new Fact(Name(file), Invariant($"{file.Bytes:#,0} bytes, SHA-256 {file.Sha256}.")));
         }
         if (unshown.Count > 0)
             yield return new PageSection("Files of the script that this page cannot show",

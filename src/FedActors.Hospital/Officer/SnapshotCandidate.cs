@@ -95,7 +95,8 @@ public sealed record SnapshotCandidate(
     private IEnumerable<string> WarnOfUnknownIds()
     {
         if (OptOuts.Ids.Count > OptedOut)
-            yield return $"{OptOuts.Ids.Count - OptedOut:#,0} of the {OptOuts.Ids.Count:#,0} ids in the list of "
+            yield return Invariant(
+                $"{OptOuts.Ids.Count - OptedOut:#,0} of the {OptOuts.Ids.Count:#,0} ids in the list of ")
                 + "opt-outs match no patient of this dataset. Check that each line is exactly one id, "
                 + "as in the column patient.";
     }
@@ -113,7 +114,7 @@ public sealed record SnapshotCandidate(
             return;
         throw new FaultException(new Fault(DataFaults.OptOutsUnusable,
             "An opt-out differs from a patient's id only in leading zeros, case, spaces or punctuation. The snapshot "
-                + $"would keep this patient. Lines with such an opt-out: {lines.Count:#,0}.",
+                + Invariant($"would keep this patient. Lines with such an opt-out: {lines.Count:#,0}."),
             $"{node.Settings.OptedOut}, line {lines[0].Index + 1}",
             "Write these ids exactly as in the column patient, in each spelling that occurs there. If they belong to "
                 + "other patients, give those clearly different ids in the query."));
@@ -122,8 +123,8 @@ public sealed record SnapshotCandidate(
     private static IEnumerable<string> WarnOfPatientLoss(Snapshot snapshot, StudyEntry study)
     {
         if (study.Approval is { Patients: var before } && snapshot.Patients < before / 2)
-            yield return $"Today the dataset has only {snapshot.Patients:#,0} patients. "
-                + $"The study's snapshot has {before:#,0}.";
+            yield return Invariant($"Today the dataset has only {snapshot.Patients:#,0} patients. ")
+                + Invariant($"The study's snapshot has {before:#,0}.");
     }
 
     private static int CountPatients(DatasetRows rows) =>
@@ -151,7 +152,7 @@ public sealed record SnapshotCandidate(
         foreach (var hash in ListUsedSnapshots(other))
         {
             var takenAt = other.Approvals.First(approval => approval.Snapshot == hash).At;
-            var earlier = $"the snapshot of study {other.Plan.Name} from {takenAt:yyyy-MM-dd}";
+            var earlier = Invariant($"the snapshot of study {other.Plan.Name} from {takenAt:yyyy-MM-dd}");
             if (store.FindFingerprints(hash) is not { } fingerprints)
             {
                 // Backups hold no patient fingerprints. But the same rows have the same hash.

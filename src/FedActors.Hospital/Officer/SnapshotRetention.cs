@@ -38,11 +38,11 @@ public sealed class SnapshotRetention(DataOfficer officer)
         // The officer's time zone can be a day ahead of UTC, or a day behind.
         if (Math.Abs(today.DayNumber - machineDate.DayNumber) > 1)
             throw new FaultException(new Fault(HospitalFaults.ClockOff,
-                $"Nothing was deleted. You gave the date {today:yyyy-MM-dd}, but this machine's clock says "
-                    + $"{officer.Now:u}.", name, Fix));
+                Invariant($"Nothing was deleted. You gave the date {today:yyyy-MM-dd}, but this machine's clock says ")
+                    + Invariant($"{officer.Now:u}."), name, Fix));
         if (today <= study.Plan.Ends || !study.Plan.HasEnded(officer.Now))
             throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
-                $"The study has not ended. Its last day is {study.Plan.Ends:yyyy-MM-dd}, in UTC.", name,
+                Invariant($"The study has not ended. Its last day is {study.Plan.Ends:yyyy-MM-dd}, in UTC."), name,
                 "Wait, or withdraw from the study."));
         DeleteUnused(study, officer.Now, closedBy: officer.Name);
     }

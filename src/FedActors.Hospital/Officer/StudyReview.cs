@@ -241,7 +241,8 @@ public sealed record StudyReview(
     public string ComputeStamp(JobEntry? job = null)
     {
         var missingSource = job is null ? null : ReadSources(job.Signed.Job).FindMissing();
-        var seen = $"{Study.Decisions.Count} {RequestedVersion.Hash} {job?.Decision?.At:O} {job?.Held?.Result} "
+        var seen =
+            Invariant($"{Study.Decisions.Count} {RequestedVersion.Hash} {job?.Decision?.At:O} {job?.Held?.Result} ")
             + $"{Candidate?.IsRenewal == true} {missingSource} "
             + string.Join('\n', ListWarnings());
         return $"{Digest.Of(Encoding.UTF8.GetBytes(seen))}";
@@ -409,8 +410,8 @@ public sealed record StudyReview(
 
     private IEnumerable<string> ListRestoreWarnings(StudyEvent.Restored restore)
     {
-        var start = restore.BackupAt is { } taken ? $"{taken:u}" : "the day of that copy";
-        var gap = $"between {start} and {restore.At:u}";
+        var start = restore.BackupAt is { } taken ? Invariant($"{taken:u}") : "the day of that copy";
+        var gap = Invariant($"between {start} and {restore.At:u}");
         // A study from the gap arrives again, and looks new.
         var isUndecided = Verdict == Verdict.Pending && !HasApproval;
         if (isUndecided && restore.Loss?.HadLeft(Study) == true)

@@ -81,7 +81,8 @@ public sealed record HospitalPolicy(
     }
 
     private Fault DescribeMisjudgement(long patients, string consequence) => new(HospitalFaults.NominalPatientsFarOff,
-        $"The policy says nominal-patients = {NominalPatients}, but the data have {patients:#,0} patients. These "
+        Invariant(
+            $"The policy says nominal-patients = {NominalPatients}, but the data have {patients:#,0} patients. These ")
             + $"numbers differ by a factor of more than {MostPatientsPerNominal}. {consequence}",
         "nominal-patients", "Write a rounded number that is nearer to the truth. It is public.");
 

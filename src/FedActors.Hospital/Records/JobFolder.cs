@@ -31,7 +31,8 @@ public sealed class JobFolder(string folder, bool isFlushed = true) : IJobStore
         if (!Directory.Exists(folder))
             return [];
         var names = Directory.GetFiles(folder).Where(path => !path.EndsWith(".tmp", StringComparison.Ordinal));
-        return [.. names.Select(path => Path.GetFileNameWithoutExtension(path)).Distinct().Order()];
+        return [.. names.Select(path =>
+            Path.GetFileNameWithoutExtension(path)).Distinct().Order(StringComparer.Ordinal)];
     });
 
     public IReadOnlyList<byte[]>? Read(string job, JobFileKind file) => Use(NameFile(job, file), () =>

@@ -55,7 +55,8 @@ public sealed class MemoryJobStore : IJobStore
 {
     private readonly ConcurrentDictionary<(string Job, JobFileKind File), byte[][]> _files = new();
 
-    public ImmutableArray<string> ListJobs() => [.. _files.Keys.Select(key => key.Job).Distinct().Order()];
+    public ImmutableArray<string> ListJobs() =>
+        [.. _files.Keys.Select(key => key.Job).Distinct().Order(StringComparer.Ordinal)];
 
     public IReadOnlyList<byte[]>? Read(string job, JobFileKind file) =>
         _files.GetValueOrDefault((job, file))?.Select(part => part.ToArray()).ToList();

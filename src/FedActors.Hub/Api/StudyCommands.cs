@@ -136,7 +136,7 @@ internal static class StudyCommands
             from list in catalogue.Lists
             from dataset in list.Datasets.Where(dataset => dataset.Name == name).Take(1)
             group (list.Hospital, dataset.Columns, dataset.Signature) by string.Join(
-                '\n', dataset.Columns.Select(column => $"{column}").Order());
+                '\n', dataset.Columns.Select(column => $"{column}").Order(StringComparer.Ordinal));
         var versions = offers.Select(matches => new DatasetVersion(
             name, matches.First().Columns, matches.First().Signature, [.. matches.Select(match => match.Hospital)]));
         return [.. versions.OrderByDescending(version => version.Hospitals.Length)];

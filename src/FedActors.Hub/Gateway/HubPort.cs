@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Data.Common;
+using System.Globalization;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -490,7 +491,8 @@ public sealed class HubPort : IAsyncDisposable
 
     private async Task<int> SendPartAsync(HttpContext context, string study, string name, string part)
     {
-        if (_hub is null || !Digest.TryParse(name, out var file) || !int.TryParse(part, out var number))
+        if (_hub is null || !Digest.TryParse(name, out var file)
+            || !int.TryParse(part, CultureInfo.InvariantCulture, out var number))
             return StatusCodes.Status404NotFound;
         try
         {
@@ -508,7 +510,7 @@ public sealed class HubPort : IAsyncDisposable
 
     private async Task<int> ReceiveFileAsync(HttpContext context, Peer member, Digest name)
     {
-        if (!long.TryParse(context.Request.Query["from"], out var from) || from < 0)
+        if (!long.TryParse(context.Request.Query["from"], CultureInfo.InvariantCulture, out var from) || from < 0)
             return StatusCodes.Status400BadRequest;
         context.Features.Get<IHttpMaxRequestBodySizeFeature>()!.MaxRequestBodySize = null;
         switch (await _files.ReceiveUploadAsync(

@@ -198,7 +198,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
     {
         _roll.Begin(RoundPhase.Training, Offer.Invited, Terms.Participation.Deadline, Now);
         Effects.Info("Round {RoundId} is open for {Hospitals} hospitals until {Deadline}",
-            Id, Offer.Invited.Length, $"{_roll.Deadline.ToUniversalTime():u}");
+            Id, Offer.Invited.Length, Invariant($"{_roll.Deadline.ToUniversalTime():u}"));
         foreach (var hospital in Offer.Invited)
             Effects.Tell(hospital, _request.Offered);
     }

@@ -61,7 +61,8 @@ internal sealed class UserQuota(SchedulerState state, string person, DateTimeOff
     {
         if (entries <= MaxEntriesInHour)
             return null;
-        return Refuse(person, $"A person can have {MaxEntriesInHour:#,0} entries in the audit trail in one hour.",
+        return Refuse(person,
+            Invariant($"A person can have {MaxEntriesInHour:#,0} entries in the audit trail in one hour."),
             "Wait for the next full hour. If you did not send these requests, ask the office to revoke your key.");
     }
 

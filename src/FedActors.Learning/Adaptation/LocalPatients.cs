@@ -29,12 +29,14 @@ internal sealed class LocalPatients
         var leftOut = new SortedDictionary<string, int>(StringComparer.Ordinal);
         _records = PatientRecords.Of(ReadAnswers(design.Target, table), rows, patientOf).KeepUsable(design, leftOut);
 
-        Notes = [.. leftOut.Select(reason => $"Patients who are left out, with {reason.Key}: {reason.Value:#,0}.")];
+        Notes = [.. leftOut.Select(reason =>
+            Invariant($"Patients who are left out, with {reason.Key}: {reason.Value:#,0}."))];
         if (roles.PatientColumn is null)
             Notes.Add("Each row counts as one patient. If a patient has several rows, add a column named patient. "
                 + "Otherwise the adapted and the own model look too good.");
         if (roles.HospitalColumn is { DistinctValues.Length: > 1 and var hospitals })
-            Notes.Add($"The table names {hospitals:#,0} hospitals, and the model is adapted to all of them together. "
+            Notes.Add(Invariant(
+                $"The table names {hospitals:#,0} hospitals, and the model is adapted to all of them together. ")
                 + "Select one with --query.");
     }
 

@@ -147,7 +147,7 @@ internal abstract class GradientDescent(TrainingJob job) : IAnalysis
 
     private IEnumerable<string> ListSums()
     {
-        yield return FormattableString.Invariant(
+        yield return Invariant(
             $"gradients of the model's {Weights:#,0} weights, with differential privacy");
         if (Job.HasNoisyLoss)
             yield return GradientAndLoss.Sum;

@@ -68,7 +68,8 @@ internal sealed class MissingValueCountStage(TrainingJob job) : IAnalysis
             ? "The noisy mean of a column stands for its missing values."
             : "They are filled as in the model that the job started from.";
         return result.Warn(EvaluationFaults.ValuesFilledIn,
-            $"About {100 * counts.WithMissing / counts.Patients:0} % of the patients lack a value{columns}. {filling}",
+            Invariant($"About {100 * counts.WithMissing / counts.Patients:0} % of the patients lack a value{columns}. ")
+            + filling,
             shares.Columns.Select(column => column.Column));
     }
 

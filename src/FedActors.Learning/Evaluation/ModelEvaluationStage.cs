@@ -82,7 +82,7 @@ internal sealed class ModelEvaluationStage(TrainingJob asSigned, Func<AnalysisSt
             return "No script sent predictions for held-out patients.";
         var patients = sums?.Patients ?? (cohort.HeldOut > 0 ? cohort.HeldOut : cohort.Used);
         var min = job.MinEvaluatedPatients;
-        return patients < min ? $"They have fewer than {min:#,0} test patients." : null;
+        return patients < min ? Invariant($"They have fewer than {min:#,0} test patients.") : null;
     }
 
     private EvaluatedModel CreateModel(AnalysisState state)

@@ -77,8 +77,9 @@ internal sealed class NoisyCountStage(TrainingJob job) : IAnalysis
             Events: null, []);
         if (counts.WithLostFiles > 0)
             result = result.Warn(AnalysisFaults.RowsLeftOut,
-                $"About {100 * counts.WithLostFiles / counts.Patients:0}% of the training patients' rows were skipped, "
-                + "because an image or mask is missing or unusable. Each hospital's log gives the reason.", Files);
+                Invariant($"About {100 * counts.WithLostFiles / counts.Patients:0}% of the training patients' rows ")
+                + "were skipped, because an image or mask is missing or unusable. "
+                + "Each hospital's log gives the reason.", Files);
         var noise = Math.Ceiling(counts.Noise * Math.Sqrt(Cells.Length));
         return result with { Patients = patients with { Noise = noise } };
 
@@ -105,8 +106,9 @@ internal sealed class NoisyCountStage(TrainingJob job) : IAnalysis
         var variance = lostCounts.Count * KeptShare * KeptShare + usedCounts.Count * MaxLostShare * MaxLostShare;
         if (KeptShare * lost - MaxLostShare * used > CriticalValue * sum.Noise * Math.Sqrt(variance))
             throw new FaultException(new Fault(AnalysisFaults.TooManyLost,
-                $"About {100 * lost / (lost + Math.Max(0, used)):0}% of the selected patients' rows have no usable "
-                + "image or mask, or no outcome. The job has stopped before its first step of training.", "job.inputs",
+                Invariant($"About {100 * lost / (lost + Math.Max(0, used)):0}% of the selected patients' rows have no ")
+                + "usable image or mask, or no outcome. The job has stopped before its first step of training.",
+                "job.inputs",
                 "Each hospital's log says why it skipped files, such as a mask that does not fit its image or has "
                 + "undeclared labels. Correct that, or exclude those rows with job.where, and then submit the job "
                 + "under another name."));

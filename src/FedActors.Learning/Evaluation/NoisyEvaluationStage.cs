@@ -105,8 +105,9 @@ internal sealed class NoisyEvaluationStage(TrainingJob job)
         var counts = state.Find<HeldOutCounts>()!;
         var noise = job.Model.Outcome == OutcomeKind.Binary ? counts.Noise : counts.NoiseOfTotal;
         var withoutSubgroups = job.Evaluation.Subgroups.IsEmpty ? "" : " A test without subgroups needs fewer.";
-        return $"With this noise, a test needs about {CountNeeded(job, test):#,0} {test.NameOfPatients}. The noisy "
-            + $"count is {Math.Max(0, test.Patients):#,0}, give or take {2 * noise:#,0}. No sum was spent "
+        return Invariant(
+            $"With this noise, a test needs about {CountNeeded(job, test):#,0} {test.NameOfPatients}. The noisy ")
+            + Invariant($"count is {Math.Max(0, test.Patients):#,0}, give or take {2 * noise:#,0}. No sum was spent ")
             + $"on a test. Raise privacy.epsilon, or test the model with a planned validate job.{withoutSubgroups}";
     }
 
@@ -118,7 +119,8 @@ internal sealed class NoisyEvaluationStage(TrainingJob job)
         var concern = Interval.Z975 * (counts.NoiseOfTotal + noiseOfTested);
         if (tested > MostOfThem * counted - concern)
             return result;
-        return result.Warn(AnalysisFaults.NoiseCaveat, $"The test holds only about {tested:#,0} of {counted:#,0} "
+        return result.Warn(AnalysisFaults.NoiseCaveat,
+            Invariant($"The test holds only about {tested:#,0} of {counted:#,0} ")
             + "held-out patients. A hospital was absent, or the model gave no prediction for the others.");
     }
 }

@@ -311,7 +311,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         var unknown = rows.Select(levels.ReadRow).Count(level => !(level >= 0));
         if (unknown > 0)
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
-                $"The model has a term for each of its hospitals, and {unknown:#,0} rows name none of them.",
+                Invariant($"The model has a term for each of its hospitals, and {unknown:#,0} rows name none of them."),
                 "the new patients", $"Give only patients of: {string.Join(", ", known)}. For other hospitals, "
                     + "train without the input hospital."));
     }

@@ -24,5 +24,6 @@ internal static class StrategyChecks
         TensorPrimitives.IsFiniteAll<double>(next) ? next : throw NotFinite();
 
     public static FaultException NotFinite() => new(DivergenceAdvice.Fault(
-        $"Training diverged. The next model has weights that are not finite or are beyond {ModelBound.Weight:0}."));
+        "Training diverged. "
+        + Invariant($"The next model has weights that are not finite or are beyond {ModelBound.Weight:0}.")));
 }

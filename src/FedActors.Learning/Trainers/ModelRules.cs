@@ -83,7 +83,7 @@ internal static class ModelRules
     private static Fault? CheckSize(ModelPlan model)
     {
         var tooLong = SettingFault.Describe(InputFaults.ValueOutOfRange, "model",
-            $"An update of this model has more than {MaxUpdateLength:#,0} numbers.",
+            Invariant($"An update of this model has more than {MaxUpdateLength:#,0} numbers."),
             "Use fewer inputs, or smaller hidden layers.");
         var noTensors = SettingFault.Describe(InputFaults.WrongType, "model.start",
             "The job does not describe its tensors.", "Name the file with the start weights.");

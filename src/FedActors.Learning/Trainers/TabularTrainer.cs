@@ -30,7 +30,7 @@ public sealed class TabularTrainer : ITrainer
     private PatientTable? _heldOut;
     private PatientTable? _validation;
     private ModelDesign? _preparedFor;
-    private SortedDictionary<string, int> _leftOut = [];                        // patients, by reason
+    private SortedDictionary<string, int> _leftOut = new(StringComparer.Ordinal); // patients, by reason
     private IModel? _model;
     private ElementType _element;
     private readonly string? _query;                                            // null in a simulation
@@ -103,7 +103,8 @@ public sealed class TabularTrainer : ITrainer
                 ColumnChecks.DescribeMissingTargets(design.Target, _records!.Table, mayQuote: false),
                 ColumnChecks.FindInvertedEventWarning(design.Target, _query!),
             }.OfType<string>()
-            .Concat(_leftOut.Select(pair => $"Patients who are left out: {pair.Value:#,0}. The reason: {pair.Key}."))
+            .Concat(_leftOut.Select(pair =>
+                Invariant($"Patients who are left out: {pair.Value:#,0}. The reason: {pair.Key}.")))
             .Concat(new InputNotes(design, _records!.KeepUsable(design)).ListUnknownWords())
             .Concat(ColumnChecks.ListSuspicions(design.Columns, design.Target, _records!));
 

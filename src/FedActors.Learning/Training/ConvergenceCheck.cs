@@ -63,7 +63,8 @@ internal static class ConvergenceCheck
         if (failures == 0)
             return null;
         return DescribeDivergence(
-            job, $"The training of a hospital diverged {failures:#,0} times: weights or loss were not finite.");
+            job, Invariant(
+                $"The training of a hospital diverged {failures:#,0} times: weights or loss were not finite."));
     }
 
     private static bool HasKeptItsQuality(Metric metric, IReadOnlyList<RoundRecord> rounds)
@@ -79,10 +80,12 @@ internal static class ConvergenceCheck
     {
         if (job.Model.IsNetwork && rounds is [{ Loss: double.PositiveInfinity }, ..])
             return new Fault(TrainingFaults.TrainingRanAway,
-                $"The loss was beyond {DecodedSum.MaxLoss:0e0} from the start, so the training cannot be checked.",
+                Invariant(
+                    $"The loss was beyond {DecodedSum.MaxLoss:0e0} from the start, so the training cannot be checked."),
                 "job.target", "A network learns such large numbers poorly. Give the target a larger unit.");
         if (rounds.Any(round => double.IsInfinity(round.Loss)))
-            return DescribeDivergence(job, $"The training loss of a hospital was beyond {DecodedSum.MaxLoss:0e0}.");
+            return DescribeDivergence(job,
+                Invariant($"The training loss of a hospital was beyond {DecodedSum.MaxLoss:0e0}."));
         var losses = rounds.Select(round => round.Loss).Where(double.IsFinite).ToArray();
         if (losses.Length < MinRounds)
             return null;
@@ -93,7 +96,8 @@ internal static class ConvergenceCheck
             (losses, noise) = AverageStretches(losses);
             // An early explosion would make the rest of the training look like progress.
             if (losses.Max() > ExplosionFactor * Math.Max(Math.Abs(start), Math.Abs(losses.Min())))
-                return DescribeDivergence(job, $"The training loss rose from {start:0.0000} to {losses.Max():0.0000}.");
+                return DescribeDivergence(job,
+                    Invariant($"The training loss rose from {start:0.0000} to {losses.Max():0.0000}."));
         }
         var first = losses[0];
         var lowest = losses.Min();
@@ -106,7 +110,7 @@ internal static class ConvergenceCheck
             return null;
         if (isExcused && last < ExplosionFactor * Math.Abs(first))
             return null;
-        return DescribeDivergence(job, $"The training loss rose from {from:0.0000} to {last:0.0000}.");
+        return DescribeDivergence(job, Invariant($"The training loss rose from {from:0.0000} to {last:0.0000}."));
     }
 
     // Also gives the difference between two means that chance can explain. It follows from the typical change between
@@ -126,7 +130,7 @@ internal static class ConvergenceCheck
         var clippedRounds = rounds.Count(round => round.Shortened > 0);
         if (clippedRounds == 0)
             return null;
-        var what = $"In {clippedRounds:#,0} of {rounds.Count:#,0} rounds an update was longer than "
+        var what = Invariant($"In {clippedRounds:#,0} of {rounds.Count:#,0} rounds an update was longer than ")
             + "job.secure-aggregation.range and was shortened. "
             + $"Beyond the range: {FormatOutOfRangeTensors(job, rounds, areStatistics: false)}.";
         if (job.Model.IsScript)
@@ -145,7 +149,8 @@ internal static class ConvergenceCheck
         if (names.Length == 0)
             return null;
         return new Fault(TrainingFaults.StatisticsBeyondRange,
-            $"A hospital cut running statistics to {ModelBound.Weight:0e0}: {names}.", "job.model.statistics",
+            Invariant(
+                $"A hospital cut running statistics to {ModelBound.Weight:0e0}: {names}."), "job.model.statistics",
             "The model's predictions can be wrong. Scale the inputs of the network, for example to a deviation of 1.");
     }
 
@@ -157,8 +162,9 @@ internal static class ConvergenceCheck
         var countedWeight = rounds.Where(round => round.Dropped.IsEmpty).Max(round => (long?)round.TotalWeight);
         return cap >= DefaultCap && countedWeight > cap && countedWeight < 0.99 * job.Patients
             ? new Fault(TrainingFaults.WeightCapped,
-                $"No round counted all of the job's {job.Patients:#,0} patients. Probably a "
-                    + $"hospital has more than {cap:#,0} patients, and counts for only this many. The model then "
+                Invariant($"No round counted all of the job's {job.Patients:#,0} patients. Probably a ")
+                    + Invariant(
+                        $"hospital has more than {cap:#,0} patients, and counts for only this many. The model then ")
                     + "differs from that of pooled data.", "job.secure-aggregation.weight-cap",
                 "Submit the job under another name, with ring-bits = 64 and a weight-cap above the largest hospital.")
             : null;
@@ -173,7 +179,8 @@ internal static class ConvergenceCheck
             return null;
         var orCap = countedWeight >= job.SecureAggregation.WeightCap ? ", or the weight cap has cut them" : "";
         return new Fault(AnalysisFaults.RowsLeftOut,
-            $"A round left out up to {Math.Ceiling(100 - 100.0 * countedWeight / job.Patients):0} % of the rows, "
+            Invariant(
+                $"A round left out up to {Math.Ceiling(100 - 100.0 * countedWeight / job.Patients):0} % of the rows, ")
             + $"because their loss or gradient was not finite{orCap}.", "job.model",
             "Check that neither the network nor the loss divides by 0, as for an empty image or mask.");
     }
@@ -187,7 +194,7 @@ internal static class ConvergenceCheck
         if (step <= MaxRoundingStep)
             return null;
         return new Fault(TrainingFaults.UpdatesRounded,
-            FormattableString.Invariant($"The hospitals' updates were rounded to steps of about {step:0.0e0}."),
+            Invariant($"The hospitals' updates were rounded to steps of about {step:0.0e0}."),
             "job.secure-aggregation.ring-bits",
             "If the training needs smaller steps, as fine-tuning does, set job.secure-aggregation.ring-bits = 64.");
     }

@@ -100,7 +100,7 @@ internal sealed class FeatureMoments(ModelDesign draft)
     {
         var values = constant.HasLevels
             ? [draft.Matrix.GetReferenceLevelName(constant)]
-            : columns.Select(column => FormattableString.Invariant($"{column.Mean}"));
+            : columns.Select(column => Invariant($"{column.Mean}"));
         return ColumnChecks.GetCheckboxAdvice(constant.Value.Column!.Name, values);
     }
 

@@ -83,7 +83,7 @@ internal sealed class MeanRiskCorrectionStage(TrainingJob job) : IAnalysis
         var noise = hasOneSum ? "its noise" : "their noise";
         return result.Explain($"{sums} moved the intercept towards the observed risk of the training "
             + $"patients (calibration in the large). Because of {noise}, the mean predicted risk can still be off "
-            + $"by about {Math.Ceiling(100 * meanRisk.Uncertainty):0} in 100 patients.");
+            + Invariant($"by about {Math.Ceiling(100 * meanRisk.Uncertainty):0} in 100 patients."));
     }
 
     private string? FindObstacle(AnalysisState state)

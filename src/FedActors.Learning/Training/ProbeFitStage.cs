@@ -82,7 +82,7 @@ internal sealed class ProbeFitStage(TrainingJob job, Func<AnalysisState, Trainin
         var minimiser = Method.Objective.IsWide ? "L-BFGS" : "Newton's method";
         result = result.WithWeights(getJob(state), state.Weights).Explain(
             $"The layer was fitted by {minimiser} from {search.Sums} exact sums over all hospitals, with a ridge "
-            + $"penalty of {Method.L2} on the standardised features. Every row has the same weight.");
+            + Invariant($"penalty of {Method.L2} on the standardised features. Every row has the same weight."));
         return search.Status switch
         {
             FitStatus.Unfinished => result.Warn(RegressionFaults.NotConverged,

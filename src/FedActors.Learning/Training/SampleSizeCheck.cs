@@ -47,8 +47,8 @@ public sealed record SampleSizeCheck(long Patients, int Weights, double NoiseLen
     /// <summary>The verdict in plain words.</summary>
     public string Describe()
     {
-        var model = FormattableString.Invariant($"{Weights:#,0} weights with this noise");
-        var need = FormattableString.Invariant(
+        var model = Invariant($"{Weights:#,0} weights with this noise");
+        var need = Invariant(
             $"As a rule of thumb, a model near one without differential privacy needs about {Enough:#,0} patients.");
         return Verdict switch
         {
@@ -58,7 +58,7 @@ public sealed record SampleSizeCheck(long Patients, int Weights, double NoiseLen
                 + $"few for {model}. {need}",
             SampleSizeVerdict.TooFew => $"The patients do not suffice: they are too few for {model}. {need} "
                 + "Include more, train fewer weights, or raise privacy.epsilon.",
-            _ => FormattableString.Invariant($"Fewer than {Fewest:#,0} patients do not suffice for {model}. {need}"),
+            _ => Invariant($"Fewer than {Fewest:#,0} patients do not suffice for {model}. {need}"),
         };
     }
 

@@ -48,7 +48,8 @@ internal static class TrainingDiagnostics
         if (sampleSize?.Verdict != SampleSizeVerdict.TooFew || result.Metrics is not null)
             return result;
         return result.Warn(AnalysisFaults.NoiseCaveat, "The hospitals have not tested the model, and the patients were "
-            + $"very few for {sampleSize.Weights:#,0} weights with this noise. Test the model before any use.");
+            + Invariant(
+                $"very few for {sampleSize.Weights:#,0} weights with this noise. Test the model before any use."));
     }
 
     // Says whether a network was trained as a linear probe. A network without frozen weights needs no such sentence.
@@ -70,7 +71,7 @@ internal static class TrainingDiagnostics
     {
         var kind = EnumText.Of(job.Model.AsTableModel().Kind);
         var features = job.Model.Network!.Probe!.Features;
-        var source = features == 0 ? "" : $" on {features:#,0} features from the frozen layers";
+        var source = features == 0 ? "" : Invariant($" on {features:#,0} features from the frozen layers");
         var start = job.Job.Terms.StartFrom is null ? ", and its initial weights were not used" : "";
         return $"The network is a linear probe. Its last layer was trained as a built-in model ({kind})"
             + $"{source}{start}.";

@@ -67,7 +67,7 @@ internal static class TrainingEncoding
         var overflow = $"A ring of {ChooseRingBits(job, hospitals)} bits has no room for";
         if (TryChoose(job, hospitals) is not { ScaleBits: >= FixedPointEncoding.MinScaleBits })
             return SettingFault.Describe(InputFaults.NotAllowedTogether, "secure-aggregation.ring-bits",
-                $"{overflow} {hospitals} hospitals of weight {rules.WeightCap} and range {rules.Range:R}.",
+                Invariant($"{overflow} {hospitals} hospitals of weight {rules.WeightCap} and range {rules.Range:R}."),
                 "Set ring-bits = 64, or a smaller range or weight-cap.");
         return null;
     }

@@ -216,8 +216,8 @@ internal sealed class TrainingRounds(TrainingJob job, Func<AnalysisState, Traini
     {
         var count = CountMaxWeights();
         if (HasLayout)
-            return FormattableString.Invariant($"the model's {count:#,0} weights");
-        return FormattableString.Invariant($"the model's weights (at most {count:#,0})");
+            return Invariant($"the model's {count:#,0} weights");
+        return Invariant($"the model's weights (at most {count:#,0})");
     }
 
     private JobResult ReportModelSelection(AnalysisState state, JobResult result)

@@ -44,7 +44,8 @@ internal sealed record TrainingStep : Step
                 "Give job.patients, or let each hospital's policy give nominal-patients.");
         if (!Weights.IsBounded)
             return new Fault(TrainingFaults.ModelOutOfBounds,
-                $"The offered model has weights beyond {ModelBound.Weight:0}, or weights that are not finite.", "",
+                Invariant(
+                    $"The offered model has weights beyond {ModelBound.Weight:0}, or weights that are not finite."), "",
                 "Check the weights that the job starts from.");
         return null;
     }

@@ -80,8 +80,8 @@ internal sealed class NoisyValidation : IAnalysis
         if (RepeatedSum.Read(state) is { } totals)
             return test.Publish(totals.Values, totals.Noise, result);
         return result.Warn(AnalysisFaults.NotEvaluated, "The prediction is not tested. With this noise, a test needs "
-            + $"about {test.Needed:#,0} {test.NameOfPatients}, "
-            + $"but the noisy count is {Math.Max(0, test.Patients):#,0}. Include more patients, or raise "
+            + Invariant($"about {test.Needed:#,0} {test.NameOfPatients}, ")
+            + Invariant($"but the noisy count is {Math.Max(0, test.Patients):#,0}. Include more patients, or raise ")
             + "privacy.epsilon.");
     }
 

@@ -32,7 +32,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
 
     private readonly List<string> _notes = [];
     private readonly List<string> _newSettings = [];
-    private readonly string _replacedFolderName = $"replaced-{clock.GetUtcNow():yyyyMMdd-HHmmss-fff}";
+    private readonly string _replacedFolderName = Invariant($"replaced-{clock.GetUtcNow():yyyyMMdd-HHmmss-fff}");
 
     /// <summary>Whether the node may have state already.</summary>
     public bool MayReplaceState { get; init; }

@@ -66,7 +66,8 @@ internal sealed class ClockDiagnostics(DoctorReport report, TimeProvider clock)
         if (skew < TimeSpan.FromSeconds(1))
             return "both clocks agree";
         var direction = offset > TimeSpan.Zero ? "behind" : "ahead";
-        var amount = skew < TimeSpan.FromMinutes(2) ? $"{skew.TotalSeconds:F0} s" : $"{skew.TotalMinutes:F0} minutes";
+        var amount = skew < TimeSpan.FromMinutes(2) ? Invariant(
+            $"{skew.TotalSeconds:F0} s") : Invariant($"{skew.TotalMinutes:F0} minutes");
         return $"this clock is {direction} by {amount}";
     }
 }

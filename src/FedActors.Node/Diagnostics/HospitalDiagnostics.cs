@@ -75,7 +75,7 @@ internal sealed class HospitalDiagnostics(DoctorReport report, NodeOptions optio
             return;
         var approval = study.Approval!;
         if (File.Exists(Path.Combine(HospitalPatients.GetSnapshotFolder(node).Path, $"{approval.Snapshot}.rows")))
-            report.Add(check, $"its jobs use the {approval.Patients} patients of {approval.At:yyyy-MM-dd}");
+            report.Add(check, Invariant($"its jobs use the {approval.Patients} patients of {approval.At:yyyy-MM-dd}"));
         else
             report.Add(check, Health.Fail, "its snapshot is missing", DataFaults.SnapshotLost,
                 "Restore the folder snapshots, or run 'fedactors study renew'.");

@@ -66,7 +66,6 @@ public static class NodeHosting
     public static IServiceCollection AddFedActorsNode(
         this IServiceCollection services, string nodeFile, params string[] overrides)
     {
-        InvariantGlobalization.Require();
         return services.AddFedActorsNode(NodeFile.Read(nodeFile, overrides));
     }
 

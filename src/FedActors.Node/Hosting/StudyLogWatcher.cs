@@ -139,7 +139,8 @@ internal sealed class StudyLogWatcher(HospitalRole hospital, TimeProvider clock,
             log.LogInformation(
                 "Decision {Decision}: {Subject}. Officer: {Officer}. Account: {Account}. Decided at {DecidedAt}, in "
                     + "entry {Entry} of the book",
-                note.Kind, UntrustedText.Safe(note.Subject), FormatName(note.Officer), FormatName(account), $"{at:u}",
+                note.Kind, UntrustedText.Safe(note.Subject), FormatName(note.Officer), FormatName(account),
+                    Invariant($"{at:u}"),
                 entry);
             _lastLoggedEntry = entry;
         }

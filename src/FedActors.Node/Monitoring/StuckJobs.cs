@@ -43,7 +43,8 @@ internal sealed class StuckJobs(NodeOptions node, HubRole hub, TimeProvider cloc
             return null;
         var name = job.Job.Name;
         return new Alert(Job, name, since,
-            $"Job {name} has committed no round since {since:u}. 'fedactors rounds explain --job {name}' says why.")
+            Invariant($"Job {name} has committed no round since {since:u}. ")
+            + $"'fedactors rounds explain --job {name}' says why.")
         {
             IsDue = isDue,
         };

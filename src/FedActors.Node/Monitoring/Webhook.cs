@@ -72,7 +72,7 @@ internal sealed class Webhook(
         }
     }
 
-    private static string Identify(Alert alert) => $"{alert.Kind} {alert.Name} {alert.Since:O}";
+    private static string Identify(Alert alert) => Invariant($"{alert.Kind} {alert.Name} {alert.Since:O}");
 
     // Slack, Mattermost and Rocket.Chat show the key text.
     private StringContent Describe(Alert alert)

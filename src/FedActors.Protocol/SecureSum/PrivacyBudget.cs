@@ -8,5 +8,5 @@ public readonly record struct PrivacyBudget(double Epsilon, double Delta)
     /// <summary>The numbers for people, with four digits.</summary>
     public override string ToString() => this == default
         ? "nothing"
-        : FormattableString.Invariant($"epsilon {Epsilon:0.####} at delta {NumberText.Of(Delta, 4)}");
+        : Invariant($"epsilon {Epsilon:0.####} at delta {NumberText.Of(Delta, 4)}");
 }

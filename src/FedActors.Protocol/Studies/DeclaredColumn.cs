@@ -60,9 +60,9 @@ public record DeclaredColumn(string Name, ColumnType Type)
     {
         ["type"] = EnumText.Of(Type),
         ["unit"] = Unit,
-        ["minimum"] = $"{Minimum:R}",
-        ["maximum"] = $"{Maximum:R}",
-        ["step"] = $"{Step:R}",
+        ["minimum"] = Invariant($"{Minimum:R}"),
+        ["maximum"] = Invariant($"{Maximum:R}"),
+        ["step"] = Invariant($"{Step:R}"),
         ["values"] = string.Join('\n', Values),
         ["missing"] = string.Join('\n', Missing.Order(StringComparer.Ordinal)),
     };

@@ -14,7 +14,7 @@ public sealed record SnapshotName(int Number, DateOnly Taken)
 
     public CanonicalWriter WriteTo(CanonicalWriter writer) => writer.Int32(Number).Int32(Taken.DayNumber);
 
-    public override string ToString() => $"snapshot {Number} of {Taken:yyyy-MM-dd}";
+    public override string ToString() => Invariant($"snapshot {Number} of {Taken:yyyy-MM-dd}");
 }
 
 /// <summary>A hospital's word that a study has this snapshot. It shows the other hospitals that a planned job may run

@@ -109,7 +109,7 @@ public sealed record StudyPlan(
 
     /// <summary>Why the study <see cref="HasEnded"/>, in a sentence.</summary>
     public string DescribeEnd() =>
-        IsRetracted ? "Its researchers have retracted the study." : $"The study ended on {Ends:yyyy-MM-dd}.";
+        IsRetracted ? "Its researchers have retracted the study." : Invariant($"The study ended on {Ends:yyyy-MM-dd}.");
 }
 
 /// <summary>What the researcher states about the law. Nobody checks it. Each text may be empty.</summary>

@@ -47,15 +47,17 @@ public static class StudyRules
             yield return OutOfRange("hospitals", "Name each hospital once. 'fedactors datasets list' shows them.");
         if (plan.Columns.Length is 0 or > MaxColumns || plan.Columns.Any(column => column.TrimEnd('*').Contains('*')))
             yield return OutOfRange(
-                "columns", $"List 1 to {MaxColumns:#,0} columns. A name may end with *, as in \"f*\".");
+                "columns", Invariant($"List 1 to {MaxColumns:#,0} columns. A name may end with *, as in \"f*\"."));
         if (plan.Columns.Any(column => column.Length > MaxColumnLength))
             yield return OutOfRange("columns", $"A name has at most {MaxColumnLength} characters.");
         if (plan.MinimumCount is < 1 or > MaxMinimumCount)
-            yield return OutOfRange("minimum-count", $"Write a whole number from 1 to {MaxMinimumCount:#,0}.");
+            yield return OutOfRange("minimum-count",
+                Invariant($"Write a whole number from 1 to {MaxMinimumCount:#,0}."));
         if (plan.Jobs.Length > MaxPlanned)
             yield return OutOfRange("jobs", $"Plan at most {MaxPlanned} jobs.");
         if (plan.Length > MaxStudyDuration)
-            yield return OutOfRange("jobs", $"A study has at most {MaxStudyDuration:#,0} characters. Plan fewer jobs.");
+            yield return OutOfRange("jobs",
+                Invariant($"A study has at most {MaxStudyDuration:#,0} characters. Plan fewer jobs."));
         else if (plan.Jobs.Select(job => CheckFiles(job.Terms, plan)).OfType<string>().FirstOrDefault() is { } mistake)
             yield return OutOfRange("jobs", UntrustedText.Safe(mistake));
         var names = plan.Jobs.CountBy(job => job.Terms.Name, StringComparer.OrdinalIgnoreCase);

@@ -8,7 +8,7 @@ public static class TruncatedList
     {
         var all = entries.ToList();
         var first = string.Join(", ", all.Take(max));
-        return all.Count > max ? $"{first} and {all.Count - max:#,0} more" : first;
+        return all.Count > max ? Invariant($"{first} and {all.Count - max:#,0} more") : first;
     }
 
     /// <summary>The same, with each name in quotes.</summary>

@@ -17,7 +17,7 @@ public static class AdaptationText
         string[] risk = hasRisks ? ["Mean risk"] : [];
         var observed = hasRisks ? $" The observed risk is {ResultText.Percent(summary.Federated.ObservedRisk)}." : "";
         return new TextTable("adaptation",
-            $"On {summary.Patients:#,0} patients of this hospital, by {summary.Folds}-fold cross-validation",
+            Invariant($"On {summary.Patients:#,0} patients of this hospital, by {summary.Folds}-fold cross-validation"),
             ["Model", .. metrics.Select(metric => MetricInfo.Of(metric).Name), .. risk],
             [
                 WriteRow("Federated", summary.Federated),
@@ -44,7 +44,7 @@ public static class AdaptationText
     public static string DescribeMethod(AdaptationSummary summary)
     {
         var corrected = "the federated model, recalibrated and then corrected by a ridge regression at "
-            + $"{summary.OwnHeadShare * 100:0}% of its strength";
+            + Invariant($"{summary.OwnHeadShare * 100:0}% of its strength");
         return summary.IsAveraged
             ? $"The adapted model is the mean of the hospital's own model and {corrected}."
             : $"The adapted model is {corrected}.";

@@ -110,8 +110,8 @@ public sealed record AloneSummary(ComparedMetrics Mean, ImmutableArray<ComparedM
     private string GetMeanLabel(string defaultMeanLabel)
     {
         if (LeftOut > 0)
-            return $"Mean of {ByHospital.Length - LeftOut:#,0} of {ByHospital.Length:#,0} hospitals alone";
-        return HasMany ? $"Mean of {ByHospital.Length:#,0} hospitals alone" : defaultMeanLabel;
+            return Invariant($"Mean of {ByHospital.Length - LeftOut:#,0} of {ByHospital.Length:#,0} hospitals alone");
+        return HasMany ? Invariant($"Mean of {ByHospital.Length:#,0} hospitals alone") : defaultMeanLabel;
     }
 }
 

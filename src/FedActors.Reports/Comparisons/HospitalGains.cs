@@ -56,7 +56,8 @@ public static class HospitalGains
         yield return "A hospital gets its local and its adapted model from 'fedactors adapt --participant'. Both "
             + "contain its patient data. The mean covers the hospitals that have all three figures.";
         if (adapted.LeftOut > 0)
-            yield return $"{adapted.LeftOut:#,0} of {adapted.ByHospital.Length:#,0} hospitals could not adapt the "
+            yield return Invariant(
+                $"{adapted.LeftOut:#,0} of {adapted.ByHospital.Length:#,0} hospitals could not adapt the ")
                 + "model, and summary.json says why.";
         if (run.Patients.HeldOut == 0)
             yield return "The federated model has trained on the test patients, so it and the adapted models look too "

@@ -21,9 +21,9 @@ public sealed record MaskOverlay(
             for (var x = 0; x <= width; x++)
             {
                 if (IsInside(x, y) != IsInside(x, y - 1))
-                    path.Append(FormattableString.Invariant($"M{x} {y}h1"));
+                    path.Append(Invariant($"M{x} {y}h1"));
                 if (IsInside(x, y) != IsInside(x - 1, y))
-                    path.Append(FormattableString.Invariant($"M{x} {y}v1"));
+                    path.Append(Invariant($"M{x} {y}v1"));
             }
         }
         return path.ToString();

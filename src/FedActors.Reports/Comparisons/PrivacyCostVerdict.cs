@@ -48,6 +48,7 @@ public static class PrivacyCostVerdict
     {
         0 => "No hospital does better alone than the private model.",
         1 => $"1 hospital does better alone than the private model: {hospitals[0]}.",
-        var count => $"{count:#,0} hospitals do better alone than the private model: {TruncatedList.Of(hospitals)}.",
+        var count =>
+            Invariant($"{count:#,0} hospitals do better alone than the private model: {TruncatedList.Of(hospitals)}."),
     };
 }

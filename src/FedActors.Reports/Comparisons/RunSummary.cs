@@ -96,9 +96,9 @@ public sealed record RunSummary(
     /// <summary>The held-out patients in words, and their records if there are more of them.</summary>
     public string DescribeHeldOut(CaseNouns nouns) => Patients.HeldOut switch
     {
-        0 => $"{Test.N:#,0} training records",
-        var patients when patients == Test.N => $"{Test.N:#,0} held-out {nouns.Case}",
-        var patients => $"{Test.N:#,0} records of {patients:#,0} held-out {nouns.Case}",
+        0 => Invariant($"{Test.N:#,0} training records"),
+        var patients when patients == Test.N => Invariant($"{Test.N:#,0} held-out {nouns.Case}"),
+        var patients => Invariant($"{Test.N:#,0} records of {patients:#,0} held-out {nouns.Case}"),
     };
 
     /// <summary>Whether the run also trained other models than the federated one.</summary>
@@ -132,7 +132,7 @@ public sealed record RunSummary(
         {
             var names = reason.Select(item => item.Model).ToArray();
             var modelList = names.Length <= 5 ? string.Join(", ", names)
-                : $"{string.Join(", ", names[..4])} and {names.Length - 4:#,0} more";
+                : Invariant($"{string.Join(", ", names[..4])} and {names.Length - 4:#,0} more");
             yield return $"No figures for {modelList}: {reason.Key}";
         }
     }
@@ -238,6 +238,6 @@ public sealed record HeldOutSummary(int N, int Positives)
     /// negative.</summary>
     public string FormatClassCounts(OutcomeKind outcome, CaseNouns nouns) =>
         outcome is OutcomeKind.Binary or OutcomeKind.Survival
-        ? $" ({Positives:#,0} {nouns.Plural}, {N - Positives:#,0} others)"
+        ? Invariant($" ({Positives:#,0} {nouns.Plural}, {N - Positives:#,0} others)")
         : "";
 }

@@ -48,7 +48,7 @@ internal static class Headline
         if (result.Description is null)
             return DescribePatientCount(result);
         var statistics = PublishedStatistics.Read(result);
-        var count = $"{statistics.Patients:#,0}";
+        var count = Invariant($"{statistics.Patients:#,0}");
         var records = statistics.Records == statistics.Patients
             ? ""
             : $" with {ResultText.Count(statistics.Records)} records";

@@ -34,14 +34,15 @@ public sealed class UnseenTable(RunSummary run, IReadOnlyList<UnseenHospital> ho
             var federated = ResultText.WithInterval(value, hospital.Federated.FindInterval(Metric), Write);
             var alone = hospital.Alone.GetValue(Metric);
             string[] cells =
-                [$"{hospital.Federated.N:#,0}", federated, Write(alone), Write(hospital.Pooled.GetValue(Metric))];
+                [Invariant(
+                    $"{hospital.Federated.N:#,0}"), federated, Write(alone), Write(hospital.Pooled.GetValue(Metric))];
             yield return new UnseenRow(hospital.Hospital, cells[..Heads.Length], hospital.Federated, alone);
         }
         if (_measured.Average(hospital => hospital.Federated) is not { } mean)
             yield break;
         var meanAlone = Average(hospital => hospital.Alone);
         string[] means = ["", Write(Mean), Write(meanAlone), Write(Average(hospital => hospital.Pooled))];
-        yield return new UnseenRow($"Mean of {_measured.Count:#,0}", means[..Heads.Length], mean, meanAlone)
+        yield return new UnseenRow(Invariant($"Mean of {_measured.Count:#,0}"), means[..Heads.Length], mean, meanAlone)
         {
             IsSummary = true,
         };

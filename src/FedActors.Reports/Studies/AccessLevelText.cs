@@ -178,7 +178,8 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
                 "BY HOSPITAL", ListJobNames(job => job.Limits.ShowsHospitals), DescribePerHospitalResults());
         if (ListJobNames(job => !job.HasNoise && job.Limits.MaxCells > RiskyResultSize) is [_, ..] largeJobs)
             yield return CreateRisk("MANY FIGURES", largeJobs,
-                $"A result can have more than {RiskyResultSize:#,0} exact figures. Hundreds of coefficients, or a "
+                Invariant(
+                    $"A result can have more than {RiskyResultSize:#,0} exact figures. Hundreds of coefficients, or a ")
                     + "curve with hundreds of times, can reveal whole rows. Check that the study's purpose needs "
                     + "them.");
         if (MayRunNetwork)

@@ -63,7 +63,8 @@ public static class Dossier
 
     private static IEnumerable<Fact> ListStorage(StudyDescription words) =>
     [
-        new("Snapshot", $"On the hospital's node. It is deleted after {words.Plan.Ends:yyyy-MM-dd}, and at a "
+        new("Snapshot",
+            Invariant($"On the hospital's node. It is deleted after {words.Plan.Ends:yyyy-MM-dd}, and at a ")
             + "withdrawal or a retraction. No backup of the node holds it. FedActors does not encrypt the disk."),
         new("Files of jobs", "A job can bring a network and start weights. Hospitals delete them when the study ends, "
             + "or earlier. The hub keeps a network for as long as it keeps the job's result."),

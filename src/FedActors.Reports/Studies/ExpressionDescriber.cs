@@ -51,7 +51,7 @@ internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary D
         if (variable.Unit.Length > 0)
             text += $", in the unit {Quote(variable.Unit)}";
         if (variable.Step is { } step)
-            text += FormattableString.Invariant($", with cuts in steps of {step}");
+            text += Invariant($", with cuts in steps of {step}");
         return new Fact($"Variable {NumberedVariables.IndexOf(variable) + 1}", $"{text}.");
     }
 
@@ -90,7 +90,7 @@ internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary D
         return $"({string.Join(", ", ListItems(list).Select(DescribeItem))})";
 
         string DescribeItem(Syntax item) => IntegerRange.Read(item) is { IsShort: true } range
-            ? FormattableString.Invariant($"the whole numbers {range.From} to {range.To}")
+            ? Invariant($"the whole numbers {range.From} to {range.To}")
             : write(item);
     }
 

@@ -83,7 +83,7 @@ public sealed class StudyChanges(StudyDescription before, StudyDescription after
         .. FactIfChanged("Legal basis", Old.Legal.Basis, New.Legal.Basis),
         .. FactIfChanged("Permit", Old.Legal.Permit, New.Legal.Permit),
         .. FactIfChanged("Contact", Old.Legal.Contact, New.Legal.Contact),
-        .. FactIfChanged("Last day", $"{Old.Ends:yyyy-MM-dd}", $"{New.Ends:yyyy-MM-dd}"),
+        .. FactIfChanged("Last day", Invariant($"{Old.Ends:yyyy-MM-dd}"), Invariant($"{New.Ends:yyyy-MM-dd}")),
         .. FactIfChanged("Minimum count", $"{Old.MinimumCount}", $"{New.MinimumCount}"),
         .. FactIfChanged("Exploring without differential privacy", Describe(Old.Explore), Describe(New.Explore)),
         .. FactIfChanged("Privacy budget", $"{Old.Budget}", $"{New.Budget}"),

@@ -54,7 +54,7 @@ public sealed class StudyDescription(
             + $"Ethics vote: {QuoteOrNotStated(plan.Ethics)}. FedActors cannot check these.");
         yield return new("Which data", $"{patients} Jobs read only the columns that are listed below.");
         yield return new("What leaves", $"Masked sums over the patients, for {DescribeJobs()}, until "
-            + $"{plan.Ends:yyyy-MM-dd}. They are added up over {string.Join(", ", plan.Hospitals)}.");
+            + Invariant($"{plan.Ends:yyyy-MM-dd}. They are added up over {string.Join(", ", plan.Hospitals)}."));
         foreach (var protection in access.ListProtections())
             yield return protection;
     }
@@ -115,7 +115,8 @@ public sealed class StudyDescription(
         if (job.Run.Model is ITableModel { Facts: { Network: not null } model })
             facts.AddRange(DescribeNetwork(model, describer));
         if (job.Run.Model is ITableModel { Facts: { Script: not null, Layout: var layout } })
-            facts.Add(new("Weights", $"{layout.Length:#,0} in {ResultText.Plural(layout.Tensors.Length, "tensor")}."));
+            facts.Add(new("Weights",
+                Invariant($"{layout.Length:#,0} in {ResultText.Plural(layout.Tensors.Length, "tensor")}.")));
         if (TrainingWorkload.Estimate(job.Run.Model, plan.Hospitals.Length) is { } workload)
             facts.AddRange(DescribeWorkload(workload));
         if (job.Job.Privacy.IsDistributed && TrainableModel.Find(job.Run.Model) is not null)
@@ -159,19 +160,20 @@ public sealed class StudyDescription(
         });
         yield return new("Kinds of layers", $"{string.Join(", ", network.Layers.DefaultIfEmpty("none"))}.");
         var trained = NetworkFile.HasOnlyPlaceholder(model.Layout) ? 0 : model.Layout.Length;
-        yield return new("Weights", $"{trained:#,0} trained, {network.FrozenWeights:#,0} frozen.");
+        yield return new("Weights", Invariant($"{trained:#,0} trained, {network.FrozenWeights:#,0} frozen."));
 
         string DescribeImage(ImageColumn image)
         {
             var size = $"{ResultText.Plural(image.Shape[0], "channel")} of {string.Join(" × ", image.Shape.Skip(1))}";
-            var window = image.FindWindow() is var (low, high) ? $", in the window from {low} to {high}" : "";
+            var window =
+                image.FindWindow() is var (low, high) ? Invariant($", in the window from {low} to {high}") : "";
             var labels = image.Labels is null ? "" : $", for the labels {ResultText.JoinWithAnd(image.NameClasses())}";
             return $"{describer.DescribeName(image.Column)}, as {size}{window}{labels}";
         }
     }
 
     private static Fact DescribeFile(AttachedFile file) =>
-        new($"File {Quotation.Quote(file.Name)}", $"{file.Bytes:#,0} bytes, SHA-256 {file.Sha256}.");
+        new($"File {Quotation.Quote(file.Name)}", Invariant($"{file.Bytes:#,0} bytes, SHA-256 {file.Sha256}."));
 
     private static string QuoteOrNotStated(string text) => text.Length == 0 ? NotStated : Quotation.QuoteProse(text);
 
@@ -194,9 +196,10 @@ public sealed class StudyDescription(
         if (workload.Passes is not { } passes)
             return "the script decides.";
         if (passes >= 1)
-            return LocalRows is { } all ? $"all training rows, which are up to {all:#,0} here." : "all training rows.";
+            return LocalRows is { } all ? Invariant(
+                $"all training rows, which are up to {all:#,0} here.") : "all training rows.";
         var here = LocalRows is { } rows
-            ? $", which would be {Math.Ceiling(passes * rows):#,0} if all {rows:#,0} rows here trained"
+            ? Invariant($", which would be {Math.Ceiling(passes * rows):#,0} if all {rows:#,0} rows here trained")
             : "";
         var growth = workload.GrowsForFewRows
             ? " The share grows if all hospitals together would use fewer than 32 rows."

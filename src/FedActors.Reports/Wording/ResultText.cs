@@ -60,7 +60,7 @@ public static class ResultText
         $"{note} {result.SmallCounts.Explanation}".Trim();
 
     /// <summary>1 round, 2 rounds.</summary>
-    public static string Plural(long count, string noun) => $"{count:#,0} {noun}{(count == 1 ? "" : "s")}";
+    public static string Plural(long count, string noun) => Invariant($"{count:#,0} {noun}{(count == 1 ? "" : "s")}");
 
     /// <summary>Such as "a, b and c"; empty without an item.</summary>
     public static string JoinWithAnd<T>(IEnumerable<T> items)

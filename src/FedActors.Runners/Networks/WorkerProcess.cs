@@ -157,7 +157,7 @@ internal sealed class WorkerProcess : IAsyncDisposable
         if (_isOverLimit)
             return "used more memory or threads than its environment allows";
         return hasStalled
-            ? $"gave no answer for {_environment.Timeout.TotalSeconds:0} s"
+            ? Invariant($"gave no answer for {_environment.Timeout.TotalSeconds:0} s")
             : $"ended with code {_process.ExitCode}";
     }
 

@@ -41,7 +41,8 @@ internal static class ProcessLimits
             return $"The node does not limit the memory and the processes of the environment '{environment.Name}'. "
                 + "It can do so only on Linux.";
         var limits = $"The node ends a job's program in the environment '{environment.Name}' if it has more than "
-            + $"{ChooseMemory(environment) >> 20:#,0} MB of memory or {environment.Processes:#,0} processes and "
+            + Invariant(
+                $"{ChooseMemory(environment) >> 20:#,0} MB of memory or {environment.Processes:#,0} processes and ")
             + "threads. It checks once a second, and does not limit disk space or GPU memory.";
         if (Sandbox.IsAvailable && File.Exists(Limiter) && !Environment.IsPrivilegedProcess)
             return limits;
@@ -53,11 +54,11 @@ internal static class ProcessLimits
     public static Fault? Check(PythonEnvironment program, List<ProcessStatus> processes)
     {
         if (processes.Sum(process => process.Threads) > program.Processes)
-            return Report($"{program.Processes:#,0} processes and threads", "processes");
+            return Report(Invariant($"{program.Processes:#,0} processes and threads"), "processes");
         var memory = ChooseMemory(program);
         // The first sum costs nothing, but it counts shared memory several times.
         if (processes.Sum(process => process.ResidentBytes) > memory && processes.Sum(MeasureShare) > memory)
-            return Report($"{memory >> 20:#,0} MB of memory", "memory");
+            return Report(Invariant($"{memory >> 20:#,0} MB of memory"), "memory");
         return null;
 
         Fault Report(string limit, string key) => new(DataFaults.TrainerOverLimit,

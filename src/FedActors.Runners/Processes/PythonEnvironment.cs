@@ -29,7 +29,7 @@ public sealed record PythonEnvironment(string Name, string Python, string Where)
 
     /// <summary>Environment variables, by name.</summary>
     public ImmutableSortedDictionary<string, string> Variables { get; init; } =
-        ImmutableSortedDictionary<string, string>.Empty;
+        ImmutableSortedDictionary<string, string>.Empty.WithComparers(StringComparer.Ordinal);
 
     /// <summary>Whether jobs are refused on a machine that has no sandbox.</summary>
     public bool RequiresSandbox { get; init; } = true;
@@ -57,7 +57,7 @@ public sealed record PythonEnvironment(string Name, string Python, string Where)
             Gpus = Math.Min(1, GpuPool.FindOnThisMachine().Cards.Length),
             SharesGpus = true,
             Reads = [.. folders.Where(folder => Path.IsPathRooted(folder) && Directory.Exists(folder))],
-            Variables = variables.ToImmutableSortedDictionary(),
+            Variables = variables.ToImmutableSortedDictionary(StringComparer.Ordinal),
         };
 
         static string? Read(string name) => Environment.GetEnvironmentVariable(name) is [_, ..] value ? value : null;

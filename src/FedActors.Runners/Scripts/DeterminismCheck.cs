@@ -81,7 +81,7 @@ public sealed class DeterminismCheck(ScriptTrainer trainer, int round, Action<st
                 + "other jobs. Create them in the loop, from task.round and task.seed, or save them in task.folder."
             : "Two new processes differ too, so the script uses random numbers that task.seed does not decide. Seed "
                 + "each generator with it. Until then, this check cannot tell whether it remembers earlier tasks.";
-        warn(FormattableString.Invariant(
+        warn(Invariant(
             $"In a new process, the update of round {round} differed by {100 * difference / length:0.#} %. {cause}"));
     }
 

@@ -65,7 +65,7 @@ internal sealed class ScriptFaults(ScriptWorkspace workspace, bool mayQuote)
     }
 
     public Fault DescribeStandstill() => new(DataFaults.TrainerHangs,
-        $"The script made no progress for {workspace.Environment.Timeout.TotalSeconds:0} s.", Where,
+        Invariant($"The script made no progress for {workspace.Environment.Timeout.TotalSeconds:0} s."), Where,
         $"{ReadLog} If its steps take longer, raise the environment's timeout.");
 
     private string ReadLog => $"Read the script's output: {Path.Combine(workspace.Folder, ScriptProcess.LogFile)}.";

@@ -51,7 +51,7 @@ public record StudyStatus : HubReply
             Purpose = plan.Purpose,
             People = plan.People,
             Dataset = plan.Dataset,
-            Ends = $"{plan.Ends:yyyy-MM-dd}",
+            Ends = Invariant($"{plan.Ends:yyyy-MM-dd}"),
             Version = plan.Version,
             ProposedAt = proposedAt,
             Hospitals = [.. plan.Hospitals.Select(DescribeAnswer)],

@@ -42,7 +42,7 @@ internal static class AuditText
     public static string Write(TrailListing listing)
     {
         var rows = listing.Entries.Select(string[] (entry) =>
-            [$"{entry.At:u}", entry.Person, entry.Role, entry.Command, entry.Outcome, entry.Object]);
+            [Invariant($"{entry.At:u}"), entry.Person, entry.Role, entry.Command, entry.Outcome, entry.Object]);
         return TerminalTable.Of(["TIME", "PERSON", "ROLE", "COMMAND", "OUTCOME", "OBJECT"], rows);
     }
 }

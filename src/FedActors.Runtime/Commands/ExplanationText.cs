@@ -52,7 +52,8 @@ internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffs
     {
         yield return $"Round {open.Round} of {explanation.Job} is open, in attempt {open.Attempt}. It is "
             + $"{DescribePhase(open.Phase)}.";
-        yield return $"Opened {TimeText.Ago(open.OpenedAt, now)}. Updates are accepted until {open.Deadline:u}.";
+        yield return Invariant(
+            $"Opened {TimeText.Ago(open.OpenedAt, now)}. Updates are accepted until {open.Deadline:u}.");
         yield return $"Trained: {string.Join(", ", open.Trained.DefaultIfEmpty("none"))}";
         if (open.Phase == nameof(RoundPhase.Training))
         {

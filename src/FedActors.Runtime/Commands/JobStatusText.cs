@@ -30,7 +30,8 @@ internal static class JobStatusText
         if (listing.Jobs.IsEmpty)
             return "There is no job.";
         var rows = listing.Jobs.Select(string[] (job) =>
-            [job.Name, job.Stage, DescribeProgress(job, now), $"{job.SubmittedAt:u}", job.SubmittedBy, job.Reason]);
+            [job.Name, job.Stage, DescribeProgress(job, now),
+                Invariant($"{job.SubmittedAt:u}"), job.SubmittedBy, job.Reason]);
         return TerminalTable.Of(["JOB", "STAGE", "PROGRESS", "SUBMITTED", "BY", "REASON"], rows);
     }
 
@@ -39,7 +40,7 @@ internal static class JobStatusText
         yield return $"Job {job.Name}: {job.Stage}";
         yield return job.Reason;
         yield return job.Result?.Describe();
-        yield return $"Submitted {job.SubmittedAt:u} by {job.SubmittedBy}";
+        yield return Invariant($"Submitted {job.SubmittedAt:u} by {job.SubmittedBy}");
         var requiredHospitals = job.MinimumHospitals is { } minimum ? $"at least {minimum}" : "all of its";
         yield return $"Analysis: {job.Method}, with {requiredHospitals} hospitals in each round";
         yield return $"Privacy: {job.Privacy}";

@@ -74,10 +74,10 @@ internal static class StudyText
         yield return $"Budget:       {plan.Budget?.ToString() ?? "none, so no job has noise"}";
         if (plan.Budget is not null)
             yield return $"Unplanned:    {plan.UnplannedJobs} with differential privacy may run without a decision";
-        yield return $"Ends:         {plan.Ends:yyyy-MM-dd}";
+        yield return Invariant($"Ends:         {plan.Ends:yyyy-MM-dd}");
         foreach (var version in study.Versions.Skip(1))
             yield return $"Version {version.Number}:    {UntrustedText.Safe(version.Reason)} ({version.Author}, "
-                + $"{version.ProposedAt:yyyy-MM-dd})";
+                + Invariant($"{version.ProposedAt:yyyy-MM-dd})");
         var answers = study.Hospitals.Select(string[] (approval) =>
             [approval.Hospital, approval.Answer, $"{approval.Use?.Snapshot.Name}", $"{approval.Use?.JobsLeft}",
                 Explain(approval)]);

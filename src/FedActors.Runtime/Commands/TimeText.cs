@@ -7,7 +7,7 @@ public static class TimeText
         now - at is { } past ? $"{WriteWhole(past.TotalSeconds)} ago" : "never since the hub's start";
 
     internal static string WriteDuration(double seconds) =>
-        seconds < 10 ? FormattableString.Invariant($"{Math.Max(0, seconds):0.0} s") : WriteWhole(seconds);
+        seconds < 10 ? Invariant($"{Math.Max(0, seconds):0.0} s") : WriteWhole(seconds);
 
     private static string WriteWhole(double seconds) => seconds switch
     {

@@ -32,12 +32,6 @@ public static class RuntimeFaults
     /// <remedy>Write a host name or an IPv4 address, with or without a port as the message says.</remedy>
     public static readonly FaultNumber AddressMalformed = new(1085, ExitCode.BadInput);
 
-    /// <summary>A program uses the .NET library, but sorts and formats by a language. Its results could differ from
-    /// those of other hospitals.</summary>
-    /// <remedy>Set <c>InvariantGlobalization</c> to <c>true</c> in the project file. If the program needs cultures, run
-    /// the node in a process of its own.</remedy>
-    public static readonly FaultNumber CultureNotInvariant = new(1088, ExitCode.BadInput);
-
     /// <summary>An older or a newer version of FedActors wrote the journal of this node or simulation, in another
     /// format. The node or the simulation does not start, and the journal stays unchanged. Nothing converts a
     /// journal.</summary>

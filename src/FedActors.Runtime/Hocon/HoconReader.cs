@@ -189,7 +189,7 @@ public sealed class HoconReader : ISectionReader
         if (duration >= minimum && duration <= maximum)
             return duration;
         Report(InputFaults.ValueOutOfRange, $"{FormatForFault(value)} is out of range.",
-            key, $"Write a duration from {minimum.TotalSeconds:R}s to {maximum.TotalSeconds:R}s.");
+            key, Invariant($"Write a duration from {minimum.TotalSeconds:R}s to {maximum.TotalSeconds:R}s."));
         return duration < minimum ? minimum : maximum;
     }
 
@@ -198,7 +198,8 @@ public sealed class HoconReader : ISectionReader
     {
         const string Units = "KMG";
         var text = Text(key);
-        if (text is [.. var digits, var unit] && Units.Contains(unit) && uint.TryParse(digits, out var number))
+        if (text is [.. var digits, var unit] && Units.Contains(unit)
+            && uint.TryParse(digits, CultureInfo.InvariantCulture, out var number))
             return (long)number << 10 * (1 + Units.IndexOf(unit));
         if (!IsFaulty(key))
             Report(InputFaults.WrongType, $"'{text}' is not a size.", key,
@@ -335,7 +336,7 @@ public sealed class HoconReader : ISectionReader
     {
         if (!TryGetValue(key, otherwise is not null, out var value))
             return otherwise ?? minimum;
-        var fix = $"Write {kind} from {minimum} to {maximum}.";
+        var fix = Invariant($"Write {kind} from {minimum} to {maximum}.");
         // A whole number may be spelled 5.0 or 1e6.
         var text = IsText(value) ? value.GetString() : "";
         if (!T.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) || !T.IsFinite(number))
@@ -344,7 +345,7 @@ public sealed class HoconReader : ISectionReader
             return otherwise ?? minimum;
         }
         if (number < minimum || number > maximum)
-            Report(InputFaults.ValueOutOfRange, $"{number} is out of range.", key, fix);
+            Report(InputFaults.ValueOutOfRange, Invariant($"{number} is out of range."), key, fix);
         return T.Clamp(number, minimum, maximum);
     }
 
@@ -369,7 +370,7 @@ public sealed class HoconReader : ISectionReader
     private static TimeSpan? ParseDuration(string text)
     {
         var digits = text.Length - text.TrimStart([.. "0123456789."]).Length;
-        if (digits == 0 || !double.TryParse(text[..digits], out var amount))
+        if (digits == 0 || !double.TryParse(text[..digits], CultureInfo.InvariantCulture, out var amount))
             return null;
         TimeSpan? unit = text[digits..].Trim() switch
         {

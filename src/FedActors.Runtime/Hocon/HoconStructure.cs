@@ -44,7 +44,7 @@ public static partial class HoconStructure
     {
         if (text.Length > MaxCharacters)
             return new TextFault(RuntimeFaults.ConfigTooLarge, 1,
-                $"The text has more than {MaxCharacters:#,0} characters.", SplitAdvice);
+                Invariant($"The text has more than {MaxCharacters:#,0} characters."), SplitAdvice);
         return new Scanner(text, maxLevels).FindFault();
     }
 
@@ -269,7 +269,7 @@ public static partial class HoconStructure
                     $"More than {maxLevels} sections or lists are nested.", "Use fewer nested sections.");
             if (_keys > MaxKeys)
                 return new TextFault(RuntimeFaults.ConfigTooLarge, _line,
-                    $"The text has more than {MaxKeys:#,0} keys and list entries.", SplitAdvice);
+                    Invariant($"The text has more than {MaxKeys:#,0} keys and list entries."), SplitAdvice);
             return null;
         }
     }

@@ -66,6 +66,6 @@ public sealed record LogRecord(DateTime Time, LogLevel Level, string Source, str
         int number => number,
         long number => number,
         double number when double.IsFinite(number) => number,
-        _ => $"{value}",
+        _ => Invariant($"{value}"),
     };
 }

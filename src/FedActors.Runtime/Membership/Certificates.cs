@@ -137,8 +137,8 @@ public static class Certificates
         var isEarly = now < certificate.NotBefore;
         if (isEarly || now > certificate.NotAfter)
             return new Fault(isEarly ? RuntimeFaults.CertificateNotYetValid : RuntimeFaults.CertificateOutOfDate,
-                $"The certificate of '{name}' is valid from {certificate.NotBefore.ToUniversalTime():u} "
-                    + $"to {certificate.NotAfter.ToUniversalTime():u}.",
+                Invariant($"The certificate of '{name}' is valid from {certificate.NotBefore.ToUniversalTime():u} ")
+                    + Invariant($"to {certificate.NotAfter.ToUniversalTime():u}."),
                 where,
                 "Check this machine's clock. If it is right, ask the federation's office to check its own clock, "
                     + "and to sign a new members file. Then run 'fedactors members import' with it.");

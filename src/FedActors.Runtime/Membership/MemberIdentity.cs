@@ -134,7 +134,7 @@ public sealed class MemberIdentity : IDisposable
             yield return expired;
         else if (members.List.Expires - now < Certificates.ExpiryWarningPeriod)
             yield return new Fault(RuntimeFaults.MembersFileExpiresSoon,
-                $"The members file expires on {members.List.Expires.UtcDateTime:u}. All releases stop then.",
+                Invariant($"The members file expires on {members.List.Expires.UtcDateTime:u}. All releases stop then."),
                 Folder.MembersPath,
                 "The office runs 'fedactors office admit', and the hub's operator runs 'fedactors members push'.");
     }

@@ -166,8 +166,8 @@ public sealed class MembersFile
         if (now <= List.Expires)
             return null;
         return new Fault(RuntimeFaults.MembersFileExpired,
-            $"The members file of version {List.Version} expired on {List.Expires.UtcDateTime:u}. Hospitals release "
-                + "nothing until they have a newer file.", DefaultName,
+            Invariant($"The members file of version {List.Version} expired on {List.Expires.UtcDateTime:u}. ")
+                + "Hospitals release nothing until they have a newer file.", DefaultName,
             "The office runs 'fedactors office admit', and the hub's operator runs 'fedactors members push'. If the "
                 + "hub withholds the file, get it from the office and run 'fedactors members import'.");
     }

@@ -76,7 +76,8 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
                 "Invite it again, if it should still join.");
         if (now > invitation.Until)
             return new Fault(RuntimeFaults.InvitationUnusable,
-                $"The invitation of '{name}' expired on {invitation.Until.UtcDateTime:u}.", name, "Invite it again.");
+                Invariant($"The invitation of '{name}' expired on {invitation.Until.UtcDateTime:u}."), name,
+                "Invite it again.");
         if (List.Members.Any(member => member.Key == request.Key && member.Name != request.Name))
             return new Fault(RuntimeFaults.NameTaken, $"Another member already has the key of '{name}'.", name,
                 "Each member must join with its own identity folder.");

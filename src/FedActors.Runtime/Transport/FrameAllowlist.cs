@@ -224,7 +224,7 @@ internal static partial class FrameAllowlist
     private sealed record Rule(
         Role? From, Role? To, string Recipient, ulong Serializer, ImmutableArray<string> Manifests)
     {
-        private readonly Regex _recipient = new($@"\A{Recipient}\z");
+        private readonly Regex _recipient = new($@"\A{Recipient}\z", RegexOptions.CultureInvariant);
 
         /// <summary>The field numbers that lead to the sender's address inside the message; empty if none is checked.
         /// </summary>

@@ -165,7 +165,7 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         if (isHoldoutRandom && new ResultFolder(folder).Read()?.Summary.Seed is { } seed && seed != job.Terms.Seed)
             throw CreateWarmStartFault(
                 $"The seed decides who is held out, and the earlier job had another one. {LeakageMessage}",
-                $"Set job.seed to {seed}.");
+                Invariant($"Set job.seed to {seed}."));
         return sourceModel;
     }
 

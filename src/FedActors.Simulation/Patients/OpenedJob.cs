@@ -135,7 +135,7 @@ public sealed record OpenedJob(
             return this;
         const string Same = "So this simulation leaves out masks and signatures. Its sums are the same integers.";
         if (hospitals > FederationSetup.MaxMasked)
-            return this with { Notes = Notes.Add($"Masks for {hospitals:#,0} hospitals take long. {Same}") };
+            return this with { Notes = Notes.Add(Invariant($"Masks for {hospitals:#,0} hospitals take long. {Same}")) };
         if (Job.Participation.CountMin() > Thresholds.MinHospitals)
             return this;
         var terms = Job.Terms with { Participation = Job.Participation with { Minimum = Math.Max(1, hospitals) } };

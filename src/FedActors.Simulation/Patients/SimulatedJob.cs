@@ -109,7 +109,8 @@ internal sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Not
         }
         opened.RequireHospitals(opened.Run);
         if (opened.Cohort.OfNoHospital.Count > 0)
-            notes.Add($"Patients of no hospital: {opened.Cohort.OfNoHospital.Count:#,0}. They are not counted.");
+            notes.Add(
+                Invariant($"Patients of no hospital: {opened.Cohort.OfNoHospital.Count:#,0}. They are not counted."));
         return new SimulatedJob(opened, [.. notes]);
     }
 }

@@ -63,7 +63,7 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         var counts = reason.GroupBy(patientsLeftOut => patientsLeftOut.Hospital).Select(group =>
         {
             var hospital = group.Key.Length > 0 ? group.Key : "no hospital";
-            return $"{group.Sum(patientsLeftOut => patientsLeftOut.Patients):#,0} at {hospital}";
+            return Invariant($"{group.Sum(patientsLeftOut => patientsLeftOut.Patients):#,0} at {hospital}");
         });
         return $"{reason.Key} ({TruncatedList.Of([.. counts], MaxHospitalsNamed)})";
     }
@@ -114,7 +114,7 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
                 $"{Path}: job.secure-aggregation.weight-cap", $"Set it to {patients} or more."));
 
         cap = (int)BitOperations.RoundUpToPowerOf2((uint)patients);
-        notes.Add($"{largest.Hospital} trains on {patients:#,0} patients. So this run uses a larger limit. "
+        notes.Add(Invariant($"{largest.Hospital} trains on {patients:#,0} patients. So this run uses a larger limit. ")
             + $"A federation needs it in the job: secure-aggregation {{ weight-cap = {cap}, ring-bits = 64 }}.");
         var secure = settings.SecureAggregation with { WeightCap = cap, RingBits = 64 };
         var adjustedJob = opened.Job with { Settings = settings with { SecureAggregation = secure } };
@@ -135,7 +135,7 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
             notes.Add(HospitalChecks.ExplainNonTrainingHospitals(idleHospitals, "left out"));
         if (CountUnusedRecords(data) is > 0 and var records)
             notes.Add($"Records without a usable value in the target or in a term: "
-                + $"{records:#,0}. They are left out. A patient with other records still counts.");
+                + Invariant($"{records:#,0}. They are left out. A patient with other records still counts."));
     }
 
     // If each patient has one record, the count of patients says the same.
@@ -179,7 +179,8 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
             return "";
         var reasons =
             string.Join("; ", data.LeftOut.GroupBy(patientsLeftOut => patientsLeftOut.Reason).Select(FormatByHospital));
-        var sentence = $"{leftOut:#,0} {(leftOut == 1 ? "patient is" : "patients are")} left out: {reasons}.";
+        var sentence =
+            Invariant($"{leftOut:#,0} {(leftOut == 1 ? "patient is" : "patients are")} left out: {reasons}.");
         var countsShared = data.LeftOut.Sum(patientsLeftOut => patientsLeftOut.Patients) > leftOut;
         return countsShared ? $"{sentence} {SharedPatientsNote}" : sentence;
     }

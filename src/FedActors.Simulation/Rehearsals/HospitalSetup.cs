@@ -72,7 +72,7 @@ internal sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital
     {
         // A node refuses a delta that is too large for its patients.
         var delta = Math.Min(SimulatedPrivacy.DeltaLifetime, Math.BitDecrement(0.1 / hospital.NominalPatients));
-        File.WriteAllText(PathOf(PolicyName), $$"""
+        File.WriteAllText(PathOf(PolicyName), Invariant($$"""
             # This policy allows what a simulation allows. Never use it at a hospital: begin with hocon/policy.conf.
             policy {
               scope = "{{hospital.Site}}"
@@ -99,7 +99,7 @@ internal sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital
               maximum-weights = 1000000000
             }
 
-            """);
+            """));
     }
 
     // A node finds the patients' files beside its node file.

@@ -75,7 +75,8 @@ internal sealed class LocalPostgres : IAsyncDisposable
     {
         var onPath = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator);
         var versions = VersionFolders.Where(location => Directory.Exists(location.Key))
-            .SelectMany(location => Directory.GetDirectories(location.Key, location.Value).OrderDescending());
+            .SelectMany(location =>
+                Directory.GetDirectories(location.Key, location.Value).OrderDescending(StringComparer.Ordinal));
         var folders = onPath.Where(Path.IsPathRooted).Concat(versions.Select(version => Path.Combine(version, "bin")));
         if (folders.Select(folder => Path.Combine(folder, "postgres")).FirstOrDefault(File.Exists) is not { } server)
             return null;

@@ -387,7 +387,7 @@ public sealed class Rehearsal : IAsyncDisposable
             if (_deadline.HasPassed)
                 throw new FaultException(new Fault(SimulationFaults.RehearsalNodeFailed,
                     $"Node {missing} is not ready, and has shown no progress for "
-                        + $"{StartDeadline.MaxSilence.TotalMinutes} minutes.",
+                        + Invariant($"{StartDeadline.MaxSilence.TotalMinutes} minutes."),
                     _federation.Nodes[missing].LogFile, "Read the node's log. Check whether the machine is busy."));
             await Task.Delay(PollInterval, _progress.Clock, cancellationToken);
         }

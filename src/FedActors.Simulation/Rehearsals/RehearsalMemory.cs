@@ -44,8 +44,9 @@ public sealed record RehearsalMemory(int Hospitals, long Cells, long UpdateLengt
             return null;
         var fitting = Math.Max(0, freeBytes - hub) / hospital;
         return new Fault(SimulationFaults.RehearsalTooLarge,
-            $"A rehearsal of {Hospitals:#,0} hospitals needs about {needed / Megabyte:#,0} MB of memory. This machine "
-                + $"has {freeBytes / Megabyte:#,0} MB free, which is enough for {fitting:#,0} hospitals.",
+            Invariant($"A rehearsal of {Hospitals:#,0} hospitals needs about {needed / Megabyte:#,0} MB of memory. ")
+                + Invariant($"This machine has {freeBytes / Megabyte:#,0} MB free, ")
+                + Invariant($"which is enough for {fitting:#,0} hospitals."),
             where, "Select fewer hospitals in the query. Or use 'fedactors simulate', which needs only one process.");
     }
 }

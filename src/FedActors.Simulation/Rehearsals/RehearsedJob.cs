@@ -101,7 +101,8 @@ public sealed class RehearsedJob
             _notes.Add($"Nodes need plain names: {TruncatedList.Of(renamed)}. A hospital's random choices follow "
                 + "from its name, so the model can differ from the simulation's.");
         if (cohort.OfNoHospital.Count > 0)
-            _notes.Add($"Patients of no hospital that trains: {cohort.OfNoHospital.Count:#,0}. No node gets them.");
+            _notes.Add(
+                Invariant($"Patients of no hospital that trains: {cohort.OfNoHospital.Count:#,0}. No node gets them."));
         return [.. cohort.Hospitals.Where(hospitalRecords => sites.ContainsKey(hospitalRecords.Hospital))
             .Select(CreateHospital)];
 

@@ -97,7 +97,7 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
         study["name"] = Name;
         study["minimum-count"] = Setup.Job.MinimumCount;
         study["purpose"] = Purpose;
-        study["ends"] = $"{now.AddDays(30):yyyy-MM-dd}";
+        study["ends"] = Invariant($"{now.AddDays(30):yyyy-MM-dd}");
         study["people"] = HoconWriter.CreateList([LocalFederation.Researcher]);
         study["hospitals"] = HoconWriter.CreateList(Setup.Hospitals.Select(hospital => hospital.Site));
         study["dataset"] = Setup.Dataset;

@@ -227,7 +227,7 @@ internal sealed class Comparison : IDisposable
             yield return "The federated model has also trained on the hospitals' test patients, as it would on real "
                 + "nodes. So its figures here look too good. For a fair test, set evaluation.always-hold-out = on.";
         if (result.KeptRound is { } keptRound)
-            yield return $"The job keeps the model of round {keptRound:#,0} of {summary.Rounds:#,0}.";
+            yield return Invariant($"The job keeps the model of round {keptRound:#,0} of {summary.Rounds:#,0}.");
         if (!testPredictions.All.UndeclaredMetrics.IsEmpty)
             yield return "The job does not declare these metrics of the script, so they stay at the hospitals: "
                 + $"{UntrustedText.Safe(string.Join(", ", testPredictions.All.UndeclaredMetrics))}. "

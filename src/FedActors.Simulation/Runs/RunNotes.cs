@@ -18,16 +18,16 @@ public static class RunNotes
         foreach (var line in summary.Federated.Failed is null ? ExplainMetrics(summary) : [])
             yield return line;
         if (summary.Patients.WithoutPart is > 0 and var leftOut)
-            yield return $"Left out: {leftOut:#,0} of {summary.Patients.Total:#,0} {outcome.Words.Case}. "
+            yield return Invariant($"Left out: {leftOut:#,0} of {summary.Patients.Total:#,0} {outcome.Words.Case}. ")
                 + "The report says why.";
         var participation = summary.Participation;
         yield return participation.IncludedEveryRound == summary.Hospitals
-            ? $"Took part: all {summary.Hospitals:#,0} hospitals in every round."
-            : $"Took part: {participation.IncludedEveryRound:#,0} of {summary.Hospitals:#,0} hospitals in every round; "
-                + $"{DescribeDropouts(outcome)}.";
+            ? Invariant($"Took part: all {summary.Hospitals:#,0} hospitals in every round.")
+            : Invariant($"Took part: {participation.IncludedEveryRound:#,0} of {summary.Hospitals:#,0} hospitals in ")
+                + $"every round; {DescribeDropouts(outcome)}.";
         yield return summary.SecureAggregation.Enabled
             ? "Secure aggregation: on. The hub could read nothing. Hospitals could read only sums of at least "
-                + $"{summary.SecureAggregation.Threshold:#,0} hospitals."
+                + Invariant($"{summary.SecureAggregation.Threshold:#,0} hospitals.")
             : "Secure aggregation: left out in this simulation. Real nodes always mask their updates.";
         foreach (var line in ExplainPrivacy(summary.Privacy))
             yield return line;
@@ -94,20 +94,20 @@ public static class RunNotes
             .SelectMany(line => line.Dropped)
             .GroupBy(dropped => (dropped.Hospital, dropped.Reason))
             .OrderByDescending(group => group.Count()).ThenBy(group => group.Key.Hospital, StringComparer.Ordinal)
-            .Select(group => $"{group.Key.Hospital} dropped out of {group.Count():#,0} ({group.Key.Reason})")
+            .Select(group => Invariant($"{group.Key.Hospital} dropped out of {group.Count():#,0} ({group.Key.Reason})"))
             .ToList();
         if (dropouts.Count == 0)
             return "the others were not invited to every round";
         var shown = string.Join("; ", dropouts.Take(5));
-        return dropouts.Count <= 5 ? shown : $"{shown}; and {dropouts.Count - 5:#,0} more in the report";
+        return dropouts.Count <= 5 ? shown : Invariant($"{shown}; and {dropouts.Count - 5:#,0} more in the report");
     }
 
     private static string FormatHospitals(List<string> hospitals, int totalHospitals)
     {
         if (hospitals.Count == totalHospitals)
-            return $"each of the {totalHospitals:#,0} hospitals";
+            return Invariant($"each of the {totalHospitals:#,0} hospitals");
         if (hospitals.Count <= 5)
             return string.Join(", ", hospitals);
-        return $"{hospitals[0]} and {hospitals.Count - 1:#,0} more";
+        return Invariant($"{hospitals[0]} and {hospitals.Count - 1:#,0} more");
     }
 }

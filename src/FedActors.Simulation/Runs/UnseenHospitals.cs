@@ -78,7 +78,8 @@ public sealed class UnseenHospitals
         var hospitals = _fullTraining.Data.Hospitals;
         foreach (var (index, hospital) in hospitals.Index())
         {
-            _observer.Note($"Training without {hospital.Hospital}: {index + 1:#,0} of {hospitals.Length:#,0}.");
+            _observer.Note(
+                Invariant($"Training without {hospital.Hospital}: {index + 1:#,0} of {hospitals.Length:#,0}."));
             try
             {
                 unseen.Add(await EvaluateFoldAsync(hospital.Hospital, folder, cancellationToken));

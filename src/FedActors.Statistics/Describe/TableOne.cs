@@ -95,7 +95,7 @@ public sealed class TableOne(
         if (sparse.Count == 0)
             return result;
         return result.Warn(AnalysisFaults.AssumptionDoubtful, "The chi-square test is only approximate for "
-            + $"'{string.Join("', '", sparse)}': a cell expects fewer than {MinExpected} patients.", sparse);
+            + Invariant($"'{string.Join("', '", sparse)}': a cell expects fewer than {MinExpected} patients."), sparse);
     }
 
     private string DescribeQuartiles()

@@ -43,7 +43,7 @@ public sealed class PredictionEvaluationStage(
     /// <summary>The obstacle that a first sum shows; null if every hospital could apply the model.</summary>
     /// <param name="cause">Says why a hospital may be unable to.</param>
     public static string? DescribeFailures(double? hospitals, string cause) =>
-        hospitals > 0 ? $"Hospitals that could not apply it: {hospitals}. {cause}" : null;
+        hospitals > 0 ? Invariant($"Hospitals that could not apply it: {hospitals}. {cause}") : null;
 
     public Step? NextStep(AnalysisState state)
     {
@@ -76,7 +76,8 @@ public sealed class PredictionEvaluationStage(
         result = InvertedScoreCheck.Report(result, sums, model.Goal);
         if (sums.OtherOutcomes > 0)
             result = result.Warn(AnalysisFaults.ModelDoubtful, "The outcomes that the script sent are not the values "
-                + $"of the target, at {sums.OtherOutcomes} hospitals. The metrics describe the script's outcomes.");
+                + Invariant(
+                    $"of the target, at {sums.OtherOutcomes} hospitals. The metrics describe the script's outcomes."));
         return MetricWarnings.WarnOfReversedRanks(result);
     }
 

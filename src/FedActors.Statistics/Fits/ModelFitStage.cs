@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
@@ -39,8 +40,9 @@ public sealed class ModelFitStage(JobContext job, string name, int maxSums, Func
     /// <summary>The state in which <see cref="Read"/> finds this fit.</summary>
     public AnalysisState Keep(AnalysisState state, Fit fit)
     {
-        var others = state.Find<Fits>()?.ByName ?? ImmutableSortedDictionary<string, Fit>.Empty;
-        return state.With(new Fits(others.WithComparers(StringComparer.Ordinal).SetItem(name, fit)));
+        var others = state.Find<Fits>()?.ByName
+            ?? ImmutableSortedDictionary.Create<string, Fit>(StringComparer.Ordinal);
+        return state.With(new Fits(others.SetItem(name, fit)));
     }
 
     /// <summary>The question of the next sum; null if the fit needs none.</summary>
@@ -60,5 +62,7 @@ public sealed class ModelFitStage(JobContext job, string name, int maxSums, Func
     public JobResult Finish(AnalysisState state, JobResult result) => result;
 
     [StatePart("fits")]
-    private sealed record Fits(ImmutableSortedDictionary<string, Fit> ByName);
+    private sealed record Fits(
+        [property: JsonConverter(typeof(OrdinalDictionaryConverter<Fit>))]
+        ImmutableSortedDictionary<string, Fit> ByName);
 }

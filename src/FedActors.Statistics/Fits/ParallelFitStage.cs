@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
@@ -57,8 +58,9 @@ internal sealed class ParallelFitStage(
             fits[k] = question!.Step.Update(MultiWordEncoding.Read(sum.Totals.AsSpan(index, question.Length)));
             index += question.Length;
         }
-        var others = state.Find<SeveralFits>()?.ByName ?? ImmutableSortedDictionary<string, Fit[]>.Empty;
-        return state.With(new SeveralFits(others.WithComparers(StringComparer.Ordinal).SetItem(name, fits)));
+        var others = state.Find<SeveralFits>()?.ByName
+            ?? ImmutableSortedDictionary.Create<string, Fit[]>(StringComparer.Ordinal);
+        return state.With(new SeveralFits(others.SetItem(name, fits)));
     }
 
     public JobResult Finish(AnalysisState state, JobResult result) => result;
@@ -86,5 +88,7 @@ internal sealed class ParallelFitStage(
     }
 
     [StatePart("several-fits")]
-    private sealed record SeveralFits(ImmutableSortedDictionary<string, Fit[]> ByName);
+    private sealed record SeveralFits(
+        [property: JsonConverter(typeof(OrdinalDictionaryConverter<Fit[]>))]
+        ImmutableSortedDictionary<string, Fit[]> ByName);
 }

@@ -93,7 +93,7 @@ internal sealed class ImputationWarnings(
             var advice = skewness > 0 && ProposeLogarithm(value) is { } logarithm
                 ? $"If its logarithm suits the question, write {logarithm} in its place."
                 : "Compare the result with that of the complete cases.";
-            yield return $"'{value.Name}' is skewed (skewness beyond {MaxSkewness}), but its imputed values "
+            yield return Invariant($"'{value.Name}' is skewed (skewness beyond {MaxSkewness}), but its imputed values ")
                 + $"have normal errors. This can bias the result. {advice}";
         }
     }
@@ -111,8 +111,10 @@ internal sealed class ImputationWarnings(
         if (Incomplete.Count > 1 && plan.Settings.Maxit < EnoughCycles)
             yield return $"The imputation may not have settled. Raise mice.maxit to at least {EnoughCycles}.";
         if (plan.Settings.M < ImputationsForAll * largestShare)
-            yield return $"Missing values cause up to {100 * largestShare:0} % of a coefficient's variance, so chance "
-                + $"affects the result. Raise mice.m to at least {Math.Ceiling(ImputationsForAll * largestShare)}.";
+            yield return Invariant(
+                $"Missing values cause up to {100 * largestShare:0} % of a coefficient's variance, so chance ")
+                + Invariant(
+                    $"affects the result. Raise mice.m to at least {Math.Ceiling(ImputationsForAll * largestShare)}.");
     }
 
     // Null unless the value is a plain column whose declared range lets every patient have that logarithm.

@@ -129,7 +129,8 @@ internal sealed class NoisyEffects
         result = AddOddsRatios(AddEffects(result, risks), arms, noise);
         foreach (var level in _arm.Levels.Where((_, arm) => risks[arm] is null))
             result = result.Warn(NoiseFaults.HiddenByNoise, $"The noise hides the risk of {_arm.Name} = {level}, which "
-                + $"needs about {minPatients:#,0} patients. Include more patients, or raise privacy.epsilon.",
+                + Invariant(
+                    $"needs about {minPatients:#,0} patients. Include more patients, or raise privacy.epsilon."),
                 _arm.Name);
         return result;
     }
@@ -174,7 +175,8 @@ internal sealed class NoisyEffects
         result = result with { Terms = [.. terms] };
         return odds.Contains(null)
             ? result.Warn(NoiseFaults.HiddenByNoise, "The noise hides an odds ratio. Each arm needs about "
-                + $"{CellPerNoise * noise:#,0} patients with the outcome, and as many without it. An arm has fewer.")
+                + Invariant(
+                    $"{CellPerNoise * noise:#,0} patients with the outcome, and as many without it. An arm has fewer."))
             : result;
     }
 

@@ -107,7 +107,7 @@ internal sealed class PropensityWeights : IAnalysis
         if (unbalanced.Length > 0)
             result = result.Warn(AnalysisFaults.AssumptionDoubtful,
                 "After weighting, the arms still differ by more than "
-                + $"{MaxBalancedSmd} standard deviations in {TruncatedList.Quote(unbalanced)}. "
+                + Invariant($"{MaxBalancedSmd} standard deviations in {TruncatedList.Quote(unbalanced)}. ")
                 + "Improve the propensity model.",
                 unbalanced);
         if (arms.Any(arm => arm.EffectiveSize < arm.Rows / 10))

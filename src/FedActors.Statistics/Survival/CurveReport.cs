@@ -195,7 +195,8 @@ internal sealed class CurveReport
         if (_groups.SelectMany(group => group.Steps).All(step => step.IsExact))
             return result;
         return result.Warn(AnalysisFaults.AssumptionDoubtful, "The curves are not exact, because the patients "
-            + $"have more than about {TimeSearch.MaxExactTimes:#,0} different times. Near times count as one. "
+            + Invariant(
+                $"have more than about {TimeSearch.MaxExactTimes:#,0} different times. Near times count as one. ")
             + "Round the times for an exact curve.");
     }
 

@@ -104,7 +104,7 @@ public sealed record DataDiscrepancy(string Says, string Cause)
         JobResult result, double hospitals, string subject, string outcome, bool isChecked,
         params IEnumerable<string> columns)
     {
-        var place = hospitals == 1 ? "At one hospital" : $"At {hospitals} hospitals";
+        var place = hospitals == 1 ? "At one hospital" : Invariant($"At {hospitals} hospitals");
         var finding = Describe(subject, outcome);
         var sentence = this == Shares ? $"The column {finding}" : $"{place}, {finding}";
         if (!isChecked)

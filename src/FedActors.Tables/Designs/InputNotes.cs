@@ -23,10 +23,11 @@ public sealed class InputNotes(ModelDesign design, PatientRecords records)
             var substitute = Matrix.HasMissingIndicator(input) ? "missing" : $"'{Matrix.GetReferenceLevelName(input)}'";
             var empty = input.Value.Evaluate(records).Count(double.IsNaN);
             if (empty > 0 && !Matrix.HasMissingIndicator(input))
-                yield return $"Empty cells in '{name}': {empty:#,0}. They count as {substitute}.";
+                yield return Invariant($"Empty cells in '{name}': {empty:#,0}. They count as {substitute}.");
             if (Matrix.CreateMissingIndicator(input).Evaluate(records).Sum() - empty is > 0 and var unknown)
                 yield return
-                    $"Words in '{name}' that the model does not know: {unknown:#,0}. They count as {substitute}.";
+                    Invariant(
+                        $"Words in '{name}' that the model does not know: {unknown:#,0}. They count as {substitute}.");
         }
     }
 
@@ -35,7 +36,7 @@ public sealed class InputNotes(ModelDesign design, PatientRecords records)
     [
         .. ColumnChecks.ListNonNumericWarnings(design.Columns, records),
         .. Matrix.Predictable.CountLeftOut(records)
-            .Select(reason => $"Rows with {reason.Key}: {reason.Value:#,0}. They get no prediction."),
+            .Select(reason => Invariant($"Rows with {reason.Key}: {reason.Value:#,0}. They get no prediction.")),
         .. Matrix.ImputedVariables.SelectMany(DescribeNumber),
         .. ListUnknownWords(),
     ];
@@ -46,12 +47,12 @@ public sealed class InputNotes(ModelDesign design, PatientRecords records)
         var feature = design.Features.First(item => item.Name == input.Name);
         var values = input.Value.Evaluate(records);
         if (values.Count(IsFar) is > 0 and var far)
-            yield return $"Values of '{name}' that lie far from those of the training: {far:#,0}. They "
+            yield return Invariant($"Values of '{name}' that lie far from those of the training: {far:#,0}. They ")
                 + "count as they are. Check their unit. If they mean unknown, make them NULL with --query.";
 
         var empty = values.Count(double.IsNaN);
         if (empty > 0 && !Matrix.HasMissingIndicator(input))
-            yield return $"Empty cells in '{name}': {empty:#,0}. The model has no mark for them. "
+            yield return Invariant($"Empty cells in '{name}': {empty:#,0}. The model has no mark for them. ")
                 + "They count as the mean."
                 + (feature.Share is null ? "" : $" {ColumnChecks.GetCheckboxAdvice(name, "0", "1")}");
         else if (empty == values.Length && empty >= EnoughRows)

@@ -294,7 +294,8 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
         var arguments = RequireArguments(call, 2);
         if (BindTerm(arguments[0]) is not (var input, { } spline))
             throw source.Refuse(call.Token.At, "Only a spline has several columns.");
-        if (!int.TryParse(arguments[1].Token.Text, out var column) || column < 1 || column > spline.Columns)
+        if (!int.TryParse(arguments[1].Token.Text, CultureInfo.InvariantCulture, out var column) || column < 1
+            || column > spline.Columns)
             throw source.Refuse(arguments[1], $"The spline has the columns 1 to {spline.Columns}.");
         var value = Expression.Combine(ValueKind.Number, x => spline.Evaluate(x[0])[column - 1], input);
         return value with { OperationCount = value.OperationCount + spline.AllKnots.Length };

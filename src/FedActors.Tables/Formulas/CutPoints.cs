@@ -15,13 +15,13 @@ internal static class CutPoints
             return new Fault(FormulaFaults.ExpressionRefused,
                 $"The variable '{column.Name}' has no step, so a job cannot cut it.", "",
                 "Add step = 1, or another step, to its definition.");
-        if (ToDecimal($"{column.Step:R}") is not (> 0 and var step))
+        if (ToDecimal(Invariant($"{column.Step:R}")) is not (> 0 and var step))
             return new Fault(FormulaFaults.ExpressionRefused,
                 $"The dictionary gives '{column.Name}' no step, so a job cannot cut this column.", "",
                 "Agree on a step with the hospitals, and add it to the dictionary.");
         if (ToDecimal(number) is not { } cut || cut % step != 0)
             return new Fault(FormulaFaults.ExpressionRefused,
-                $"{number} is not a multiple of {step}, the step of '{column.Name}'.", "",
+                Invariant($"{number} is not a multiple of {step}, the step of '{column.Name}'."), "",
                 "Choose a multiple of the step, or declare a finer step in the dictionary.");
         return null;
     }

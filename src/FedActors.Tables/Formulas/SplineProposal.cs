@@ -45,7 +45,7 @@ internal static class SplineProposal
     private static int CountKnots(Syntax call)
     {
         var size = call.Arguments.Skip(1).FirstOrDefault(syntax => syntax.Label is "" or "df" or "k" or "parms");
-        if (!int.TryParse(size?.Token.Text, out var number))
+        if (!int.TryParse(size?.Token.Text, CultureInfo.InvariantCulture, out var number))
             return DefaultKnots;
         return Math.Clamp(call.Calls("rcs") ? number - 2 : number - 1, 1, MaxKnots);
     }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.RegularExpressions;
 using FedActors.Protocol.Studies;
 
@@ -34,7 +35,8 @@ internal static partial class SyntaxProposals
         if (!part.IsTerm || !part.Syntax.Calls("poly") || part.Syntax.Arguments is not [var input, var degree, ..])
             return null;
         degree = part.Syntax.FindArgument("degree") ?? degree;
-        if (!int.TryParse(degree.Token.Text, out var highest) || highest is < 1 or > HighestPower)
+        if (!int.TryParse(degree.Token.Text, CultureInfo.InvariantCulture, out var highest)
+            || highest is < 1 or > HighestPower)
             return null;
         return new Proposal(FormatPowers(input, highest),
             "The columns of poly() follow from the patients. Plain powers give the same fit.");
@@ -97,7 +99,7 @@ internal static partial class SyntaxProposals
         if (!part.Syntax.Calls("%in%") || part.Syntax.Arguments is not [var column, var range]
             || IntegerRange.Read(range) is not { IsShort: false } ends)
             return null;
-        return new Proposal($"{column} >= {ends.Lowest} & {column} <= {ends.Highest}",
+        return new Proposal(Invariant($"{column} >= {ends.Lowest} & {column} <= {ends.Highest}"),
             $"A range has at most {IntegerRange.MaxValues} values.");
     }
 

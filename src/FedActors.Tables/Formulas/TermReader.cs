@@ -1,3 +1,5 @@
+using System.Globalization;
+
 //  The terms of a formula
 //      a + b  both          a:b  the product          a * b  a + b + a:b
 //      a - b  a without b   -1, 0  no intercept       (a + b + c)^2  all products of up to two
@@ -119,7 +121,8 @@ internal sealed class TermReader(Binder binder, Syntax response)
     private List<BigInteger> ExpandPower(Syntax power)
     {
         var terms = Expand(power.Arguments[0]);
-        var isOrder = int.TryParse($"{power.Arguments[1]}", out var order) && order is >= 2 and <= MaxVariablesPerTerm;
+        var isOrder = int.TryParse($"{power.Arguments[1]}", CultureInfo.InvariantCulture, out var order)
+            && order is >= 2 and <= MaxVariablesPerTerm;
         if (terms.Count < 2 || !isOrder)
             throw binder.Source.Refuse(power.Token.At, "In a formula, ^ joins several terms, as in (a + b + c)^2.",
                 $"For a power, write I({power}).");

@@ -123,7 +123,7 @@ public sealed class CohortCountStage : IAnalysis
         var counts = Read(state);
         result = result with { Patients = PublishPatients(counts, result.SmallCounts) };
         var hospitals = counts.HospitalsWithPatients == 1 ? "hospital" : "hospitals";
-        result = result.Explain(FormattableString.Invariant(
+        result = result.Explain(Invariant(
             $"We analysed {counts.Used:#,0} patients of {counts.HospitalsWithPatients:#,0} {hospitals}. ")
             + "Each hospital sent sums over its patients, and only their totals were used.");
         if (_job.MinimumCount > 1)

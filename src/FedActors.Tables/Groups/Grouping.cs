@@ -86,8 +86,8 @@ public sealed record Grouping(string Key, params Variable[] Variables)
     {
         if (variable.Spline is { InnerKnots: var knots })
         {
-            var from = index > 0 ? $" above {knots[index - 1]}" : "";
-            var to = index < knots.Length ? $" up to {knots[index]}" : "";
+            var from = index > 0 ? Invariant($" above {knots[index - 1]}") : "";
+            var to = index < knots.Length ? Invariant($" up to {knots[index]}") : "";
             return $"{variable.Value.Columns[0]}{from}{to}";
         }
         if (variable.Value.IsYesOrNo)

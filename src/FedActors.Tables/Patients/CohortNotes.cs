@@ -41,7 +41,7 @@ internal sealed class CohortNotes(Table table)
     public void CheckDuplicateRows(int copies)
     {
         if (copies > table.Rows / 50 && copies > MinRepeats + 10 * EstimateChanceDuplicates())
-            _notes.Add($"{copies:#,0} rows are exact copies of another row at the same hospital. "
+            _notes.Add(Invariant($"{copies:#,0} rows are exact copies of another row at the same hospital. ")
                 + "If these patients were exported twice, write: SELECT DISTINCT.");
     }
 
@@ -51,12 +51,14 @@ internal sealed class CohortNotes(Table table)
         var repeated = table.Rows - rowKeys.Zip(patientOf).Distinct().Count();
         if (repeated > MinRepeats && repeated > table.Rows / 20)
             _notes.Add(
-                $"{repeated:#,0} rows are exact copies of another row of the same patient. Such a patient counts "
+                Invariant(
+                    $"{repeated:#,0} rows are exact copies of another row of the same patient. Such a patient counts ")
                 + "several times in the model. If a join or the export has repeated the rows, write: SELECT DISTINCT.");
         var largest = patientOf.CountBy(patient => patient).Select(pair => pair.Value).OrderDescending().Take(2)
             .ToList();
         if (largest is [>= MinRepeats and var max, var next] && max > 10 * next)
-            _notes.Add($"One id in the column patient has {max:#,0} records, and no other has more than {next:#,0}. "
+            _notes.Add(Invariant(
+                $"One id in the column patient has {max:#,0} records, and no other has more than {next:#,0}. ")
                 + "If this id stands for unknown patients, give them ids of their own, or leave them out.");
     }
 
@@ -66,7 +68,7 @@ internal sealed class CohortNotes(Table table)
         var both = Enumerable.Range(0, hasHeldOutRow.Length)
             .Count(patient => hasHeldOutRow[patient] && hasTrainingRow[patient]);
         if (both > 0)
-            _notes.Add($"{both:#,0} patients have records for training and records for testing. "
+            _notes.Add(Invariant($"{both:#,0} patients have records for training and records for testing. ")
                 + "All of their records only test, so that no patient is on both sides.");
     }
 
@@ -80,14 +82,16 @@ internal sealed class CohortNotes(Table table)
             _notes.Add("Most patients have records at several hospitals. If each hospital counts its own patients, "
                 + "different people share an id. Then write in the query: hospital || '-' || patient AS patient.");
         else if (shared > 0)
-            _notes.Add($"Patients with records at several hospitals: {shared:#,0}. Each counts once, and either trains "
+            _notes.Add(Invariant(
+                $"Patients with records at several hospitals: {shared:#,0}. Each counts once, and either trains ")
                 + $"or tests everywhere. {string.Join(' ', DescribeSharedPatients().Take(MaxNamed))}");
 
         // Names rows instead of patients, because the report repeats the notes.
         IEnumerable<string> DescribeSharedPatients() => Enumerable.Range(0, table.Rows)
             .Where(row => isShared[patientOf[row]] && getHospitalIndex(row) >= 0).GroupBy(getHospitalIndex)
-            .Select(rows => $"At {hospitals[rows.Key]}: {rows.DistinctBy(row => patientOf[row]).Count():#,0}, "
-                + $"the first in row {rows.First() + 1:#,0} of the query.");
+            .Select(rows =>
+                Invariant($"At {hospitals[rows.Key]}: {rows.DistinctBy(row => patientOf[row]).Count():#,0}, ")
+                + Invariant($"the first in row {rows.First() + 1:#,0} of the query."));
     }
 
     /// <param name="ids">The column patient, if there is one.</param>
@@ -100,8 +104,8 @@ internal sealed class CohortNotes(Table table)
         var nearDuplicates = words.Length - people;
         if (nearDuplicates > 0)
             _notes.Add(
-                $"{nearDuplicates:#,0} ids in the column patient differ from another one only in upper and lower case, "
-                + "or in zeros at the front. "
+                Invariant($"{nearDuplicates:#,0} ids in the column patient differ from another one only in upper and ")
+                + "lower case, or in zeros at the front. "
                 + "If they mean the same person, write for example: ltrim(lower(id), '0') AS patient.");
     }
 

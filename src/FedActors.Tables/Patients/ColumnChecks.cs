@@ -160,9 +160,10 @@ public static partial class ColumnChecks
     {
         var alias = $@"\bAS\s+""?{Regex.Escape(target.Event)}(?!\w)";
         var column = target.Event;
-        if (Regex.Match(query, PlainColumn + alias, RegexOptions.IgnoreCase) is { Success: true } renamed)
+        if (Regex.Match(query, PlainColumn + alias,
+            RegexOptions.IgnoreCase | RegexOptions.CultureInvariant) is { Success: true } renamed)
             column = renamed.Groups["column"].Value;
-        else if (Regex.IsMatch(query, alias, RegexOptions.IgnoreCase))
+        else if (Regex.IsMatch(query, alias, RegexOptions.IgnoreCase | RegexOptions.CultureInvariant))
             column = "";
         return target.Event.Length > 0 && SuggestsInvertedEvent(column)
             ? $"The job takes 1 in '{column}' as the event. If 1 means censored, all results are wrong. "
@@ -326,7 +327,8 @@ public static partial class ColumnChecks
         var files = mayQuote ? table.Files : null;
         string[] rows = [.. Enumerable.Range(0, column is null ? 0 : table.Rows).Where(row => column!.IsMissing(row))
             .Select(row => files?.Text(row) ?? $"row {row + 1}")];
-        return rows.Length == 0 ? null : $"Records without a value in the target '{column!.Name}': {rows.Length:#,0} "
+        return rows.Length == 0 ? null : Invariant(
+            $"Records without a value in the target '{column!.Name}': {rows.Length:#,0} ")
             + $"({TruncatedList.Of(rows)}). They are left out.";
     }
 
@@ -340,7 +342,7 @@ public static partial class ColumnChecks
                 !column.IsMissing(row) && double.IsNaN(column.Number(row)));
             var limit = $"ltrim({Sql.Name(column.Name)}, '<>= ')";
             if (words > 0)
-                yield return $"Words in '{input.Name}': {words:#,0}. "
+                yield return Invariant($"Words in '{input.Name}': {words:#,0}. ")
                     + "The job needs numbers, so they count as missing."
                     + (!column.DistinctValues.Any(word => word is ['<' or '>', ..]) ? ""
                         : " Some begin with < or >. To take the limit as the value, write: " + Sql.Replacing(

@@ -59,8 +59,8 @@ public sealed record QueryColumns(JobContext Job)
         var operations = OperationsOfFunction * functions + Factors.Count() + ModelOperations;
         if (operations > MaxOperations)
             yield return new Fault(JobFaults.RowTooCostly,
-                $"One row needs {operations:#,0} operations. With differential privacy, the limit is "
-                + $"{MaxOperations:#,0}.", "job", "Use fewer or shorter expressions, or a smaller model.");
+                Invariant($"One row needs {operations:#,0} operations. With differential privacy, the limit is ")
+                + Invariant($"{MaxOperations:#,0}."), "job", "Use fewer or shorter expressions, or a smaller model.");
     }
 
     /// <summary>Why a hospital cannot compute these columns; null if it can. This reads no row.</summary>

@@ -14,9 +14,9 @@ public abstract class ConsolePage<TView> : ComponentBase
 
     protected static string Join<T>(IEnumerable<T> items) => string.Join(", ", items);
 
-    protected static string Day(DateTimeOffset at) => $"{at.UtcDateTime:yyyy-MM-dd}";
+    protected static string Day(DateTimeOffset at) => Invariant($"{at.UtcDateTime:yyyy-MM-dd}");
 
-    protected static string Time(DateTimeOffset at) => $"{at.UtcDateTime:yyyy-MM-dd HH:mm} UTC";
+    protected static string Time(DateTimeOffset at) => Invariant($"{at.UtcDateTime:yyyy-MM-dd HH:mm} UTC");
 
     /// <summary>A name as one part of a link.</summary>
     protected static string Part(string name) => Uri.EscapeDataString(name);

@@ -41,7 +41,7 @@ public sealed partial class ConsoleRequest(HttpContext context)
     public string ReadReason() => ReadField("reason") is { Length: > 0 and <= MaxReasonLength } reason
         ? reason
         : throw new FaultException(new Fault(InputFaults.Usage, "The reason is empty or too long.", "",
-            $"Go back, and write 1 to {MaxReasonLength:#,0} characters."));
+            Invariant($"Go back, and write 1 to {MaxReasonLength:#,0} characters.")));
 
     public IResult Show<TPage>(string title, object view, int status = StatusCodes.Status200OK)
     {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using FedActors.Client.Connection;
 using FedActors.Client.Results;
@@ -8,12 +9,15 @@ using FedActors.Simulation.Tests.SmallGroups;
 
 namespace FedActors.Simulation.Tests.Revisions;
 
-/// <summary>Runs each analysis on real nodes. One hospital is a process with another mathematics library.</summary>
+/// <summary>
+/// Runs each analysis on real nodes. One hospital is a process with another mathematics library and a Turkish culture,
+/// and another has a German culture.
+/// </summary>
 [Platform(Include = "Linux")]
 [Category(Needs.Programs)]
 public sealed class LastBitTests
 {
-    private const string Compiler = "/usr/bin/gcc", OddHospital = "north";
+    private const string Compiler = "/usr/bin/gcc", TurkishHospital = "north", GermanHospital = "south";
     private const string Noise = "privacy { mode = patient-distributed, epsilon = 8, delta = 1e-6 }";
     private const string Network = "inputs = [arm, score], target = sick, model { kind = mlp, hidden = [16] }";
 
@@ -37,15 +41,19 @@ public sealed class LastBitTests
     ];
 
     [Test]
-    public async Task A_hospital_with_other_last_bits_signs_the_result_of_each_analysis()
+    public async Task Hospitals_with_other_last_bits_and_cultures_sign_the_same_result_of_each_analysis()
     {
         using var files = new MadeUpJob();
-        var variables = new Dictionary<string, string> { ["LD_PRELOAD"] = BuildLibrary(files) };
+        var environments = new Dictionary<string, Dictionary<string, string>>
+        {
+            [TurkishHospital] = new(HostCulture.ListVariables("tr-TR")) { ["LD_PRELOAD"] = BuildLibrary(files) },
+            [GermanHospital] = HostCulture.ListVariables("de-DE"),
+        };
         var options = new SimulationOptions(WriteStudy(files), null, files.Out, [], Fresh: true);
         var study = RehearsedStudy.Load(options, long.MaxValue, CancellationToken.None) with { LifetimeEpsilon = 100 };
         var progress = new ProgressLog(TestContext.Out.WriteLine, TimeProvider.System);
         using var folder = RehearsalFolder.Open(files.Out);
-        LocalNode? odd = null;
+        var processes = new ConcurrentDictionary<string, LocalNode>();
         await using var rehearsal = new Rehearsal(study, files.Out, FreePorts.Reserve(), progress)
         {
             StartNode = StartNode,
@@ -53,7 +61,9 @@ public sealed class LastBitTests
 
         await rehearsal.RunAsync(CancellationToken.None);
 
-        Assert.That(odd!.Lines, Has.Some.EqualTo("A last bit was changed."));
+        Assert.That(processes[TurkishHospital].Lines, Has.Some.EqualTo("A last bit was changed."));
+        Assert.That(processes[TurkishHospital].Lines, Has.Some.EqualTo(HostCulture.Confirm("tr-TR")));
+        Assert.That(processes[GermanHospital].Lines, Has.Some.EqualTo(HostCulture.Confirm("de-DE")));
         foreach (var job in study.Jobs.Select(one => one.Job.ShortName))
         {
             var answers = new ResultFolderVerifier(files.PathOf("out", "results", job)).ReadSignatures()
@@ -63,10 +73,10 @@ public sealed class LastBitTests
 
         LocalNode StartNode(NodeLaunch launch, string home, Action<LocalNode, string> logged)
         {
-            if (launch.Name != OddHospital)
+            if (!environments.TryGetValue(launch.Name, out var variables))
                 return HostedNode.Start(launch, home, logged);
-            odd = NodeProcess.Start(launch with { Variables = variables }, home, logged);
-            return odd;
+            processes[launch.Name] = NodeProcess.Start(launch with { Variables = variables }, home, logged);
+            return processes[launch.Name];
         }
     }
 
@@ -81,7 +91,7 @@ public sealed class LastBitTests
         return library;
     }
 
-    // A round needs all three hospitals, so the odd one cannot drop out unnoticed.
+    // A round needs all three hospitals, so none can drop out unnoticed.
     private static string WriteStudy(MadeUpJob files)
     {
         var table = new PlantedTable(new Random(1));

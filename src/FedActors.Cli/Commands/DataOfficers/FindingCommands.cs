@@ -96,7 +96,7 @@ internal sealed class FindingCommands(Terminal terminal, Option<bool> json)
         ];
         if (finding.Mark is { } mark)
         {
-            paragraphs.Add($"Checked by {mark.Officer} on {mark.At:yyyy-MM-dd}: {mark.Reason}");
+            paragraphs.Add(Invariant($"Checked by {mark.Officer} on {mark.At:yyyy-MM-dd}: {mark.Reason}"));
         }
         else
         {

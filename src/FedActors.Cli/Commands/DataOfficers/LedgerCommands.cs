@@ -229,7 +229,7 @@ internal static class LedgerCommands
             };
             var closed = grant.IsClosed ? ", closed" : "";
             PrintLine("job", $"{grant.Job}: {cost}, {grant.Charged} of {grant.Terms.Releases} parts charged{closed}, "
-                + $"granted {grant.At:yyyy-MM-dd}");
+                + Invariant($"granted {grant.At:yyyy-MM-dd}"));
         }
         foreach (var loss in ledger.Reconciliations)
             PrintLine("reconciled", loss == default ? "without a charge" : $"{loss}");

@@ -158,7 +158,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         var rows = documents.Select(document => (string[])
             [document.Study, document.Verdict, document.Access, document.Author, PageSection.Clean(document.Dataset),
                 document.Snapshot,
-                $"{document.Ends:yyyy-MM-dd}",
+                Invariant($"{document.Ends:yyyy-MM-dd}"),
                 string.Join(", ", document.WaitingJobs.Concat(document.WaitingResults.Select(NameResult)))]);
         terminal.Answer(isJson, new { Studies = documents }, studies.IsEmpty
             ? "No study has arrived. Studies arrive while the node runs and reaches the hub."
@@ -288,11 +288,12 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         var warnings = PrintWarnings(review);
         var waiting = ListWaitingJobs(review);
         terminal.Notes(waiting.Select(job => $"The job {job} still waits. To approve it, add --job {job}."));
-        var text = $"Version {review.Plan.Version} of study {name} is approved until {review.Plan.Ends:yyyy-MM-dd}. "
+        var text = Invariant(
+            $"Version {review.Plan.Version} of study {name} is approved until {review.Plan.Ends:yyyy-MM-dd}. ")
             + $"Its access level is {EnumText.Of(review.Level)}. "
-            + $"Its {review.Study.Snapshot} has {approval.Patients:#,0} patients.";
+            + Invariant($"Its {review.Study.Snapshot} has {approval.Patients:#,0} patients.");
         if (review.Candidate is { } candidate)
-            text += $" Opted out: {candidate.OptedOut:#,0}.";
+            text += Invariant($" Opted out: {candidate.OptedOut:#,0}.");
         var document = new
         {
             Study = name,

@@ -218,7 +218,8 @@ internal static class OfficeCommands
     private static string DescribeFile(string path, FederationOffice authority)
     {
         var list = authority.Members;
-        return $"{path} has version {list.Version}, and expires on {list.Expires.UtcDateTime:u}. Give it to the hub "
+        return Invariant(
+            $"{path} has version {list.Version}, and expires on {list.Expires.UtcDateTime:u}. Give it to the hub ")
             + "with 'fedactors members push', or with 'fedactors members import' if the hub does not run yet.";
     }
 

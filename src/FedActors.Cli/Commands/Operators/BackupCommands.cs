@@ -33,8 +33,9 @@ internal static class BackupCommands
             var bytes = new FileInfo(file).Length;
             terminal.Answer(
                 parsed.GetValue(json), new { backup.Owner.Name, File = file, Bytes = bytes, backup.TakenAt },
-                $"The backup of {backup.Owner.Name} is in {file} ({bytes:#,0} bytes). Keep it on another machine, and "
-                    + "the passphrase in a third place. Without the passphrase, nobody can restore it.");
+                Invariant($"The backup of {backup.Owner.Name} is in {file} ({bytes:#,0} bytes). ")
+                    + "Keep it on another machine, and the passphrase in a third place. "
+                    + "Without the passphrase, nobody can restore it.");
         });
         return command;
     }
@@ -63,7 +64,7 @@ internal static class BackupCommands
     }
 
     private static string NameFile(NodeOptions node, DateTimeOffset now) =>
-        $"{new IdentityFolder(node.Identity).ReadOwner().Name}-{now:yyyyMMdd-HHmmss}.backup";
+        Invariant($"{new IdentityFolder(node.Identity).ReadOwner().Name}-{now:yyyyMMdd-HHmmss}.backup");
 
     private static void Show(Terminal terminal, bool isJson, RestoreReport report)
     {
@@ -71,7 +72,8 @@ internal static class BackupCommands
         var steps = (report.Node.Hospital is null ? ListHubSteps(report) : ListHospitalSteps(report)).ToList();
         terminal.Notes(report.Notes);
         var document = new { backup.Owner.Name, backup.TakenAt, report.LedgerRecord, report.Notes, NextSteps = steps };
-        terminal.Answer(isJson, document, $"{backup.Owner.Name} is restored from its backup of {backup.TakenAt:u}. "
+        terminal.Answer(isJson, document,
+            Invariant($"{backup.Owner.Name} is restored from its backup of {backup.TakenAt:u}. ")
             + $"Next:\n{string.Join('\n', steps.Select((step, index) => $"{index + 1}. {step}"))}");
     }
 

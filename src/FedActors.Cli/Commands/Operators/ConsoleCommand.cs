@@ -36,7 +36,7 @@ internal static class ConsoleCommand
             {
                 var link = OfficerLoginLink.Issue(ReadHospital(file), parsed.GetValue(officer)!, terminal.Clock);
                 terminal.Answer(parsed.GetValue(json), new { Link = link }, $"{link}");
-                terminal.Notes([$"The link works once, within {LoginLinks.Lifetime.TotalMinutes} minutes."]);
+                terminal.Notes([Invariant($"The link works once, within {LoginLinks.Lifetime.TotalMinutes} minutes.")]);
                 return;
             }
             var user = new ConsoleUser(await hub.ConnectAsync(parsed, terminal, cancellationToken));

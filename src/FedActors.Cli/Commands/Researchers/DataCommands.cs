@@ -72,14 +72,15 @@ internal static class DataCommands
 
     private static void Print(IAnsiConsole console, int rows, List<ColumnProfile> profiles)
     {
-        console.WriteLine($"{rows:#,0} rows, {profiles.Count:#,0} columns");
+        console.WriteLine(Invariant($"{rows:#,0} rows, {profiles.Count:#,0} columns"));
         var grid = new Spectre.Console.Table().Border(TableBorder.Simple)
             .AddColumns("Column", "Holds", "Missing", "Values", "Remark");
         foreach (var profile in profiles)
             grid.AddRow(new Text[]
             {
                 new(profile.Name), new(profile.Kind),
-                new(profile.Missing == 0 ? "" : $"{profile.Missing:#,0} ({100.0 * profile.Missing / rows:0.#} %)"),
+                new(profile.Missing == 0 ? "" : Invariant(
+                    $"{profile.Missing:#,0} ({100.0 * profile.Missing / rows:0.#} %)")),
                 new(profile.Values), new(profile.Remark),
             });
         console.Write(grid);
@@ -126,7 +127,7 @@ internal static class DataCommands
             {
                 await predictor.WriteFilesAsync(path);
                 terminal.ProgressText.WriteLine(
-                    $"{predictor.Table.Rows:#,0} rows and their predictions are in {path}.");
+                    Invariant($"{predictor.Table.Rows:#,0} rows and their predictions are in {path}."));
             }
             if (predictor.Network is { Masks: [_, ..] })
                 terminal.Notes([$"A prediction is the share of pixels inside the mask. {DescribeMasks(path)}"]);

@@ -29,7 +29,8 @@ internal static class DictionaryCommands
             var findings = hospital.Datasets.Select(DatasetCheck.Examine).ToList();
             var passed = findings.FindAll(finding => finding.Faults.Count == 0);
             var text = string.Join('\n', passed.Select(datasetCheck =>
-                $"Dataset {datasetCheck.Name}: all {datasetCheck.Rows:#,0} rows of {datasetCheck.Patients:#,0} "
+                Invariant(
+                    $"Dataset {datasetCheck.Name}: all {datasetCheck.Rows:#,0} rows of {datasetCheck.Patients:#,0} ")
                     + "patients follow the dictionary."));
             terminal.Notes(
                 findings.SelectMany(finding => finding.Notes.Select(note => $"Dataset {finding.Name}: {note}")));
@@ -64,7 +65,7 @@ internal static class DictionaryCommands
                     csv.WriteRecord(cells.ToArray());
             }
             terminal.Answer(parsed.GetValue(json), new { File = path, Patients = count },
-                $"{count:#,0} made-up patients are in {path}.");
+                Invariant($"{count:#,0} made-up patients are in {path}."));
         });
         return command;
     }

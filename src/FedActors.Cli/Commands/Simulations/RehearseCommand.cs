@@ -78,8 +78,10 @@ internal static class RehearseCommand
 
     private static void Print(RehearsalResult result, TextWriter output)
     {
-        output.WriteLine($"{result.Job}: done in {result.DurationSeconds:0.0} s, on {result.Nodes.Length} processes.");
-        output.WriteLine($"Rounds:    {result.Rounds}, {1000 * result.MedianRoundSeconds:#,0} ms each (median)");
+        output.WriteLine(
+            Invariant($"{result.Job}: done in {result.DurationSeconds:0.0} s, on {result.Nodes.Length} processes."));
+        output.WriteLine(
+            Invariant($"Rounds:    {result.Rounds}, {1000 * result.MedianRoundSeconds:#,0} ms each (median)"));
         output.WriteLine($"Hospitals: {string.Join(", ", result.Hospitals)}");
         if (result.WeightsSha256 is not null)
             output.WriteLine($"Weights:   {result.WeightsSha256}");

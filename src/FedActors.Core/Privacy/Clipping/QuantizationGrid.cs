@@ -66,7 +66,7 @@ public sealed class QuantizationGrid
         ShareSigma = noiseMultiplier * L2 / Math.Sqrt(shares);
         if (ShareSigma < MinShare)
             throw new FaultException(new Fault(PrivacyFaults.NoiseShareTooSmall,
-                FormattableString.Invariant(
+                Invariant(
                     $"A share of the noise is {ShareSigma:0.##} grid units, but must be at least {MinShare}."),
                 "noise-multiplier",
                 "Use more noise, a smaller minimum-survivors, ring-bits = 64, or a smaller weight-cap."));
@@ -151,7 +151,8 @@ public sealed class QuantizationGrid
     private ReadOnlySpan<double> GetCheckedValues(ClippedSum sum)
     {
         if (sum.Bound > Clip)
-            throw new ArgumentException($"The noise covers a bound of {Clip}, not {sum.Bound}.", nameof(sum));
+            throw new ArgumentException(
+                Invariant($"The noise covers a bound of {Clip}, not {sum.Bound}."), nameof(sum));
         return sum.Values;
     }
 

@@ -76,8 +76,10 @@ internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
     private double[] ListValues(Metric metric, double[]? sent, HashSet<int> excludedPatients)
     {
         if (sent is not null && sent.Length != heldOut.Count)
-            throw new FormatException($"The metric '{metric.Name}' has {sent.Length:#,0} values, but there are "
-                + $"{heldOut.Count:#,0} held-out patients, in {_rows:#,0} rows. Send one value for each patient.");
+            throw new FormatException(
+                Invariant($"The metric '{metric.Name}' has {sent.Length:#,0} values, but there are ")
+                + Invariant(
+                    $"{heldOut.Count:#,0} held-out patients, in {_rows:#,0} rows. Send one value for each patient."));
         return [.. (sent ?? []).Where((_, patient) => !excludedPatients.Contains(patient))];
     }
 
@@ -88,7 +90,7 @@ internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
         var layout = Safetensors.Open(file).Layout;
         if (layout.Length > maxNumbers)
             throw new FormatException(
-                $"There are {layout.Length:#,0} {content}, but only {_rows:#,0} rows have held_out = 1.");
+                Invariant($"There are {layout.Length:#,0} {content}, but only {_rows:#,0} rows have held_out = 1."));
         if (layout.Element != ElementType.Float64)
             throw new FormatException($"The {content} are not of the type F64.");
         var numbers = new double[layout.Length];
@@ -111,7 +113,7 @@ internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
             var truth = CreateOutcomes(outcomes);
             if (truth.Rows != _rows && pairs.Count > 0)
                 throw new FormatException(
-                    $"There are {truth.Rows:#,0} predictions, but {_rows:#,0} rows have held_out = 1.");
+                    Invariant($"There are {truth.Rows:#,0} predictions, but {_rows:#,0} rows have held_out = 1."));
             return new Predictions(NormalizePredictions(predicted, truth.Rows), truth)
             {
                 Patients = heldOut.Patients,

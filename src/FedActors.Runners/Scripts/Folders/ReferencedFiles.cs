@@ -58,7 +58,7 @@ public sealed class ReferencedFiles
         var verb = missing.Length == 1 ? "does" : "do";
         // A file's name can identify a patient.
         var example = _source.MayQuote ? $", for example '{missing[0]}'" : "";
-        return $"{missing.Length:#,0} of the {Locations.Length:#,0} files in {DescribeColumns(missing)} "
+        return Invariant($"{missing.Length:#,0} of the {Locations.Length:#,0} files in {DescribeColumns(missing)} ")
             + $"{verb} not exist{example}.";
     }
 

@@ -170,7 +170,7 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
     {
         string[] reasons =
             ["the choice of this report", "more likely than not",
-                $"for a specificity of {100 * goal.Specificity:0.#} %"];
+                Invariant($"for a specificity of {100 * goal.Specificity:0.#} %")];
         var rows = new List<ThresholdRow>();
         foreach (var (k, threshold) in ListThresholds(histogram).Index().DistinctBy(item => item.Item))
         {

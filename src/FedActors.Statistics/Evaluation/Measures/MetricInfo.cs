@@ -41,7 +41,7 @@ public sealed record MetricInfo(string Name, string Meaning, bool IsPercent = fa
     {
         var name = char.ToUpperInvariant(metric.Name[0]) + metric.Name[1..];
         return new MetricInfo(name, "The script computes this metric for each held-out patient, from "
-            + $"{metric.Minimum} to {metric.Maximum}. The figure is the mean over these patients. "
+            + Invariant($"{metric.Minimum} to {metric.Maximum}. The figure is the mean over these patients. ")
             + $"{(metric.IsHigherBetter ? "Higher" : "Lower")} is better.");
     }
 }

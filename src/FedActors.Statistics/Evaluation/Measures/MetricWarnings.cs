@@ -34,7 +34,7 @@ public static class MetricWarnings
             return result;
         var remedy = noise > 0 ? "Include more patients, or raise privacy.epsilon." : "Train more rounds.";
         return result.Warn(AnalysisFaults.ModelDoubtful,
-            $"The mean predicted risk{ofClass} is {100 * predicted:0.0} %, but the observed risk is "
-            + $"{100 * observed:0.0} %. Do not use the probabilities. {remedy}");
+            Invariant($"The mean predicted risk{ofClass} is {100 * predicted:0.0} %, but the observed risk is ")
+            + Invariant($"{100 * observed:0.0} %. Do not use the probabilities. {remedy}"));
     }
 }

@@ -93,7 +93,8 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
         var ranksWell = macro is { IsClear: true, Interval.Low: > 0.5 };
         if (!ranksWell && !(Interval.Wald(table.Accuracy - chanceAccuracy, gainStandardError).Low > 0))
             result =
-                WarnOfChance(result, $"its accuracy is {metrics.Accuracy:P0}, and guessing has {chanceAccuracy:P0}");
+                WarnOfChance(result,
+                    Invariant($"its accuracy is {metrics.Accuracy:P0}, and guessing has {chanceAccuracy:P0}"));
         result = WarnOfOneClass(
             result, (1 - table.Predicted.Max()) * table.Patients, table.Noise * Math.Sqrt(ErrorsAt - Classes));
         return WarnOfBias(result, totals, noise, table);

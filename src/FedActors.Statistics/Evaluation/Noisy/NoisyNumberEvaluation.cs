@@ -55,7 +55,8 @@ public sealed class NoisyNumberEvaluation(double heldOut, double centre, double 
             $"The RMSE comes from a sum with noise. An error counts up to {largest}, so the true RMSE can be "
             + "larger. Its interval includes the noise.");
         if (totals[BeyondAt] > ClearDifference * noise)
-            result = result.Warn(AnalysisFaults.NoiseCaveat, $"About {totals[BeyondAt] / CountWeight:#,0} errors "
+            result =
+                result.Warn(AnalysisFaults.NoiseCaveat, Invariant($"About {totals[BeyondAt] / CountWeight:#,0} errors ")
                 + $"exceed {largest}, and were cut there. So the RMSE and its interval are only lower bounds.");
 
         var gain = ofMean - ofModel;

@@ -87,14 +87,15 @@ internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, d
             .Add(CalibrationPoint.Curve.Write(TraceCalibration(cells, cellNoise, result.MinimumCount)));
 
         if (!(auroc.Interval.Low > 0.5))
-            result = WarnOfChance(result, $"the interval of its AUROC reaches down to {auroc.Interval.Low:0.00}");
+            result =
+                WarnOfChance(result, Invariant($"the interval of its AUROC reaches down to {auroc.Interval.Low:0.00}"));
         var flagged = alarms + found;
         result = flagged < patients / 2
             ? WarnOfOneClass(result, flagged, cellNoise * Math.Sqrt(2 * (Bins - cut)))
             : WarnOfOneClass(result, patients - flagged, cellNoise * Math.Sqrt(2 * cut));
         var noiseOfRisk = noise / ErrorWeight / patients;
         result = result.Explain("The noise of the test can move its mean predicted risk by about "
-            + $"{Math.Ceiling(100 * Interval.Z975 * noiseOfRisk):0} in 100 patients.");
+            + Invariant($"{Math.Ceiling(100 * Interval.Z975 * noiseOfRisk):0} in 100 patients."));
         return MetricWarnings.WarnOfBias(result, metrics, patients, noiseOfRisk);
     }
 
