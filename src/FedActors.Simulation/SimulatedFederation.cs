@@ -9,7 +9,6 @@ using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Reports.Comparisons;
-using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
