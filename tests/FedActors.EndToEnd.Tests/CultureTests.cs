@@ -60,7 +60,7 @@ public sealed partial class CultureTests
     private Dictionary<string, string> ReadFiles() =>
         Directory.EnumerateFiles(_files.Out, "*", SearchOption.AllDirectories)
             .Where(path => Path.GetExtension(path) is not (".db" or ".result" or ".docx"))
-            .ToDictionary(path => path, path => Timing().Replace(File.ReadAllText(path), ""));
+            .ToDictionary(path => path, path => Measurement().Replace(File.ReadAllText(path), ""));
 
     private void WriteStudy()
     {
@@ -95,7 +95,8 @@ public sealed partial class CultureTests
             """);
     }
 
-    // Durations and times of day differ between any two runs.
-    [GeneratedRegex("""(?<="duration(Ms|Seconds)": ?)[\d.E-]+|(?<=\d{4}-\d\d-\d\d[T ])[\d:.]+""")]
-    private static partial Regex Timing();
+    // Durations, memory use and times of day differ between any two runs.
+    [GeneratedRegex("""(?<="(duration(Ms|Seconds)|peakMemoryMb)": ?)[\d.E-]+"""
+        + @"|(?<=(Duration|[Mm]emory)</th><td>)[\d.]+|(?<=\d{4}-\d\d-\d\d[T ])[\d:.]+")]
+    private static partial Regex Measurement();
 }

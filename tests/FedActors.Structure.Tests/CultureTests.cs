@@ -1,4 +1,4 @@
-using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp;
 
 namespace FedActors.Structure.Tests;
 
@@ -33,7 +33,7 @@ public sealed class CultureTests
         Assert.That(CultureSearch.Find(Compile(corrected)), Is.Empty);
     }
 
-    private static Compilation Compile(string expression)
+    private static CSharpCompilation Compile(string expression)
     {
         var file = Source.Parse("Sample.cs", $$"""
             using System.Globalization;
