@@ -7,6 +7,8 @@ using FedActors.Learning.Training;
 using FedActors.Learning.Validation;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Text;
+using FedActors.Statistics;
 using FedActors.Statistics.Describe;
 using FedActors.Statistics.Regression;
 using FedActors.Statistics.Survival;
@@ -20,6 +22,8 @@ namespace FedActors.Analyses;
 /// <summary>The analyses that a program knows, by the names that jobs use. Immutable.</summary>
 public sealed class AnalysisCatalog
 {
+    private const int MaxSummaryLength = 300;
+
     private AnalysisCatalog(params ImmutableArray<AnalysisKind> kinds) => Kinds = kinds;
 
     /// <summary>The analyses of FedActors. A new analysis needs one line here.</summary>
@@ -32,6 +36,9 @@ public sealed class AnalysisCatalog
 
     public ImmutableArray<AnalysisKind> Kinds { get; }
 
+    /// <summary>The analyses that are not part of FedActors.</summary>
+    public ImmutableArray<CustomAnalysis> Custom => [.. Kinds.Select(DescribeIfCustom).OfType<CustomAnalysis>()];
+
     /// <summary>Null if no analysis has this name.</summary>
     public AnalysisKind? Find(string name) => Kinds.FirstOrDefault(kind => kind.Name == name);
 
@@ -41,11 +48,27 @@ public sealed class AnalysisCatalog
     public ListedColumns? FindListed(JobContext job) =>
         (Find(job.Settings.Analysis)?.ReadOwnSettings(job) as IListsColumns)?.ListColumns();
 
+    /// <summary>What the job's <see cref="SumAnalysis{TSettings}"/> reads and adds; null for any other analysis.
+    /// </summary>
+    /// <exception cref="FaultException">The analysis rejects the job's settings.</exception>
+    public SumPlan? FindSumPlan(JobContext job)
+    {
+        var kind = Find(job.Settings.Analysis);
+        if (kind is not ISumAnalysis sums)
+            return null;
+        return DescribeIfCustom(kind)?.Run("planning the job", () => sums.FindPlan(job));
+    }
+
     /// <summary>The catalogue with one more analysis.</summary>
-    /// <exception cref="ArgumentException">Another analysis has its name.</exception>
-    public AnalysisCatalog With(AnalysisKind kind) => Find(kind.Name) is null
-        ? new AnalysisCatalog(Kinds.Add(kind))
-        : throw new ArgumentException($"The catalogue already has an analysis '{kind.Name}'.", nameof(kind));
+    /// <exception cref="ArgumentException">Another analysis has its name, or its name, revision or summary is not
+    /// valid.</exception>
+    public AnalysisCatalog With(AnalysisKind kind)
+    {
+        ArgumentNullException.ThrowIfNull(kind);
+        if (FindObjection(kind) is { } objection)
+            throw new ArgumentException($"{kind.GetType().Name} cannot be added. {objection}", nameof(kind));
+        return new AnalysisCatalog(Kinds.Add(kind));
+    }
 
     /// <summary>The catalogue without the analysis of this name.</summary>
     public AnalysisCatalog Without(string name) => new(Kinds.RemoveAll(kind => kind.Name == name));
@@ -55,15 +78,41 @@ public sealed class AnalysisCatalog
     {
         var name = job.Settings.Analysis;
         if (Find(name) is { } kind)
-            return AddNames(kind, job);
+            return DescribeIfCustom(kind) is { } custom
+                ? custom.Run("planning the job", () => AddNames(kind, job, custom))
+                : AddNames(kind, job, custom: null);
         // An officer reads this fault. A stranger must not write sentences into it.
         var quoted = HospitalId.IsPlain(name) ? $"'{name}'" : "The job's analysis";
         throw SettingFault.Refuse(JobFaults.UnknownAnalysis, "analysis", $"{quoted} is not a known analysis.",
-            $"Write one of: {string.Join(", ", Kinds.Select(known => known.Name))}.");
+            $"Write one of: {string.Join(", ", Kinds.Select(known => known.Name))}. For a custom analysis, the "
+                + "hospital's operator must call AddFedActorsAnalysis in the node's host, and restart the node.");
+    }
+
+    // The class decides, and not the name or anything else that an analysis says about itself.
+    private static CustomAnalysis? DescribeIfCustom(AnalysisKind kind)
+    {
+        if (BuiltIn.Kinds.Any(builtIn => builtIn.GetType() == kind.GetType()))
+            return null;
+        return new CustomAnalysis(kind.Name, kind.Revision, kind.Summary, SeesOnePatient: kind is ISumAnalysis);
+    }
+
+    // Data officers read the name and the summary on their approval page.
+    private string? FindObjection(AnalysisKind kind)
+    {
+        if (!HospitalId.IsPlain(kind.Name) || kind.Name.Any(char.IsAsciiLetterUpper))
+            return "Its name must have 1 to 64 lower-case ASCII letters, digits, '-', '_' or '.', as in 'two-means'.";
+        if (Find(kind.Name) is not null)
+            return $"The catalogue already has an analysis '{kind.Name}'.";
+        if (kind.Revision < 1)
+            return "Its revision must be at least 1.";
+        var summary = kind.Summary;
+        if (summary is not { Length: >= 1 and <= MaxSummaryLength } || UntrustedText.Safe(summary) != summary)
+            return $"Its summary must be one line of 1 to {MaxSummaryLength} visible characters.";
+        return null;
     }
 
     // Each result says what its columns and variables mean.
-    private static AnalysisSequence AddNames(AnalysisKind kind, JobContext job)
+    private static AnalysisSequence AddNames(AnalysisKind kind, JobContext job, CustomAnalysis? custom)
     {
         // A fault of a variable comes before the faults of its uses.
         var labels = new Labels(job.Columns);
@@ -73,6 +122,7 @@ public sealed class AnalysisCatalog
         var limits = new AnalysisLimits(0)
         {
             Revision = kind.Revision,
+            Custom = custom,
             Sums = job.HasNoise ? ["counts of selected patients without usable values, with differential privacy"] : [],
         };
         return new AnalysisSequence(analysis, new PublicationStage(limits, (_, result) =>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
+using System.Text.Json.Serialization;
 using FedActors.Core.Noise;
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
@@ -34,7 +35,9 @@ public sealed record SumPlan(ImmutableArray<string> Columns, int Length)
     /// it. It must not follow from the patients. Null if the analysis allows no differential privacy.</summary>
     public double? MaxNorm { get; init; }
 
-    internal bool CanRun =>
+    /// <summary>Whether all values are within their ranges.</summary>
+    [JsonIgnore]
+    public bool CanRun =>
         !Columns.IsDefaultOrEmpty && Length >= 1 && Rounds >= 1 && MaxNorm is null or (>= 1e-9 and <= 1e9);
 }
 
@@ -42,7 +45,7 @@ public sealed record SumPlan(ImmutableArray<string> Columns, int Length)
 /// filter, secure aggregation, the checks of the data and differential privacy. See docs/research/csharp.md.</summary>
 /// <remarks>Each hospital calls these methods itself, so they must be pure functions of their arguments.</remarks>
 /// <typeparam name="TSettings">A record. Each parameter with a <c>[Setting]</c> is a key of the job.</typeparam>
-public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings> where TSettings : notnull
+public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings>, ISumAnalysis where TSettings : notnull
 {
     /// <inheritdoc/>
     protected sealed override bool AllowsNoise => true;
@@ -63,6 +66,8 @@ public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings> where TSe
     /// <summary>Adds the findings to the result. Nothing else of the state leaves the hospitals.</summary>
     protected abstract JobResult Finish(TSettings settings, ImmutableArray<double> state, JobResult result);
 
+    SumPlan ISumAnalysis.FindPlan(JobContext job) => Plan(ReadSettings(job));
+
     /// <inheritdoc/>
     protected sealed override IAnalysis Create(TSettings settings, JobContext job)
     {
@@ -70,6 +75,7 @@ public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings> where TSe
         if (!plan.CanRun)
             throw SettingFault.Refuse(InputFaults.ValueOutOfRange, "analysis", $"The plan of {Name} cannot run.",
                 "It needs a column, a length and rounds of at least 1, and a norm from 1e-9 to 1e9.");
+        TryQuery(settings, plan.InitialState);
         var columns = new QueryColumns(job)
         {
             Values = [.. plan.Columns.Select(column => ExpressionText.Read(column, "analysis", job.Columns))],
@@ -82,6 +88,11 @@ public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings> where TSe
         var sums = new ExactSums(this, settings, plan, columns with { MaxRows = int.MaxValue }, selection);
         return new AnalysisSequence(cohort, new DataCheckStage(job, cohort), sums);
     }
+
+    // An exception while a hospital reads patients is an incident, which stops all its jobs with differential privacy.
+    // So each query is first created from the public state alone, where an exception fails only this job.
+    private void TryQuery(TSettings settings, ImmutableArray<double> state) =>
+        ArgumentOutOfRangeException.ThrowIfNegative(CreateQuery(settings, state).ScratchLength);
 
     private AnalysisSequence ComposeWithNoise(
         TSettings settings, SumPlan plan, QueryColumns columns, Selection selection)
@@ -122,6 +133,8 @@ public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings> where TSe
         public AnalysisState Update(AnalysisState state, DecryptedSum sum)
         {
             var next = analysis.Update(settings, Read(state).Values, ReadTotals(sum));
+            if (state.Sums + 1 < plan.Rounds)
+                analysis.TryQuery(settings, next);
             return state.With(new SumState(next, Math.Max(Read(state).Noise, sum.Noise)));
         }
 
@@ -198,6 +211,12 @@ public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings> where TSe
         protected override ImmutableArray<double> ReadTotals(DecryptedSum sum) =>
             [.. sum.Totals.Select(total => total * MaxNorm)];
     }
+}
+
+// Internal, so that no other class can pose as a SumAnalysis.
+internal interface ISumAnalysis
+{
+    SumPlan FindPlan(JobContext job);
 }
 
 /// <param name="Noise">The largest standard deviation of a total so far, in units of the norm.</param>

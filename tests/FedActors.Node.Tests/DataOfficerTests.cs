@@ -1,5 +1,6 @@
 using FedActors.Analyses;
 using FedActors.Client.JobFiles;
+using FedActors.Core.Studies;
 using FedActors.Data.Faults;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Consoles;
@@ -543,6 +544,50 @@ public sealed class DataOfficerTests : IDisposable
         Assert.That(new JobApprovalStatus(known.Reader, known.Study, known.Study.Jobs[0], null).IsPlanned, Is.False);
     }
 
+    [TestCase("privacy.epsilon = 1", AccessLevel.Private, "keeping nothing from one patient to the next")]
+    [TestCase("breaks = nothing", AccessLevel.Trusted, "which can be whole rows")]
+    public void The_stock_program_describes_a_sum_analysis_of_the_node(string keys, AccessLevel level, string risk)
+    {
+        var atNode = ReceiveCustomJob(MeanOfX.WriteJob("mean", keys));
+
+        var review = Officer.Decisions.Approve("second");
+
+        var access = ApprovalPage.Create(review).Sections[0];
+        Assert.That(review.Level, Is.EqualTo(level));
+        Assert.That(review.Study.Approval!.UnknownJobs, Is.Empty);
+        Assert.That(access.Facts.Single(fact => fact.Name == "CUSTOM ANALYSIS").Text, Does.Contain(risk).And.StartWith(
+            "The analysis mean-of-x, revision 1, is not part of FedActors. This hospital's operator has installed it. "
+                + "Its author describes it as: \"Finds the mean of x.\""));
+        Assert.That($"{access}", Is.EqualTo($"{ApprovalPage.Create(atNode.Review("second")).Sections[0]}"));
+    }
+
+    [Test]
+    public void The_stock_program_leaves_the_approval_of_any_other_custom_analysis_to_the_console()
+    {
+        var atNode = ReceiveCustomJob(CountsAbove.WriteJob("new"));
+
+        var refusal = Assert.Throws<FaultException>(() => Officer.Decisions.Approve("second"))!;
+
+        Assert.That(refusal.Faults[0].Number, Is.EqualTo(StudyFaults.OnlyNodeCanRead));
+        Assert.That(Officer.ListStudies()[^1].HasApproval, Is.False);
+        Assert.That(atNode.Review("second").Level, Is.EqualTo(AccessLevel.Trusted));
+        Assert.That(Officer.Decisions.Refuse("second", "No."), Is.EqualTo(Verdict.Refused));
+    }
+
+    [TestCase("plan")]
+    [TestCase("first-query")]
+    public void A_custom_analysis_that_cannot_begin_is_refused_without_the_text_of_its_exception(string method)
+    {
+        var refusal = Assert.Throws<FaultException>(() =>
+        {
+            var atNode = ReceiveCustomJob(MeanOfX.WriteJob("mean", $"breaks = {method}"));
+            ApprovalPage.Create(atNode.Review("second"));
+        })!;
+
+        Assert.That(refusal.Faults[0].Number, Is.EqualTo(JobFaults.CustomAnalysisFailed));
+        Assert.That($"{refusal}", Does.Not.Contain(MeanOfX.Secret));
+    }
+
     [Test]
     public void The_page_prints_the_parsed_filter()
     {
@@ -551,6 +596,16 @@ public sealed class DataOfficerTests : IDisposable
         var page = ShowJob("second", $"analysis = describe, where = \"x>=2{gap}&x<9\"");
 
         Assert.That(page, Does.Match(@"“x” is at least 2 and “x” is below 9\.".Replace(" ", @"\s{1,9}")));
+    }
+
+    // Returns the officer of the node's own console.
+    private DataOfficer ReceiveCustomJob(string text)
+    {
+        var analyses = AnalysisCatalog.BuiltIn.With(new CountsAbove()).With(new MeanOfX());
+        var file = JobFile.FromText(text, "job.conf", [], analyses);
+        Receive("second", plan => plan with { Jobs = [JobSubmission.Prepare(file, plan).Job] });
+        new CustomAnalysisFolder(Node.Data).Rewrite(analyses, new StudyLogFile(Node.Data).Read());
+        return new DataOfficer(Node with { Analyses = analyses }, "Dr. Ode", _clock);
     }
 
     private string ShowJob(string study, string keys)

@@ -1,8 +1,11 @@
 using System.Text.Json;
 using Akka.Actor;
+using Akka.Hosting;
 using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Hospital.Officer;
+using FedActors.Hospital.Records;
+using FedActors.Hospital.Setup;
 using FedActors.Hub.Api;
 using FedActors.Hub.Cluster;
 using FedActors.Hub.Scheduling;
@@ -14,10 +17,12 @@ using FedActors.Reports;
 using FedActors.Runtime.Commands;
 using FedActors.Runtime.Storage;
 using FedActors.Simulation.Rehearsals;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace FedActors.Node.Tests;
 
-/// <summary>An analysis of this assembly runs on nodes, although nothing in <c>src</c> names it.</summary>
+/// <summary>An analysis of this assembly runs on hospitals in a user's own hosts. The hub does not know it.</summary>
 [Category("Slow")]
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class NewAnalysisTests : IAsyncDisposable
@@ -25,20 +30,21 @@ public sealed class NewAnalysisTests : IAsyncDisposable
     private const int Patients = 500;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
-    private static readonly AnalysisCatalog Extended = AnalysisCatalog.BuiltIn.With(new CountsAbove(revision: 2));
+    private static readonly AnalysisCatalog Extended =
+        AnalysisCatalog.BuiltIn.With(new CountsAbove(revision: 2)).With(new MeanOfX());
 
     private readonly SmallFederation _federation = new();
-    private readonly List<NodeHost> _nodes = [];
+    private readonly Dictionary<string, IHost> _hosts = [];
     private readonly Dictionary<string, DataOfficer> _officers = [];
     private SignedStudy _study = null!;
-    private NodeOptions _paris = null!;
 
-    private NodeHost Hub => _nodes[0];
+    private NodeHost Hub { get; set; } = null!;
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var node in _nodes)
-            await node.DisposeAsync();
+        foreach (var host in _hosts.Values)
+            await StopAsync(host);
+        await Hub.DisposeAsync();
         await _federation.DisposeAsync();
     }
 
@@ -54,6 +60,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
 
         Assert.That(job.Stage, Is.EqualTo(JobStage.Done), job.Reason);
         Assert.That(page, Does.Contain("Runs the analysis counts-above. Threshold: 8."));
+        Assert.That(page, Does.Contain("Access level: trusted").And.Contain("CUSTOM ANALYSIS"));
         var result = (await new OpenStudy(_federation.Office, "trial").FetchResultAsync("new"))!;
         Assert.That(result.Revision, Is.EqualTo(2));
         // A fifth of the patients has x >= 8. The noise of a total has a deviation of about 4.
@@ -64,6 +71,8 @@ public sealed class NewAnalysisTests : IAsyncDisposable
         Assert.That(report, Does.Not.Contain("No noise").And.Not.Contain("No random noise"));
         foreach (var hospital in SmallFederation.Hospitals)
             Assert.That(_federation.LedgerOf(hospital).Spent.Epsilon, Is.InRange(1.8, 2), hospital);
+
+        await CheckSumAnalysisAsync();
     }
 
     [Test]
@@ -72,6 +81,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
         await StartAsync(atParis: AnalysisCatalog.BuiltIn);
         await ProposeAsync();
         var warnings = _officers["paris"].Review("trial").ListWarnings().ToList();
+        AssertResearcherReads("will decline job new. FA-1011");
         ApproveEverywhere();
 
         var declined = await RunAsync("new");
@@ -82,8 +92,17 @@ public sealed class NewAnalysisTests : IAsyncDisposable
             Is.EqualTo((string[])["new"]));
         Assert.That(declined.Fault?.ExitCode, Is.EqualTo(ExitCode.Refused), declined.Reason);
         Assert.That(declined.Reason, Does.Contain("paris: 'counts-above' is not a known analysis."));
+        Assert.That(declined.Reason, Does.Contain("AddFedActorsAnalysis"));
         Assert.That(SmallFederation.Hospitals.SelectMany(one => _federation.LedgerOf(one).Grants), Is.Empty);
         Assert.That(served.Stage, Is.EqualTo(JobStage.Done), served.Reason);
+
+        // The officer has never seen this job, so it waits although the study allows an unplanned one.
+        await UpdateParisAsync(Extended);
+        var again = RunAsync("new");
+        Assert.That(() => _officers["paris"].ReviewWithoutSnapshot("trial").WaitingJobs.Count(),
+            Is.EqualTo(1).After(60_000, 50));
+        _officers["paris"].Decisions.DecideJob("trial", "new", isApproved: true, reason: "");
+        Assert.That((await again).Stage, Is.EqualTo(JobStage.Done));
     }
 
     [Test]
@@ -92,6 +111,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
         await StartAsync(atParis: AnalysisCatalog.BuiltIn.With(new CountsAbove(revision: 1)));
         await ProposeAsync();
         Assert.That(_officers["paris"].Review("trial").ListWarnings(), Has.One.Contain("needs revision 2"));
+        AssertResearcherReads("will decline job new. FA-8133");
         ApproveEverywhere();
 
         var declined = await RunAsync("new");
@@ -122,35 +142,92 @@ public sealed class NewAnalysisTests : IAsyncDisposable
         Assert.That($"{ApprovalPage.Create(_officers["paris"].Review("trial"))}", Does.Contain("counts-above"));
     }
 
+    // The officers use the stock program, which lacks the code of the analysis. Each failure costs only its own job.
+    private async Task CheckSumAnalysisAsync()
+    {
+        string[] broken = ["second-query", "update", "finish"];
+        foreach (var name in broken)
+            await File.WriteAllTextAsync(
+                In($"{name}.conf"), MeanOfX.WriteJob(name, $"privacy.epsilon = 0.4, breaks = {name}"));
+        await File.WriteAllTextAsync(In("mean.conf"), MeanOfX.WriteJob("mean"));
+        await File.WriteAllTextAsync(In("study.conf"), """
+            study {
+              name = sums, purpose = "A test.", ends = 2999-12-31, people = [researcher-1]
+              hospitals = [berlin, madrid, paris], dataset = ward, columns = [x, y]
+              jobs = [second-query.conf, update.conf, finish.conf, mean.conf], privacy { epsilon = 2, delta = 1e-5 }
+            }
+            """);
+        await SignAndSendAsync();
+        var page = $"{ApprovalPage.Create(OpenStockOfficer("paris").Review("sums"))}";
+        foreach (var hospital in SmallFederation.Hospitals)
+            OpenStockOfficer(hospital).Decisions.Approve("sums");
+
+        foreach (var name in broken)
+        {
+            Assert.That((await RunAsync(name)).Stage, Is.EqualTo(JobStage.Failed), name);
+            var failure = new ResultStore(ReadNode("paris").Data).FindFailure($"sums.{name}");
+            Assert.That(failure, Does.Contain("FA-4097").And.Not.Contain(MeanOfX.Secret));
+        }
+        var job = await RunAsync("mean");
+
+        Assert.That(job.Stage, Is.EqualTo(JobStage.Done), job.Reason);
+        Assert.That(page, Does.Contain("Access level: private").And.Contain("CUSTOM ANALYSIS"));
+        var stock = OpenStockOfficer("paris");
+        var result = new ResultStore(ReadNode("paris").Data).Find("sums.mean")!;
+        Assert.That(result.Methods, Has.One.Contain("mean-of-x, revision 1, is not part of FedActors"));
+        Assert.That(stock.ListIncidents().All, Is.Empty);
+        Assert.That(stock.ListStudies().SelectMany(study => study.WaitingJobs), Is.Empty);
+        Assert.That(stock.ListStudies().Select(study => study.FindMissingAnalysis()?.Code),
+            Is.EqualTo((string?[])["FA-8135", null]));
+    }
+
+    private HospitalNode ReadNode(string hospital) =>
+        HospitalNode.Read(_federation.Office.PathOf(hospital, "node.conf"));
+
+    private DataOfficer OpenStockOfficer(string hospital) => new(ReadNode(hospital), "officer", TimeProvider.System);
+
     private async Task UpdateParisAsync(AnalysisCatalog analyses)
     {
-        await _nodes[^1].DisposeAsync();
-        var plan = _paris with { Analyses = analyses };
-        var attached = LogLine.Of(Hub.System, "paris is attached");
-        _nodes[^1] = await SmallFederation.StartNode(plan);
-        _officers["paris"] = new DataOfficer(plan.AsHospital(), "officer", TimeProvider.System);
-        await attached;
+        await StopAsync(_hosts["paris"]);
+        await StartHospitalAsync("paris", analyses);
+    }
+
+    private static async Task StopAsync(IHost host)
+    {
+        await host.StopAsync();
+        await ((IAsyncDisposable)host).DisposeAsync();
     }
 
     private async Task StartAsync(AnalysisCatalog atParis)
     {
-        _nodes.Add(
-            await SmallFederation.StartNode(NodeFile.Read(_federation.WriteHub("")) with { Analyses = Extended }));
+        Hub = await SmallFederation.StartNode(NodeFile.Read(_federation.WriteHub("")));
         await Hub.Scheduler.Ask<LeaderProtocol.Leading>(new LeaderProtocol.WhenLeading(), Timeout);
         foreach (var hospital in SmallFederation.Hospitals)
         {
             _federation.WritePolicy(hospital, $"maximum-access = trusted, nominal-patients = {Patients}");
-            var file = _federation.WriteHospital(hospital, section: SmallFederation.PrivacySection);
+            _federation.WriteHospital(hospital, section: SmallFederation.PrivacySection);
             var rows = Enumerable.Range(0, Patients).Select(nr => $"{nr},{nr % 10},{(nr % 3 == 0 ? "a" : "b")}");
             await File.WriteAllLinesAsync(_federation.Office.PathOf(hospital, "p.csv"), rows.Prepend("nr,x,y"));
-            var plan = NodeFile.Read(file) with { Analyses = hospital == "paris" ? atParis : Extended };
-            if (hospital == "paris")
-                _paris = plan;
-            var attached = LogLine.Of(Hub.System, $"{hospital} is attached");
-            _nodes.Add(await SmallFederation.StartNode(plan));
-            _officers[hospital] = new DataOfficer(plan.AsHospital(), "officer", TimeProvider.System);
-            await attached;
+            await StartHospitalAsync(hospital, hospital == "paris" ? atParis : Extended);
         }
+    }
+
+    // One analysis is registered before the node, and the others after it.
+    private async Task StartHospitalAsync(string hospital, AnalysisCatalog analyses)
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(settings: null);
+        builder.Services
+            .AddFedActorsAnalysis<MeanOfX>()
+            .AddAkka(NodeHosting.SystemName, (akka, services) => akka.WithFedActorsNode(services))
+            .AddFedActorsNode(ReadNode(hospital).File);
+        foreach (var analysis in analyses.Kinds.OfType<CountsAbove>())
+            builder.Services.AddFedActorsAnalysis(analysis);
+        var host = _hosts[hospital] = builder.Build();
+        var attached = LogLine.Of(Hub.System, $"{hospital} is attached");
+        await host.StartAsync();
+        var node = host.Services.GetRequiredService<NodeOptions>().AsHospital();
+        _officers[hospital] = new DataOfficer(node, "officer", TimeProvider.System);
+        await attached;
     }
 
     private async Task ProposeAsync()
@@ -164,12 +241,18 @@ public sealed class NewAnalysisTests : IAsyncDisposable
               privacy { epsilon = 2, delta = 1e-6, unplanned-jobs = 1 }
             }
             """);
+        await SignAndSendAsync();
+    }
+
+    private async Task SignAndSendAsync()
+    {
         using var author = _federation.Office.Open(LocalFederation.Researcher);
         var plan = StudyFile.Read(In("study.conf"), Extended);
         _study = SignedStudy.Sign(author.Roster.Federation, plan, author.Name, author.SiteKey);
         await SendAsync(new OperatorRequest.ProposeStudy(JsonSerializer.Serialize(_study, StudyJson.Options)));
         foreach (var officer in _officers.Values)
-            Assert.That(() => officer.ListStudies().Length, Is.EqualTo(1).After(60_000, 50));
+            Assert.That(() => officer.ListStudies().Any(study => study.Plan.Name == plan.Name),
+                Is.True.After(60_000, 50));
     }
 
     private void ApproveEverywhere()
@@ -187,15 +270,22 @@ public sealed class NewAnalysisTests : IAsyncDisposable
             .SignedBy(author.SiteKey);
         await Hub.Scheduler.Ask<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.Submit(signed, name), Timeout);
         await Hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Timeout);
-        return (await Hub.Operators!.GetJobAsync(name, default)).Job;
+        return (await Hub.Operators!.GetJobAsync($"{_study.Plan.Name}.{name}", default)).Job;
     }
 
-    private async Task SendAsync(OperatorRequest request)
+    private void AssertResearcherReads(string text)
+    {
+        var request = new OperatorRequest.ShowStudy("trial");
+        Assert.That(() => Task.Run(() => SendAsync(request)).Result, Does.Contain(text).After(60_000, 100));
+    }
+
+    private async Task<string> SendAsync(OperatorRequest request)
     {
         var person = Hub.Operators!.Identity!.Roster.FindPerson(LocalFederation.Researcher)!;
         var asked = Hub.Operators with { Caller = Caller.From(person) };
         await using var replies = HubCommands.RunAsync(asked, request, default).GetAsyncEnumerator();
         await replies.MoveNextAsync();
+        return JsonSerializer.Serialize<object>(replies.Current, StudyJson.Options);
     }
 
     private string In(string name) => _federation.Office.PathOf("hub", name);

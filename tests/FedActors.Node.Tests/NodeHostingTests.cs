@@ -1,13 +1,17 @@
 using Akka.Actor;
 using Akka.Hosting;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Hosting;
 using FedActors.Node.Monitoring;
+using FedActors.Protocol.Identity;
 using FedActors.Simulation.Rehearsals;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace FedActors.Node.Tests;
@@ -59,5 +63,56 @@ public sealed class NodeHostingTests
         var file = federation.WriteHub("");
 
         Assert.That(() => new ServiceCollection().AddFedActorsNode(file), Throws.InvalidOperationException);
+    }
+
+    [Test]
+    [Category("Slow")]
+    public async Task A_host_waits_until_the_office_has_admitted_its_node()
+    {
+        await using var federation = new SmallFederation();
+        var request = federation.Office.Local.Join("rome", Role.Hospital);
+        var waits = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var builder = Host.CreateEmptyApplicationBuilder(settings: null);
+        builder.Logging.AddProvider(new LogListener(line =>
+        {
+            if (line.Contains("waits for its admission", StringComparison.Ordinal))
+                waits.TrySetResult();
+        }));
+        builder.Services
+            .AddAkka(NodeHosting.SystemName, (akka, services) => akka.WithFedActorsNode(services))
+            .AddFedActorsNode(federation.WriteHospital("rome"));
+        using var host = builder.Build();
+
+        var start = Task.Run(() => host.StartAsync());
+        await Task.WhenAny(start, waits.Task).WaitAsync(TimeSpan.FromMinutes(1));
+        Assert.That(start.IsCompleted, Is.False, $"{start.Exception}");
+        federation.Office.Federation.Admit([request]);
+        federation.Office.Local.Publish("rome");
+
+        await start.WaitAsync(TimeSpan.FromMinutes(2));
+        await host.StopAsync();
+    }
+
+    [TestCase("train", "A summary.")]
+    [TestCase("Train", "A summary.")]
+    [TestCase("tr\u0430in", "A summary.")]
+    [TestCase("mean-of-x", "A summary.")]
+    [TestCase("mine", "Two\nlines.")]
+    [TestCase("mine", "")]
+    public void An_analysis_cannot_pose_as_another_or_write_its_own_approval_page(string name, string summary)
+    {
+        var services = new ServiceCollection().AddFedActorsAnalysis<MeanOfX>();
+
+        Assert.That(() => services.AddFedActorsAnalysis(new Named(name, summary)), Throws.ArgumentException);
+    }
+
+    private sealed class Named(string name, string summary) : AnalysisKind<MeanOfXSettings>
+    {
+        public override string Name => name;
+
+        public override string Summary => summary;
+
+        protected override IAnalysis Create(MeanOfXSettings settings, JobContext job) =>
+            throw new NotSupportedException();
     }
 }

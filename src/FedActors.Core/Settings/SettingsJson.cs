@@ -40,7 +40,7 @@ public static class SettingsJson
             ParsingBudget.ReserveLists(document.RootElement);
             CheckKeys(document.RootElement, typeof(T), "job");
             var settings = document.Deserialize<T>(Options)!;
-            if (SettingRanges.FindExcess(settings) is { } key)
+            if (settings is not JsonElement && SettingRanges.FindExcess(settings) is { } key)
                 throw Refuse(InputFaults.ValueOutOfRange, $"{key} is out of range.", $"job.{key}");
             return settings;
         }

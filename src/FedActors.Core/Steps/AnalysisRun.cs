@@ -91,6 +91,8 @@ public sealed class AnalysisRun
         var jobRevision = Job.Settings.Revision;
         if (jobRevision == Limits.Revision)
             return null;
+        if (Limits.Custom is not null)
+            return DescribeOtherCustomRevision(jobRevision);
         var fix = jobRevision > Limits.Revision
             ? "The hospital must update FedActors. Then submit the job again."
             : "The researcher must update FedActors, and so must each other hospital. A job that has begun, or is not "
@@ -130,14 +132,15 @@ public sealed class AnalysisRun
 
     /// <summary>The state of round 1.</summary>
     /// <param name="weights">The job's start weights; <see cref="GlobalModel.None"/> if it names none.</param>
-    public AnalysisState Start(GlobalModel weights) => _analysis.Start(AnalysisState.Empty with { Weights = weights });
+    public AnalysisState Start(GlobalModel weights) =>
+        Guard("starting", () => _analysis.Start(AnalysisState.Empty with { Weights = weights }));
 
     /// <summary>The next step; null if the job is finished.</summary>
     /// <exception cref="FaultException">The step is beyond the limits of the analysis, or lacks the job's noise.
     /// </exception>
     public Step? NextStep(AnalysisState state)
     {
-        if (_analysis.NextStep(state) is not { } step)
+        if (Guard("preparing a round", () => _analysis.NextStep(state)) is not { } step)
             return null;
         if (state.Sums >= Limits.MaxRounds)
             throw CreateMismatchException(
@@ -202,7 +205,8 @@ public sealed class AnalysisRun
         var deviation = noise?.ComputeDeviation(round.Encoding.Parties, sum.Parties) ?? 0;
         var decrypted = new DecryptedSum(sum) { Noise = deviation, Step = round.Step as SumStep };
         decrypted.Step?.RequireAnswers(sum);
-        return _analysis.Update(state, decrypted) with { Sums = state.Sums + 1 };
+        var next = Guard("processing a round's totals", () => _analysis.Update(state, decrypted));
+        return next with { Sums = state.Sums + 1 };
     }
 
     /// <summary>What the finished job publishes.</summary>
@@ -214,10 +218,28 @@ public sealed class AnalysisRun
             ? Quorum.NeedingAll(fixedHospitals.ToIds())
             : Quorum;
         var summary = new RoundSummary(this, quorum, rounds);
-        var result = summary.Complete(_analysis.Finish(state, summary.Begin()));
+        var result = Guard("writing the result", () => summary.Complete(_analysis.Finish(state, summary.Begin())));
         result = DroppedPatients.Publish(state, result);
         result = EarlyEnd.Publish(state, result, rounds);
-        return summary.WarnOfUninvited(_analysis.Review(state, result, rounds), members);
+        result = Guard("reviewing the result", () => _analysis.Review(state, result, rounds));
+        if (Limits.Custom is { } custom)
+            result = result.Explain(custom.DescribeForMethods());
+        return summary.WarnOfUninvited(result, members);
+    }
+
+    private T Guard<T>(string activity, Func<T> code) =>
+        Limits.Custom is null ? code() : Limits.Custom.Run(activity, code);
+
+    private Fault DescribeOtherCustomRevision(int jobRevision)
+    {
+        var fix = jobRevision > Limits.Revision
+            ? $"The hospital must update its host, so that AddFedActorsAnalysis registers revision {jobRevision}, and "
+                + "restart the node. Then submit the job again."
+            : "The researcher must update the analysis's class, and so must each other hospital. A job that has begun, "
+                + "or is not planned, then needs a new name. A planned job needs an amendment.";
+        return new Fault(StudyFaults.OtherRevision,
+            $"The job needs revision {jobRevision} of the analysis {Job.Settings.Analysis}, which is not part of "
+                + $"FedActors. This hospital has revision {Limits.Revision}.", "job", fix);
     }
 
     // Ignore inputs inherited from an earlier model. They depend on that job's aggregates, which the vector lengths

@@ -18,6 +18,8 @@ public sealed class AnalysisSequence : IAnalysis
         Limits = new AnalysisLimits(_parts.Sum(part => part.Limits.MaxRounds))
         {
             Revision = _parts.Select(part => part.Limits.Revision).DefaultIfEmpty(1).Max(),
+            // The catalogue's part comes last.
+            Custom = _parts.LastOrDefault()?.Limits.Custom,
             Columns = [.. _parts.SelectMany(part => part.Limits.Columns).Distinct()],
             Variables = [.. _parts.SelectMany(part => part.Limits.Variables).Distinct()],
             Sums = [.. _parts.SelectMany(part => part.Limits.Sums).Distinct()],

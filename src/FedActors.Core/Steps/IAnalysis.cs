@@ -74,6 +74,9 @@ public sealed record AnalysisLimits(int MaxRounds)
     /// <summary>The <see cref="AnalysisKind.Revision"/> that this program computes.</summary>
     public int Revision { get; init; } = 1;
 
+    /// <summary>Null for an analysis of FedActors. The catalogue sets this, whatever the analysis says.</summary>
+    public CustomAnalysis? Custom { get; init; }
+
     /// <summary>All columns that the job reaches: inputs, target, filter and files. A hospital gives the job no other
     /// column. The job of a program can have a pattern of its dictionary here, such as <c>f*</c>.</summary>
     public ImmutableArray<string> Columns { get; init; } = [];

@@ -35,4 +35,8 @@ public enum AccessFeature
 
     /// <summary>A researcher's own code reads the patients.</summary>
     Script = 6,
+
+    /// <summary>An analysis that is not part of FedActors, unless it has differential privacy and sees one patient at a
+    /// time.</summary>
+    CustomAnalysis = 7,
 }

@@ -20,6 +20,7 @@ public sealed record AccessRequirement(AccessFeature Feature, ImmutableArray<str
         AccessFeature.MissingHospitals =>
             "Without differential privacy, remove participation.minimum and participation.fraction.",
         AccessFeature.Script => "Give the model as a PyTorch network, which brings no code.",
+        AccessFeature.CustomAnalysis => "Use a built-in analysis, or a SumAnalysis with job.privacy.",
         _ => "Raise minimum-count.",
     };
 
@@ -30,6 +31,7 @@ public sealed record AccessRequirement(AccessFeature Feature, ImmutableArray<str
         AccessFeature.TrainingWithoutNoise => "training by gradient steps without differential privacy",
         AccessFeature.MissingHospitals => "exact sums that may lack a hospital",
         AccessFeature.Script => "a researcher's script",
+        AccessFeature.CustomAnalysis => "an analysis that is not part of FedActors",
         _ => "a minimum-count below the policy's",
     };
 

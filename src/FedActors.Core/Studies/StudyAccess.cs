@@ -74,18 +74,21 @@ public sealed record StudyAccess(ImmutableArray<AccessRequirement> Needs)
 
     private static StudyAccess Derive(IEnumerable<StudyJob> jobs, bool explores, int studyMinCount, long policyMinCount)
     {
-        var nonPrivateJobs = jobs.Where(job => !job.HasNoise).ToList();
+        var nonPrivateJobs = jobs.Where(job => !job.IsProvablyPrivate).ToList();
         var hasLowCount = explores && studyMinCount < policyMinCount;
         AccessRequirement?[] needs =
         [
-            Find(AccessFeature.ExactJob, _ => true),
+            Find(AccessFeature.ExactJob, job => !job.HasNoise),
             Find(AccessFeature.Exploring, job => job.HasExplored, isInStudy: explores),
             Find(AccessFeature.TrainingWithoutNoise, job => job.CanHoldRows),
             Find(AccessFeature.Script, job => job.RunsScript),
-            Find(AccessFeature.MissingHospitals, job => !job.NeedsAll),
-            Find(AccessFeature.LowMinimumCount, job => job.MinimumCount < policyMinCount, isInStudy: hasLowCount),
+            Find(AccessFeature.MissingHospitals, job => !job.HasNoise && !job.NeedsAll),
+            Find(AccessFeature.LowMinimumCount, HasLowCount, isInStudy: hasLowCount),
+            Find(AccessFeature.CustomAnalysis, job => job.Custom is not null),
         ];
         return new StudyAccess([.. needs.OfType<AccessRequirement>()]);
+
+        bool HasLowCount(StudyJob job) => !job.HasNoise && job.MinimumCount < policyMinCount;
 
         AccessRequirement? Find(AccessFeature feature, Func<StudyJob, bool> hasFeature, bool isInStudy = false)
         {

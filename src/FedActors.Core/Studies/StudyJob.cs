@@ -4,6 +4,7 @@ using FedActors.Core.Privacy.Ledgers;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Cryptography;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
@@ -27,6 +28,8 @@ public sealed record StudyJob
         MinimumCount = run.Job.MinimumCount;
         CanHoldRows = run.Limits.CanHoldRows;
         RunsScript = run.Limits.RunsScript;
+        Custom = run.Limits.Custom;
+        RevisionFault = run.CheckRevision();
     }
 
     public AnalysisRun Run => OpenRun!();
@@ -54,6 +57,16 @@ public sealed record StudyJob
 
     /// <inheritdoc cref="AnalysisLimits.RunsScript"/>
     public bool RunsScript { get; }
+
+    /// <inheritdoc cref="AnalysisLimits.Custom"/>
+    public CustomAnalysis? Custom { get; }
+
+    /// <summary>Whether the job has differential privacy, and code of FedActors enforces it. Any other job counts
+    /// towards its study's access level.</summary>
+    public bool IsProvablyPrivate => HasNoise && Custom is not { SeesOnePatient: false };
+
+    /// <inheritdoc cref="AnalysisRun.CheckRevision"/>
+    public Fault? RevisionFault { get; }
 
     /// <summary>As <see cref="SignedJob.NeedsAll"/>. For a planned job: as a researcher's program will sign it.
     /// </summary>

@@ -79,7 +79,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
                 };
             LogPendingRequest(studyLog, answer);
             if (answer.Verdict is Verdict.Approved or Verdict.Pending)
-                answer = WithFileObstacle(answer, studyLog);
+                answer = WithDeclinedJob(WithFileObstacle(answer, studyLog), studyLog);
             yield return studyLog.FindStudy(request) is null ? answer : answer.SignedBy(site.Security.Key);
         }
     }
@@ -117,6 +117,17 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
                 return answer with { Reason = $"{answer.Reason} Job {job.Terms.Name}: {fault}".TrimStart() };
         }
         return answer;
+    }
+
+    // The researchers should learn before they submit a planned job that this node lacks its analysis or revision.
+    private RequestVerdict WithDeclinedJob(RequestVerdict answer, StudyLog studyLog)
+    {
+        if (studyLog.FindStudy(answer.Request) is not { } study || study.Newest.Hash != answer.Request)
+            return answer;
+        if (study.FindDeclinedJob(_studies.Reader) is not var (name, fault))
+            return answer;
+        var note = $"This hospital will decline job {name}. {fault.Code}: {fault.What} {fault.Fix}";
+        return answer with { Reason = $"{answer.Reason} {note}".TrimStart() };
     }
 
     private StudyUse DescribeUse(StudyEntry study, DateTimeOffset now)
@@ -228,6 +239,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         // Reading costs the most, so it comes last.
         var cost = _throttle.Admit(studyLog, study);
         _studies.Reader.ReadPlanned(study);
+        _studies.OnAdmitted(study.Plan.Jobs);
         var keys = MemberKey.List(study.Plan, facts.Roster);
         return new StudyEvent.StudyReceived(facts.Now, study, site.Hospital) { Keys = keys, Cost = cost };
     }
@@ -262,6 +274,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         if (existing is null && study.Jobs.Count >= StudyRules.MaxJobs)
             throw CreateException(
                 JobFaults.JobBeyondStudy, $"The study has {StudyRules.MaxJobs} jobs already.", "Propose a new study.");
+        _studies.OnAdmitted([job.Job]);
         return new StudyEvent.JobReceived(facts.Now, name, job) { Cost = cost };
     }
 

@@ -108,6 +108,10 @@ internal sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, Jo
             return null;
         if (_job.Limits.ReadsHospital && !plan.ListsHospital())
             return "The job reads the column hospital, and is no planned run. So it needs a decision or an amendment.";
+        // The officer learns of a custom analysis only through the jobs that the approval page shows.
+        if (_job is { HasNoise: true, Custom: { } custom } && ListPlanned(version).All(job => job.Custom != custom))
+            return $"The analysis {custom.Name} is not part of FedActors, and no approved job uses it. So the job "
+                + "needs the data officer's approval.";
         if (_job.HasNoise)
             return CheckUnplannedJobs(plan);
         if (ExplainWhyNotExploring(plan) is { } reason)

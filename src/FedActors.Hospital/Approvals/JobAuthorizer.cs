@@ -191,7 +191,7 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
             job, HospitalFaults.PolicyUnusable, "This hospital's policy file has a fault, so it releases nothing.");
 
     private RequestVerdict? JudgeRevision(JobEntry job) =>
-        ReadJob(job).Run.CheckRevision() is { } revisionFault
+        ReadJob(job).RevisionFault is { } revisionFault
             ? CreateRefusedVerdict(job, revisionFault.Number, $"{revisionFault.What} {revisionFault.Fix}")
             : null;
 
@@ -224,6 +224,8 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
     {
         if (!ReadJob(job).HasNoise)
             return JudgeAccess(job, study);
+        if (!ReadJob(job).IsProvablyPrivate && JudgeAccess(job, study) is { } refusal)
+            return refusal;
         if (site.Scope is not null && site.Scope != studyLog.Scope?.Scope)
             return CreatePendingVerdict(job, HospitalFaults.ScopeChanged,
                 "This hospital has a new privacy ledger, and its data officer has not recorded why.");

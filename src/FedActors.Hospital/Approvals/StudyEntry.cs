@@ -115,12 +115,14 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
             HasExplored = job.HasExplored,
         };
 
-    /// <summary>The jobs that count towards the access level of a version: its planned jobs, and the jobs without
-    /// differential privacy that have begun, or that the officer has approved by name.</summary>
+    /// <summary>The jobs that count towards the access level of a version: its planned jobs, and those without
+    /// differential privacy or with a custom analysis that have begun, or that the officer has approved by name.
+    /// </summary>
     public IEnumerable<StudyJob> ListJobsForAccessLevel(SignedStudy version, StudyReader reader)
     {
-        var exact = ListAcceptedJobs().Where(job => !job.Signed.Outline.HasNoise).Select(job => TryRead(job, reader));
-        return TryReadPlannedJobs(version, reader).Concat(exact.OfType<StudyJob>());
+        var accepted = ListAcceptedJobs().Select(job => TryRead(job, reader)).OfType<StudyJob>();
+        var counted = accepted.Where(job => !job.HasNoise || job.Custom is not null);
+        return TryReadPlannedJobs(version, reader).Known.Concat(counted);
     }
 
     /// <summary>The networks with differential privacy that have begun, or that the officer has approved by name. They
@@ -128,6 +130,19 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     public IEnumerable<StudyJob> ListPrivateNetworkJobs(StudyReader reader) => ListAcceptedJobs()
         .Where(job => job.Signed.Outline.HasNoise && job.Signed.Job.Terms.FindFile(AttachedFile.Network) is not null)
         .Select(job => TryRead(job, reader)).OfType<StudyJob>();
+
+    /// <summary>The first job that the newest version plans, and whose analysis, settings or revision this node lacks.
+    /// Null if there is none. Jobs that have begun do not count.</summary>
+    public UnknownJob? FindDeclinedJob(StudyReader reader)
+    {
+        var planned = TryReadPlannedJobs(Newest, reader);
+        var outdated = planned.Known.Where(job => job.RevisionFault is not null && !HasBegun(job))
+            .Select(job => new UnknownJob(job.ShortName, job.RevisionFault!));
+        return planned.Unknown.Concat(outdated).FirstOrDefault();
+    }
+
+    /// <summary>Whether exactly this job has begun at the hospital.</summary>
+    public bool HasBegun(StudyJob job) => Jobs.Exists(run => run.Begun is not null && run.Signed.Job.Hash == job.Hash);
 
     private IEnumerable<JobEntry> ListAcceptedJobs() =>
         Jobs.Where(job => job.Begun is not null || job.Decision is { IsApproved: true });
@@ -243,15 +258,15 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     }
 
     // A newer version of FedActors may refuse a whole study. Its jobs then fail, and all other studies go on.
-    private static ImmutableArray<StudyJob> TryReadPlannedJobs(SignedStudy version, StudyReader reader)
+    private static PlannedJobs TryReadPlannedJobs(SignedStudy version, StudyReader reader)
     {
         try
         {
-            return reader.ReadPlanned(version).Known;
+            return reader.ReadPlanned(version);
         }
         catch (FaultException)
         {
-            return [];
+            return new PlannedJobs(Known: [], Unknown: []);
         }
     }
 

@@ -132,7 +132,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var minCount = (review.Limits ?? PolicyFile.DefaultUpdates).MinimumCount;
         var jobs = review.Study.ListJobsForAccessLevel(version, review.Reader)
             .Concat(review.Study.ListPrivateNetworkJobs(review.Reader));
-        return new AccessLevelText(plan, [.. jobs, .. extraJobs], minCount, colluders);
+        return new AccessLevelText(plan, [.. jobs, .. extraJobs], minCount, colluders) { IsAtHospital = true };
     }
 
     private static PageSection DescribeQuestion(string heading, StudyDescription description, StudyJob job)

@@ -196,6 +196,37 @@ public sealed record StudyReview(
     /// <summary>Why a job waits for the officer, in sentences; null if it does not.</summary>
     public string? ExplainWait(JobEntry job)
     {
+        try
+        {
+            return FindWaitReason(job);
+        }
+        // One job whose analysis this program lacks must not hide the hospital's other studies.
+        catch (FaultException e) when (IsAnalysisMissing(e))
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Why this program cannot derive the study's access level and its waiting jobs; null if it can.</summary>
+    public Fault? FindMissingAnalysis()
+    {
+        try
+        {
+            Reader.ReadPlanned(RequestedVersion);
+            Study.Jobs.ForEach(job => Read(job));
+            return null;
+        }
+        catch (FaultException e)
+        {
+            return IsAnalysisMissing(e) ? e.Faults[0] with { Where = $"study {Plan.Name}" } : null;
+        }
+    }
+
+    private static bool IsAnalysisMissing(FaultException e) =>
+        e.Faults[0].Number.IsAnyOf(JobFaults.UnknownAnalysis, StudyFaults.OnlyNodeCanRead);
+
+    private string? FindWaitReason(JobEntry job)
+    {
         if (Verdict != Verdict.Approved || job.IsInBackup || Study.IsOutdated(job))
             return null;
         // An ended job still needs a decision while another job waits for its model.
@@ -355,16 +386,16 @@ public sealed record StudyReview(
 
     private static string DescribeUnknown(UnknownJob job) =>
         $"The node will decline the planned job {job.Name}, because it cannot read it. {job.Why.Code}: {job.Why.What} "
-        + "An approval covers only the other jobs. If a later version can read the job, it counts as not planned.";
+        + $"{job.Why.Fix} An approval covers only the other jobs. "
+        + "If a later version can read the job, it counts as not planned.";
 
     private IEnumerable<string> DescribeOtherRevisions()
     {
         foreach (var job in Reader.ReadPlanned(RequestedVersion).Known)
         {
-            var hasBegun = Study.Jobs.Exists(run => run.Begun is not null && run.Signed.Job.Hash == job.Hash);
-            if (!hasBegun && job.Run.CheckRevision() is { } revisionFault)
+            if (!Study.HasBegun(job) && job.RevisionFault is { } revisionFault)
                 yield return $"The node will decline the planned job {job.ShortName}. "
-                    + $"{revisionFault.What} {revisionFault.Fix}";
+                    + $"{revisionFault.Code}: {revisionFault.What} {revisionFault.Fix}";
         }
     }
 

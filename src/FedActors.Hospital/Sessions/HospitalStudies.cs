@@ -19,6 +19,9 @@ public sealed record HospitalStudies(IStoredStudyLog StudyLog, StudyReader Reade
     /// </summary>
     public RequestCostCheck? Trial { get; init; }
 
+    /// <summary>Hears the jobs of a valid request, before the study log has it.</summary>
+    public Action<ImmutableArray<CompiledJob>> OnAdmitted { get; init; } = _ => { };
+
     /// <summary>Hears that a new version or a restore has ended an approval, so that its snapshot can go.</summary>
     public Action OnEnded { get; init; } = () => { };
 

@@ -1,6 +1,7 @@
 using FedActors.Analyses;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
+using FedActors.Hospital.Records;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;
 
@@ -18,7 +19,8 @@ public sealed record HospitalNode(string File, string Data, string Identity, Hos
     /// <summary>The values of the node's <c>--set</c>, each as KEY=VALUE.</summary>
     public IReadOnlyList<string> Overrides { get; init; } = [];
 
-    /// <summary>Reads only the hospital's part of a node file. The node checks the rest when it starts.</summary>
+    /// <summary>Reads only the hospital's part of a node file. The node checks the rest when it starts. Its
+    /// custom analyses come from <see cref="CustomAnalysisFolder"/>.</summary>
     /// <exception cref="FaultException">This part has faults, or the file is a hub's.</exception>
     public static HospitalNode Read(string path, params IReadOnlyList<string> overrides)
     {
@@ -32,7 +34,11 @@ public sealed record HospitalNode(string File, string Data, string Identity, Hos
         var settings = HospitalSection.Read(node.Section("hospital"));
         if (faults.Count > 0)
             throw new FaultException(faults);
-        return new HospitalNode(path, data, identity, settings) { Overrides = overrides };
+        return new HospitalNode(path, data, identity, settings)
+        {
+            Analyses = new CustomAnalysisFolder(data).ReadCatalog(),
+            Overrides = overrides,
+        };
     }
 
     /// <summary>The node file as it is now.</summary>

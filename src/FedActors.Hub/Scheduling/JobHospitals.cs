@@ -85,6 +85,8 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
             fix = "Nothing was charged. When the cause is removed, submit the job again.";
         if (number == StudyFaults.OtherRevision)
             fix = "See docs/deploy/setup.md, 'Update a node'.";
+        if (approvals.Refusing.Any(id => approvals.Answers[id].Number == JobFaults.UnknownAnalysis))
+            fix = $"Submit the job again when these hospitals have its analysis ({JobFaults.UnknownAnalysis.Code()}).";
         return new Fault(number ?? StudyFaults.ApprovalRefused,
             $"Hospitals do not take part. {string.Join(' ', reasons)} {rule}", "", fix);
     }

@@ -1,5 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
+using FedActors.Analyses;
+using FedActors.Core.Steps;
 using FedActors.Hospital.Consoles;
 using FedActors.Node.Configuration;
 using FedActors.Node.Management;
@@ -9,9 +11,12 @@ using FedActors.Protocol.Faults;
 using FedActors.Runners.Jobs;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Logs;
+using FedActors.Runtime.Membership;
 using FedActors.Runtime.Transport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 
 namespace FedActors.Node.Hosting;
 
@@ -19,7 +24,8 @@ namespace FedActors.Node.Hosting;
 /// <example><code>
 /// builder.Services
 ///     .AddAkka(NodeHosting.SystemName, (akka, services) => akka.WithFedActorsNode(services))
-///     .AddFedActorsNode("hospital.conf");
+///     .AddFedActorsNode("hospital.conf")
+///     .AddFedActorsAnalysis&lt;TwoMeans&gt;();
 /// </code></example>
 public static class NodeHosting
 {
@@ -60,13 +66,40 @@ public static class NodeHosting
 
     /// <summary>Adds the node's services: its identity, health checks, console and endpoints. They start after the
     /// actors and stop before them, so call <c>AddAkka</c> first.</summary>
+    /// <remarks>If the federation's office has not admitted the node yet, the host's start waits for that. Ctrl+C or
+    /// <see cref="IHostApplicationLifetime.StopApplication"/> cancels the start.</remarks>
     /// <param name="nodeFile">The path of a hub's or a hospital's HOCON file.</param>
     /// <param name="overrides">Each replaces one key of the file, as KEY=VALUE.</param>
     /// <exception cref="FaultException">The file has faults. The exception holds all of them.</exception>
     public static IServiceCollection AddFedActorsNode(
         this IServiceCollection services, string nodeFile, params string[] overrides)
     {
+        services.TryAddSingleton(OpenIdentityWhenAdmitted);
         return services.AddFedActorsNode(NodeFile.Read(nodeFile, overrides));
+    }
+
+    /// <inheritdoc cref="AddFedActorsAnalysis(IServiceCollection, AnalysisKind)" path="/*[not(self::param)]"/>
+    /// <typeparam name="TAnalysis">Usually derived from <c>SumAnalysis</c>.</typeparam>
+    /// <param name="services">The host's services.</param>
+    public static IServiceCollection AddFedActorsAnalysis<TAnalysis>(this IServiceCollection services)
+        where TAnalysis : AnalysisKind, new() => services.AddFedActorsAnalysis(new TAnalysis());
+
+    /// <summary>Lets the host's hospital run an analysis that is not part of FedActors. Call it before or after
+    /// <see cref="AddFedActorsNode(IServiceCollection, string, string[])"/>. A hub ignores it.</summary>
+    /// <remarks>Each hospital of a study, and the researcher's program, needs the same revision of the analysis. The
+    /// approval page says that the analysis is not part of FedActors. It requires the access level <c>trusted</c>,
+    /// unless it is a <c>SumAnalysis</c> and its job has differential privacy.</remarks>
+    /// <param name="services">The host's services.</param>
+    /// <param name="analysis">All jobs share this instance, on several threads.</param>
+    /// <exception cref="ArgumentException">Another analysis has its name, or its name, revision or summary is not
+    /// valid.</exception>
+    public static IServiceCollection AddFedActorsAnalysis(this IServiceCollection services, AnalysisKind analysis)
+    {
+        var earlier = services.Where(service => service.ServiceType == typeof(RegisteredAnalysis))
+            .Select(service => (RegisteredAnalysis)service.ImplementationInstance!);
+        // Report a mistake here, and not only when the host starts.
+        Extend(AnalysisCatalog.BuiltIn, earlier).With(analysis);
+        return services.AddSingleton(new RegisteredAnalysis(analysis));
     }
 
     /// <summary>The same for a node file that has been read.</summary>
@@ -76,8 +109,9 @@ public static class NodeHosting
             throw new InvalidOperationException($"Call {nameof(AddFedActorsNode)} after AddAkka.");
         services.TryAddSingleton(TimeProvider.System);
         services.TryAddSingleton<TrainerFactory>(HospitalTrainers.Load);
-        services.AddSingleton(options);
-        services.AddSingleton(provider => options.OpenIdentity(provider.GetRequiredService<TimeProvider>()));
+        services.AddSingleton(provider =>
+            options with { Analyses = Extend(options.Analyses, provider.GetServices<RegisteredAnalysis>()) });
+        services.TryAddSingleton(provider => options.OpenIdentity(provider.GetRequiredService<TimeProvider>()));
         services.AddSingleton<DataFolder>().AddSingleton<NodeHealth>().AddSingleton<IUserRoutes, UserRoutes>();
         services.AddSingleton<ReadinessCheck>(provider =>
             () => provider.GetRequiredService<NodeHealth>().CheckForHubAsync(options.Role));
@@ -92,6 +126,21 @@ public static class NodeHosting
         services.AddHostedService<ExpiryReminder>().AddHostedService<MembershipSync>();
         AddEndpoints(services, options);
         return services;
+    }
+
+    private static AnalysisCatalog Extend(AnalysisCatalog catalog, IEnumerable<RegisteredAnalysis> analyses) =>
+        analyses.Aggregate(catalog, (soFar, analysis) => soFar.With(analysis.Kind));
+
+    // A host creates all of its services before it starts any, and most of them need the identity. So no hosted service
+    // could do this waiting.
+    private static MemberIdentity OpenIdentityWhenAdmitted(IServiceProvider services)
+    {
+        var options = services.GetRequiredService<NodeOptions>();
+        var clock = services.GetRequiredService<TimeProvider>();
+        var log = services.GetRequiredService<ILogger<NodeHost>>();
+        var stopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+        Task.Run(() => AdmissionWait.WaitAsync(options, clock, log, stopping)).GetAwaiter().GetResult();
+        return options.OpenIdentity(clock);
     }
 
     private static void AddHub(IServiceCollection services)
@@ -121,4 +170,6 @@ public static class NodeHosting
 
     private static void AddCheck<TCheck>(IServiceCollection services, string name) where TCheck : FaultHealthCheck =>
         services.AddSingleton<TCheck>().AddHealthChecks().AddCheck<TCheck>($"fedactors-{name}", tags: [NodeHealth.Tag]);
+
+    private sealed record RegisteredAnalysis(AnalysisKind Kind);
 }

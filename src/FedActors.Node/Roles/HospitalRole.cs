@@ -174,6 +174,8 @@ internal sealed class HospitalRole : INodeRole
         var store = new JobFolder(Path.Combine(_options.Data, JobFolder.Name));
         _incidentRecorder = new IncidentRecorder(StudyLog, store, _clock, line => MachineHost.Write(_log, line));
         _incidentRecorder.Start();
+        var customAnalyses = new CustomAnalysisFolder(_options.Data);
+        customAnalyses.Rewrite(_options.Analyses, StudyLog.Read());
         var site = new HospitalSite(Id, _patients.Loaded.Data, security, _options.Analyses.Create)
         {
             Privacy = Privacy,
@@ -182,6 +184,7 @@ internal sealed class HospitalRole : INodeRole
             {
                 ListDatasets = ListDatasets,
                 Trial = new RequestCostCheck(_options.Analyses, ThreadClock.Limit),
+                OnAdmitted = jobs => customAnalyses.AddPlans(_options.Analyses, jobs),
                 OnEnded = () => StudyEnded?.Invoke(),
                 OnAsked = OnAsked,
                 FindObstacle = _preparation!.FindObstacle,

@@ -5,7 +5,9 @@ public static class JobFaults
 {
     /// <summary>The job names an analysis that this program or this node does not have.</summary>
     /// <remedy>Check <c>job.analysis</c>. If a hospital declines the job, it needs the version of FedActors that has
-    /// the analysis. It still serves all other jobs.</remedy>
+    /// the analysis. For a [custom analysis](../govern/approval.md#custom-analyses), its operator must call
+    /// <c>AddFedActorsAnalysis</c> in the node's host and restart the node. Then submit the job again. The hospital
+    /// still serves all other jobs.</remedy>
     public static readonly FaultNumber UnknownAnalysis = new(1011, ExitCode.BadInput);
 
     /// <summary>The job names a hospital that has no patients.</summary>
@@ -36,6 +38,14 @@ public static class JobFaults
     /// <summary>The job ended for a reason that has no number of its own. The message gives the reason.</summary>
     /// <remedy>Follow the message. Committed rounds are kept.</remedy>
     public static readonly FaultNumber JobFailed = new(4003, ExitCode.Failed);
+
+    /// <summary>The code of an analysis that is not part of FedActors threw an exception. Only this job is affected.
+    /// The exception's message is left out, because it could quote totals that were not meant to be published.
+    /// </summary>
+    /// <remedy>Check the job's settings. Otherwise the analysis's author can reproduce the error in a simulation, with
+    /// a debugger that stops at thrown exceptions. The corrected analysis needs a higher <c>Revision</c>, at each
+    /// hospital and in the researcher's program.</remedy>
+    public static readonly FaultNumber CustomAnalysisFailed = new(4097, ExitCode.Failed);
 
     /// <summary>Training diverged. A weight or a loss became infinite or NaN at a hospital or in the next model, or the
     /// next model has weights beyond 1,000,000,000. A hospital whose training diverges sends its last finite update.

@@ -49,10 +49,11 @@ public static class StudyFaults
     public static readonly FaultNumber ResultNotSigned = new(8211, ExitCode.VerificationFailed);
 
     /// <summary>The study, its amendment or a job needs a higher access level than a hospital's policy allows. Jobs
-    /// with differential privacy need <c>private</c>. A job without differential privacy needs <c>planned</c>. Four
+    /// with differential privacy need <c>private</c>. A job without differential privacy needs <c>planned</c>. Five
     /// features need <c>trusted</c>: <c>explore</c>, training by gradient steps without differential privacy, a sum
-    /// without differential privacy that may lack a hospital, and a <c>minimum-count</c> below the policy's. No officer
-    /// can approve above the policy's level.
+    /// without differential privacy that may lack a hospital, a <c>minimum-count</c> below the policy's, and a custom
+    /// analysis, unless it is a <c>SumAnalysis</c> with differential privacy. No officer can approve above the policy's
+    /// level.
     /// </summary>
     /// <remedy>Remove what the message names, and run <c>fedactors study amend</c>. Or ask the data officer to raise
     /// <c>maximum-access</c> in the policy. A hospital without a policy file has <c>node.hospital.maximum-access</c>.
@@ -62,10 +63,19 @@ public static class StudyFaults
     /// <summary>A job names the revision of its analysis that the researcher's program had. A hospital has another
     /// revision, so its sums would not fit those of the others. It declines this job, and serves all jobs of other
     /// analyses. A job that was running when the hospital was updated loses that hospital.</summary>
-    /// <remedy>Whoever has the lower revision must update FedActors. Then submit the job again. After an update of
-    /// the researcher's program, a planned job still has its old revision, so run <c>fedactors study amend</c> first.
-    /// Any other job needs a new name then, and so does a job that has begun.</remedy>
+    /// <remedy>Whoever has the lower revision must update FedActors, or the class of a custom analysis. Then submit
+    /// the job again. After an update of the researcher's program, a planned job still has its old revision, so run
+    /// <c>fedactors study amend</c> first. Any other job needs a new name then, and so does a job that has begun.
+    /// </remedy>
     public static readonly FaultNumber OtherRevision = new(8133, ExitCode.Refused);
+
+    /// <summary>A job uses a [custom analysis](../govern/approval.md#custom-analyses) that is installed in this
+    /// hospital's node, and the program <c>fedactors</c> cannot describe the job. The analysis is not a
+    /// <c>SumAnalysis</c>, or the node could not write down the job's plan. You can still list, refuse and leave the
+    /// study with <c>fedactors</c>.</summary>
+    /// <remedy>Read and approve the study in the node's console. <c>fedactors console --config NODE.conf</c> gives the
+    /// link.</remedy>
+    public static readonly FaultNumber OnlyNodeCanRead = new(8135, ExitCode.Refused);
 
     /// <summary>A study or a job exceeds the [limit on reading](../research/studies.md#the-limit-on-reading): it needs
     /// too much time or memory, or an expression is nested too deeply. All planned jobs of a study share one limit. A

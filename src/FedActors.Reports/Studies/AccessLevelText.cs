@@ -33,6 +33,9 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
 
     public StudyAccess Access { get; } = StudyAccess.Derive(plan, jobs, minCount);
 
+    /// <summary>Whether a hospital's own node writes the text. A dossier is written for all hospitals.</summary>
+    public bool IsAtHospital { get; init; }
+
     private ImmutableArray<HospitalId> Hospitals => plan.Hospitals;
 
     private bool HasExactSums => Access.Level > AccessLevel.Private;
@@ -70,7 +73,17 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
 
     /// <summary>What an officer must not miss about the study.</summary>
     public IEnumerable<Fact> ListRisks() =>
-        [.. Access.Needs.Select(DescribeRequirement).OfType<Fact>(), .. ListRisksOfJobs()];
+        Access.Needs.Select(DescribeRequirement).OfType<Fact>().Concat(ListCustomAnalyses()).Concat(ListRisksOfJobs());
+
+    /// <summary>Says that an analysis is not part of FedActors, and where it comes from.</summary>
+    public string Introduce(CustomAnalysis analysis)
+    {
+        var origin = IsAtHospital
+            ? "This hospital's operator has installed it."
+            : "It runs only at hospitals whose operator has installed it.";
+        return $"The analysis {analysis.Name}, revision {analysis.Revision}, is not part of FedActors. {origin} "
+            + $"Its author describes it as: {Quotation.QuoteProse(analysis.Summary)}";
+    }
 
     public PageSection DescribeReaders() => new("Who can read what", [],
     [
@@ -154,6 +167,26 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
                 + "then subtract two sums, and so read each hospital's own."),
         _ => null,
     };
+
+    private IEnumerable<Fact> ListCustomAnalyses()
+    {
+        foreach (var group in jobs.Where(job => job.Custom is not null).GroupBy(job => job.Custom!))
+        {
+            List<string> sentences = [Introduce(group.Key)];
+            if (group.Any(job => job.IsProvablyPrivate))
+                sentences.Add("FedActors clips each patient's vector and adds the noise. The privacy guarantee relies "
+                    + "on the analysis's query keeping nothing from one patient to the next, which FedActors cannot "
+                    + "check.");
+            if (group.Any(job => job.HasNoise && !job.IsProvablyPrivate))
+                sentences.Add("Its code can read the whole table and bypass the noise, so epsilon holds only if that "
+                    + "code is correct.");
+            if (group.Any(job => !job.HasNoise))
+                sentences.Add("Without differential privacy, its code decides what goes into the sums and the result, "
+                    + "which can be whole rows.");
+            yield return CreateRisk(
+                "CUSTOM ANALYSIS", [.. group.Select(job => job.ShortName).Distinct()], string.Join(' ', sentences));
+        }
+    }
 
     private string DescribeExploring() => plan.Explore.Jobs > 0
         ? $"Up to {ResultText.Plural(plan.Explore.Jobs, "job")} without differential privacy may run, and no officer "

@@ -2,6 +2,7 @@ using System.Collections;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Reflection;
+using System.Text.Json;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Learning.Models;
@@ -22,7 +23,7 @@ internal sealed class ChangedSettings(ExpressionDescriber describer)
     /// <summary>Each setting under its <see cref="CaptionAttribute"/>. Those of the analysis come first.</summary>
     /// <param name="kind">The job's analysis.</param>
     public IEnumerable<Fact> List(JobContext job, AnalysisKind kind) =>
-        [.. ListChanged(kind.ReadOwnSettings(job)), .. ListChanged(job.Settings), .. ListChanged(job.Terms)];
+        [.. ListOwn(kind.ReadOwnSettings(job)), .. ListChanged(job.Settings), .. ListChanged(job.Terms)];
 
     private static string KeyToWords(string key) => key.Replace('-', ' ');
 
@@ -36,6 +37,14 @@ internal sealed class ChangedSettings(ExpressionDescriber describer)
     private static bool IsDefaultClip(object record, SettingField field) =>
         record is PrivacyPlan { Clip: 1, DerivesClip: true }
         && field.Property.Name is nameof(PrivacyPlan.Clip) or nameof(PrivacyPlan.DerivesClip);
+
+    // A program without the code of a custom analysis knows no captions or defaults, so it lists every key.
+    private IEnumerable<Fact> ListOwn(object settings) => settings is JsonElement json
+        ? json.EnumerateObject().Select(DescribeKey)
+        : ListChanged(settings);
+
+    private static Fact DescribeKey(JsonProperty key) =>
+        new(ResultText.Capitalize(KeyToWords(key.Name)), Quotation.QuoteUnlessPlain($"{key.Value}"));
 
     private List<Fact> ListChanged(object record)
     {

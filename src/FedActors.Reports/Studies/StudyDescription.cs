@@ -138,6 +138,8 @@ public sealed class StudyDescription(
         else if (plan.Budget is not null)
             yield return "Any unplanned job with differential privacy waits for a decision.";
         yield return DescribeExploring();
+        foreach (var custom in analyses.Custom.Where(custom => plan.Explore.Analyses.Contains(custom.Name)))
+            yield return access.Introduce(custom);
     }
 
     /// <summary>The kinds of sum that the planned jobs send, in a sentence.</summary>

@@ -147,7 +147,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             Study = review.Plan.Name,
             review.RequestedVersion.Plan.Version,
             Verdict = review.StatusText,
-            Access = EnumText.Of(review.Level),
+            Access = review.FindMissingAnalysis() is null ? EnumText.Of(review.Level) : "unknown",
             review.RequestedVersion.Author,
             review.Plan.Dataset,
             Snapshot = review.SnapshotState,
@@ -164,6 +164,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             ? "No study has arrived. Studies arrive while the node runs and reaches the hub."
             : TerminalTable.Of(
                 ["STUDY", "HERE", "ACCESS", "BY", "DATASET", "SNAPSHOT", "ENDS", "WAITS FOR YOU"], rows));
+        terminal.Warn([.. studies.Select(review => review.FindMissingAnalysis()).OfType<Fault>()]);
         terminal.Warn([.. Open(config, officer: "").ListIncidents().Open.Select(incident => $"{incident.ToFault()}")]);
         if (Open(config, officer: "").FindOldCopy() is { } oldCopy)
             terminal.Warn([oldCopy]);
