@@ -24,7 +24,7 @@ public sealed class MeanOfX : SumAnalysis<MeanOfXSettings>
     public override string Summary => "Finds the mean of x.";
 
     /// <summary>The text of a job file.</summary>
-    public static string WriteJob(string name, string keys = "privacy.epsilon = 0.4") =>
+    public static string WriteJob(string name, string keys) =>
         $"job {{ name = {name}, analysis = mean-of-x, dataset = ward, {keys}\n{SmallFederation.Dictionary} }}";
 
     protected override SumPlan Plan(MeanOfXSettings settings)

@@ -145,11 +145,11 @@ public sealed class NewAnalysisTests : IAsyncDisposable
     // The officers use the stock program, which lacks the code of the analysis. Each failure costs only its own job.
     private async Task CheckSumAnalysisAsync()
     {
+        const string Privacy = "privacy { mode = patient-local, epsilon = 0.4, delta = 1e-6 }";
         string[] broken = ["second-query", "update", "finish"];
         foreach (var name in broken)
-            await File.WriteAllTextAsync(
-                In($"{name}.conf"), MeanOfX.WriteJob(name, $"privacy.epsilon = 0.4, breaks = {name}"));
-        await File.WriteAllTextAsync(In("mean.conf"), MeanOfX.WriteJob("mean"));
+            await File.WriteAllTextAsync(In($"{name}.conf"), MeanOfX.WriteJob(name, $"{Privacy}, breaks = {name}"));
+        await File.WriteAllTextAsync(In("mean.conf"), MeanOfX.WriteJob("mean", Privacy));
         await File.WriteAllTextAsync(In("study.conf"), """
             study {
               name = sums, purpose = "A test.", ends = 2999-12-31, people = [researcher-1]
@@ -164,9 +164,10 @@ public sealed class NewAnalysisTests : IAsyncDisposable
 
         foreach (var name in broken)
         {
-            Assert.That((await RunAsync(name)).Stage, Is.EqualTo(JobStage.Failed), name);
+            var failed = await RunAsync(name);
+            Assert.That(failed.Stage, Is.EqualTo(JobStage.Failed), name);
             var failure = new ResultStore(ReadNode("paris").Data).FindFailure($"sums.{name}");
-            Assert.That(failure, Does.Contain("FA-4097").And.Not.Contain(MeanOfX.Secret));
+            Assert.That(failure ?? "", Does.Contain("FA-4097").And.Not.Contain(MeanOfX.Secret), failed.Reason);
         }
         var job = await RunAsync("mean");
 
