@@ -53,10 +53,9 @@ public sealed class AnalysisCatalog
     /// <exception cref="FaultException">The analysis rejects the job's settings.</exception>
     public SumPlan? FindSumPlan(JobContext job)
     {
-        var kind = Find(job.Settings.Analysis);
-        if (kind is not ISumAnalysis sums)
+        if (Find(job.Settings.Analysis) is not { } kind)
             return null;
-        return DescribeIfCustom(kind)?.Run("planning the job", () => sums.FindPlan(job));
+        return DescribeIfCustom(kind)?.Run("planning the job", () => SumAnalyses.FindPlan(kind, job));
     }
 
     /// <summary>The catalogue with one more analysis.</summary>
@@ -93,7 +92,7 @@ public sealed class AnalysisCatalog
     {
         if (BuiltIn.Kinds.Any(builtIn => builtIn.GetType() == kind.GetType()))
             return null;
-        return new CustomAnalysis(kind.Name, kind.Revision, kind.Summary, SeesOnePatient: kind is ISumAnalysis);
+        return new CustomAnalysis(kind.Name, kind.Revision, kind.Summary, SeesOnePatient: SumAnalyses.Includes(kind));
     }
 
     // Data officers read the name and the summary on their approval page.

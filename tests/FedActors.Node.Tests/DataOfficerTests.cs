@@ -604,7 +604,8 @@ public sealed class DataOfficerTests : IDisposable
         var analyses = AnalysisCatalog.BuiltIn.With(new CountsAbove()).With(new MeanOfX());
         var file = JobFile.FromText(text, "job.conf", [], analyses);
         Receive("second", plan => plan with { Jobs = [JobSubmission.Prepare(file, plan).Job] });
-        new CustomAnalysisFolder(Node.Data).Rewrite(analyses, new StudyLogFile(Node.Data).Read());
+        var study = new StudyLogFile(Node.Data).Read().FindStudy("second")!;
+        new CustomAnalysisFolder(Node.Data).Rewrite(analyses, study.ListAllJobs());
         return new DataOfficer(Node with { Analyses = analyses }, "Dr. Ode", _clock);
     }
 

@@ -141,6 +141,10 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
         return planned.Unknown.Concat(outdated).FirstOrDefault();
     }
 
+    /// <summary>The planned jobs of all versions, and the jobs that have arrived.</summary>
+    public IEnumerable<CompiledJob> ListAllJobs() =>
+        Versions.SelectMany(version => version.Study.Plan.Jobs).Concat(Jobs.Select(job => job.Signed.Job));
+
     /// <summary>Whether exactly this job has begun at the hospital.</summary>
     public bool HasBegun(StudyJob job) => Jobs.Exists(run => run.Begun is not null && run.Signed.Job.Hash == job.Hash);
 

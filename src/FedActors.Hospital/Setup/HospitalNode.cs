@@ -1,7 +1,6 @@
 using FedActors.Analyses;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
-using FedActors.Hospital.Records;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;
 

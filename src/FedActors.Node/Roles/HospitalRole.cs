@@ -175,7 +175,7 @@ internal sealed class HospitalRole : INodeRole
         _incidentRecorder = new IncidentRecorder(StudyLog, store, _clock, line => MachineHost.Write(_log, line));
         _incidentRecorder.Start();
         var customAnalyses = new CustomAnalysisFolder(_options.Data);
-        customAnalyses.Rewrite(_options.Analyses, StudyLog.Read());
+        customAnalyses.Rewrite(_options.Analyses, StudyLog.Read().Studies.SelectMany(study => study.ListAllJobs()));
         var site = new HospitalSite(Id, _patients.Loaded.Data, security, _options.Analyses.Create)
         {
             Privacy = Privacy,

@@ -4,15 +4,14 @@ using FedActors.Analyses;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Hospital.Approvals;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Storage;
 using FedActors.Statistics;
 using FedActors.Tables.PrivateQueries;
 
-namespace FedActors.Hospital.Records;
+namespace FedActors.Hospital.Setup;
 
 /// <summary>
 /// Describes a node's custom analyses to the program <c>fedactors</c>, which does not have their code. The node writes
@@ -35,7 +34,8 @@ public sealed class CustomAnalysisFolder(string data)
     }
 
     /// <summary>Replaces the folder when the node starts, because its program may have changed.</summary>
-    public void Rewrite(AnalysisCatalog analyses, StudyLog studyLog)
+    /// <param name="jobs">All planned and received jobs in the study log.</param>
+    public void Rewrite(AnalysisCatalog analyses, IEnumerable<CompiledJob> jobs)
     {
         TryWrite(() =>
         {
@@ -46,11 +46,7 @@ public sealed class CustomAnalysisFolder(string data)
             PrivateFile.MakeFolder(_folder);
             PrivateFile.WriteAllText(ListFile, JsonSerializer.Serialize(analyses.Custom));
         });
-        foreach (var study in studyLog.Studies)
-        {
-            AddPlans(analyses, study.Versions.SelectMany(version => version.Study.Plan.Jobs));
-            AddPlans(analyses, study.Jobs.Select(job => job.Signed.Job));
-        }
+        AddPlans(analyses, jobs);
     }
 
     /// <summary>Writes down the plans of those jobs that have a custom analysis.</summary>
