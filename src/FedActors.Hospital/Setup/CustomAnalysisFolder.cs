@@ -16,7 +16,7 @@ namespace FedActors.Hospital.Setup;
 /// <summary>
 /// Describes a node's custom analyses to the program <c>fedactors</c>, which does not have their code. The node writes
 /// down each analysis, and the <see cref="SumPlan"/> of each job. That is all that an approval page needs, so the data
-/// officer's commands derive the same columns, sums and noise as the node. The node itself never reads this folder.
+/// officer's commands derive the same columns, sums and noise as the node. The node itself does not rely on it.
 /// </summary>
 /// <param name="data">The node's data folder.</param>
 public sealed class CustomAnalysisFolder(string data)
