@@ -41,7 +41,7 @@ internal sealed record MadeUpTraining(int Features, long Patients, FedAvg Traini
 
     public static IHospitalData ToData(PatientTable patients) => new TrainerData(new TabularTrainer(patients));
 
-    public TrainingJob Bind() => BindUnscaled(JobContext.Read(Compile()));
+    public TrainingPlan Bind() => BindUnscaled(JobContext.Read(Compile()));
 
     public CompiledJob Compile()
     {
@@ -71,7 +71,7 @@ internal sealed record MadeUpTraining(int Features, long Patients, FedAvg Traini
         return new JobContext(terms, settings.WithOwn(train)).Compile();
     }
 
-    private static TrainingJob BindUnscaled(JobContext context)
+    private static TrainingPlan BindUnscaled(JobContext context)
     {
         var job = TrainKind.Bind(context);
         return job.With(job.Model.Design.WithoutScaling());

@@ -63,7 +63,7 @@ internal static class MadeUpSite
     public static RoundTask Derive(SmallJob job, ImmutableArray<HospitalId> participants, int round = 1)
     {
         var run = job.Open();
-        var training = (TrainingJob)run.Model!;
+        var training = (TrainingPlan)run.Model!;
         var start = run.Start(GlobalModel.Of(new double[training.Model.Layout.Length]));
         return run.PlanRound(start, participants) with { Step = new TrainingStep(training, round, start.Weights) };
     }

@@ -77,7 +77,7 @@ public static class MadeUpRun
             new TargetPlan { Column = "malignant", Kind = OutcomeKind.Binary })),
         GlobalModel.Of([.. Enumerable.Range(0, 31).Select(i => Math.Sin(i) / 3)]));
 
-    public static TrainingJob Plan { get; } = Plans.Small(name: "breast-tumour").Bind();
+    public static TrainingPlan Plan { get; } = Plans.Small(name: "breast-tumour").Bind();
 
     public static JobResult Result { get; } = TestModel()
         .WithTraining(new TrainingSummary("fedavg", 60, 1, 1))

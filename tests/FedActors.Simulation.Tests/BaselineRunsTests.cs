@@ -39,7 +39,7 @@ public sealed class BaselineRunsTests
         Assert.That(baselines.Alone.ByHospital.Select(one => one.Failed), Is.All.Null);
     }
 
-    private static Task<Baselines> RunAsync(TrainingJob job, PatientTable ofFourth)
+    private static Task<Baselines> RunAsync(TrainingPlan job, PatientTable ofFourth)
     {
         var sites = Plans.Sites(rows: 80);
         sites[3] = sites[3] with { Patients = ofFourth };

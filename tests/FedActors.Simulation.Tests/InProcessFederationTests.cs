@@ -414,7 +414,7 @@ public sealed class InProcessFederationTests
     }
 
     // Repeats the rounds in a plain loop: encodes each update, adds them as 64-bit integers, decodes, and takes a step.
-    private static List<Digest> Oracle(TrainingJob plan, Plans.SampleSite[] sites)
+    private static List<Digest> Oracle(TrainingPlan plan, Plans.SampleSite[] sites)
     {
         var model = ModelCatalog.Create(plan.Model);
         var server = NextGlobalModel.For(plan);

@@ -41,14 +41,14 @@ public sealed class AnalysisTests
     {
         string[] known =
         [
-            "TrainingJob", "ModelPlan", "ModelKind", "TrainKind", "TrainSettings", "TrainingAlgorithm", "DpAuto",
+            "TrainingPlan", "ModelPlan", "ModelKind", "TrainKind", "TrainSettings", "TrainingAlgorithm", "DpAuto",
             "EvaluationPlan", "SurvivalKind", "RegressionSettings",
         ];
 
         Assert.That(ListTypes().Select(type => type.Name), Is.SupersetOf(known));
     }
 
-    [TestCase("run.Model is TrainingJob")]
+    [TestCase("run.Model is TrainingPlan")]
     [TestCase("trained.Model.Classes")]
     [TestCase("trained is { Model.IsScript: true }")]
     [TestCase("TrainKind.Key")]
@@ -75,7 +75,7 @@ public sealed class AnalysisTests
     {
         Type[] used =
         [
-            typeof(TrainKind), typeof(TrainingJob), typeof(ITableModel), typeof(TrainedModel), typeof(JobResult),
+            typeof(TrainKind), typeof(TrainingPlan), typeof(ITableModel), typeof(TrainedModel), typeof(JobResult),
             typeof(AnalysisRun), typeof(JobSettings),
         ];
         var file = Source.Parse("Sample.cs", $$"""
@@ -94,9 +94,9 @@ public sealed class AnalysisTests
     private static Type[] ListTypes()
     {
         var kinds = AnalysisCatalog.BuiltIn.Kinds.SelectMany(kind => new[] { kind.GetType(), kind.SettingsType });
-        var ofJob = typeof(TrainingJob).GetConstructors().Single().GetParameters().Select(part => part.ParameterType);
+        var ofJob = typeof(TrainingPlan).GetConstructors().Single().GetParameters().Select(part => part.ParameterType);
         List<Type> parts =
-            [typeof(TrainingJob), typeof(ModelSettings), .. ofJob.Where(one => one.Assembly == Learning)];
+            [typeof(TrainingPlan), typeof(ModelSettings), .. ofJob.Where(one => one.Assembly == Learning)];
         var choices = parts.SelectMany(part => part.GetProperties()
             .Select(property => property.PropertyType).Where(type => type.IsEnum && type.Namespace == part.Namespace));
         var subtypes = Learning.GetTypes().Where(type => parts.Exists(type.IsSubclassOf));

@@ -13,7 +13,7 @@ namespace FedActors.Structure.Tests;
 public sealed class PartyTests
 {
     private static readonly string[] Training =
-        ["TrainingJob", "TrainingAlgorithm", "TrainingStep", "ModelPlan", "ModelKind", "Algorithm", "Metrics",
+        ["TrainingPlan", "TrainingAlgorithm", "TrainingStep", "ModelPlan", "ModelKind", "Algorithm", "Metrics",
             "ITrainer"];
 
     [TestCase("Protocol")]

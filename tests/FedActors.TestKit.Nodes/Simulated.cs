@@ -12,7 +12,7 @@ internal static class Simulated
 {
     extension(SimulatedJob job)
     {
-        public TrainingJob Plan => job.Training!.Model.Plan;
+        public TrainingPlan Plan => job.Training!.Model.Plan;
 
         public FederatedData Data => job.Training!.Data;
 

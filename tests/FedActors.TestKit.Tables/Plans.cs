@@ -23,7 +23,7 @@ public static class Plans
     public static AnalysisFactory OnlyTraining { get; } = job => TrainingRounds.Alone(BindUnscaled(job));
 
     /// <summary>The job as if its first sums had found that its inputs need no scaling.</summary>
-    public static TrainingJob BindUnscaled(JobContext job)
+    public static TrainingPlan BindUnscaled(JobContext job)
     {
         var signed = TrainKind.Bind(job with { Start = JobStart.None, Terms = job.Terms.WithoutStart() });
         if (signed.IsDecided || job.Start.Inherited.Contains("design", StringComparison.Ordinal))
@@ -87,7 +87,7 @@ public static class Plans
 
     /// <summary>What a hospital adds to the first round's secure sum, before it is masked.</summary>
     /// <param name="hospitals">The number of hospitals in the round.</param>
-    public static byte[] Encoded(TrainingJob job, GlobalModel start, SampleSite site, int hospitals)
+    public static byte[] Encoded(TrainingPlan job, GlobalModel start, SampleSite site, int hospitals)
     {
         var model = ModelCatalog.Create(job.Model);
         var code = TrainingEncoding.Choose(job, hospitals);

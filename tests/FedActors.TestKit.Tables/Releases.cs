@@ -14,13 +14,13 @@ namespace FedActors.TestKit;
 public static class Releases
 {
     public static void Local(
-        TrainingJob job, QuantizationGrid grid, IModel model, double[] parameters, PatientTable patients, long nominal,
+        TrainingPlan job, QuantizationGrid grid, IModel model, double[] parameters, PatientTable patients, long nominal,
         IRandomSource random, double[] update) => OnGrid(job, grid, random)
         .TrainAsync((weights, _) => new(Split(model, weights, patients)), nominal, parameters, update, default)
         .AsTask().Wait();
 
     public static void Release(
-        TrainingJob job, QuantizationGrid grid, IModel model, double[] parameters, PatientTable patients,
+        TrainingPlan job, QuantizationGrid grid, IModel model, double[] parameters, PatientTable patients,
         IRandomSource random, long[] released)
     {
         using var noise = grid.OpenNoiseStream(random);
@@ -28,7 +28,7 @@ public static class Releases
     }
 
     public static void Release(
-        TrainingJob job, QuantizationGrid grid, IModel model, double[] parameters, PatientTable patients,
+        TrainingPlan job, QuantizationGrid grid, IModel model, double[] parameters, PatientTable patients,
         NoiseStream noise, long[] released)
     {
         var sums = SumOnGrid(job, grid, SecureRandomSource.Instance);
@@ -37,10 +37,10 @@ public static class Releases
     }
 
     /// <summary>The job's training, but on this grid.</summary>
-    internal static PrivateTraining OnGrid(TrainingJob job, QuantizationGrid grid, IRandomSource random) =>
+    internal static PrivateTraining OnGrid(TrainingPlan job, QuantizationGrid grid, IRandomSource random) =>
         new(job, SumOnGrid(job, grid, random), random);
 
-    private static NoisySum SumOnGrid(TrainingJob job, QuantizationGrid grid, IRandomSource random) =>
+    private static NoisySum SumOnGrid(TrainingPlan job, QuantizationGrid grid, IRandomSource random) =>
         new(job.Noise!, hospitals: 3, random) { Grid = grid };
 
     /// <summary>The sum of each patient's gradients, one patient at a time.</summary>

@@ -27,7 +27,7 @@ public sealed record SmallJob(JobTerms Terms, JobSettings Settings, TrainSetting
         AnalysisRun.Open(Compile(), analyses ?? Plans.OnlyTraining);
 
     /// <summary>The job as a node derives it.</summary>
-    public TrainingJob Bind() => Plans.BindUnscaled(JobContext.Read(Compile()));
+    public TrainingPlan Bind() => Plans.BindUnscaled(JobContext.Read(Compile()));
 
     /// <summary>Why no node opens the job, or why so many hospitals cannot carry it out; empty if they can.</summary>
     public ImmutableArray<Fault> FindFaults(int hospitals = 5)

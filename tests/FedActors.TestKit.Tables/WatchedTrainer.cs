@@ -7,7 +7,7 @@ namespace FedActors.TestKit;
 /// <summary>Shows each task to the test before it trains. The test may throw.</summary>
 /// <param name="instead">The job that the trainer prepares for; null for the offered one.</param>
 public sealed class WatchedTrainer(
-    ITrainer trainer, Func<TrainingTask, TrainingTask> watch, TrainingJob? instead = null)
+    ITrainer trainer, Func<TrainingTask, TrainingTask> watch, TrainingPlan? instead = null)
     : ITrainer
 {
     public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken cancellationToken) =>

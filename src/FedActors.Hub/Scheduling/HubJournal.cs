@@ -50,7 +50,7 @@ public sealed class HubJournal(ExtendedActorSystem system) : JournalSerializer(s
         Part<ScheduledJob>(
             "Name", "Signed", "SubmittedAt", "Stage", "Reason", "IsToEnd", "IsPaused", "NominalPatients",
             "Signers", "WantsNewestModel", "Readers", "Repeats", "Fault", "Progress", "IsReviewed", "IsModelDeleted"),
-        Part<JobProgress>("Committed", "Since", "PerRound"),
+        Part<JobPace>("Committed", "Since", "PerRound"),
         .. ProtocolRecords.Parts,
     ]);
 

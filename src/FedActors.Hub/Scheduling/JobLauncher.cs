@@ -46,7 +46,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private DateTimeOffset? _blockedSince;                                      // for lack of hospitals
     private DateTimeOffset _retryAt;
     private TimeSpan _retryDelay = scheduler.Hub.FirstPause;
-    private JobProgress? _progress;
+    private JobPace? _progress;
     private int? _publicRounds;
     private bool _hasAttempted;                                                 // since the job last began
     private bool _wasSentBack;                                                  // by its coordinator
@@ -247,7 +247,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         switch (report)
         {
             case JobProtocol.JobRecords records when sender == _coordinator:
-                _progress ??= JobProgress.Replay(records.Committed, Now);
+                _progress ??= JobPace.Replay(records.Committed, Now);
                 break;
             case var _ when sender == _coordinator && _phase == Phase.Running:
                 Effects.Send(scheduler.Follower, report);
@@ -275,7 +275,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         {
             case JobProtocol.JobStarted started:
                 scheduler.Witness(started.Ledgers);
-                _progress = JobProgress.Replay(started.Committed, Now);
+                _progress = JobPace.Replay(started.Committed, Now);
                 if (!started.Committed.IsEmpty)
                     Effects.Info("Job {Job} goes on after round {Round}, with FedActors {Version} at the hub",
                         name, started.Committed.Length, SoftwareVersion.Text);

@@ -55,7 +55,7 @@ public abstract record SchedulerEvent(DateTimeOffset At)
         public Fault? Fault { get; init; }
 
         /// <inheritdoc cref="ScheduledJob.Progress"/>
-        public JobProgress? Progress { get; init; }
+        public JobPace? Progress { get; init; }
 
         /// <inheritdoc cref="ScheduledJob.Signers"/>
         public ImmutableArray<HospitalId> Signers { get; init; } = [];

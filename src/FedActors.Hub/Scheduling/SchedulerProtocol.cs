@@ -143,7 +143,7 @@ public static class SchedulerProtocol
     public sealed record JobView(ScheduledJob Job, JobStage Stage)
     {
         /// <summary>Null if the job has neither ended nor trained since the hub's start.</summary>
-        public JobProgress? Progress { get; init; }
+        public JobPace? Progress { get; init; }
 
         /// <summary>The progress that the node's metrics may show. Null unless the job is unfinished, and has committed
         /// a round under this leader while no officer reviews it.</summary>

@@ -47,7 +47,7 @@ public sealed record ScheduledJob(
     public Fault? Fault { get; init; }
 
     /// <summary>How far the job came before it ended; null if it has not ended, or if it did not run.</summary>
-    public JobProgress? Progress { get; init; }
+    public JobPace? Progress { get; init; }
 
     /// <summary>How often the job has ended.</summary>
     public int CountEnds() => Stage.IsOver() || WantsNewestModel ? Repeats + 1 : Repeats;

@@ -17,7 +17,7 @@ using FedActors.Learning.Trainers;
 namespace FedActors.Learning.AutoTuning;
 
 /// <summary>Trains a perceptron or a PyTorch network. Its layers should have inputs of about the size 1.</summary>
-internal sealed class AdamDescent(TrainingJob job) : GradientDescent(job)
+internal sealed class AdamDescent(TrainingPlan job) : GradientDescent(job)
 {
     // A shorter clip would take the size of their errors from most patients, and so spoil the risks.
     private const double Clip = 4;

@@ -14,12 +14,12 @@ internal sealed record BudgetAllocation(double Precision, double LargestShare)
     public double MinShare { get; init; } = 0.005;
 
     /// <param name="length">The numbers in the sum.</param>
-    public int ChooseParts(TrainingJob job, AnalysisState state, int length) =>
+    public int ChooseParts(TrainingPlan job, AnalysisState state, int length) =>
         (int)Math.Clamp(CountNeeded(state, length), job.Budget!.ToParts(MinShare), job.Budget.ToParts(LargestShare));
 
     /// <summary>Whether the largest share reaches the precision.</summary>
     /// <inheritdoc cref="ChooseParts"/>
-    public bool IsAffordable(TrainingJob job, AnalysisState state, int length) =>
+    public bool IsAffordable(TrainingPlan job, AnalysisState state, int length) =>
         CountNeeded(state, length) <= job.Budget!.ToParts(LargestShare);
 
     private double CountNeeded(AnalysisState state, int length) =>

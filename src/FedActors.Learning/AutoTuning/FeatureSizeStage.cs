@@ -19,7 +19,7 @@ using FedActors.Tables.PrivateQueries;
 namespace FedActors.Learning.AutoTuning;
 
 /// <summary>Estimates the root mean square of a typical patient's features, with differential privacy.</summary>
-internal sealed class FeatureSizeStage(TrainingJob job) : IAnalysis
+internal sealed class FeatureSizeStage(TrainingPlan job) : IAnalysis
 {
     // The bins reach from 4^-12 to 4^12.
     private const int MiddleBin = 12;
@@ -45,7 +45,7 @@ internal sealed class FeatureSizeStage(TrainingJob job) : IAnalysis
     public MaxVectorLengths MaxVectorLengths => new(Length);
 
     /// <summary>Whether the job trains a linear probe on images.</summary>
-    public static bool AppliesTo(TrainingJob job) => job.Model is { IsProbe: true, Network.Probe.Features: > 0 };
+    public static bool AppliesTo(TrainingPlan job) => job.Model is { IsProbe: true, Network.Probe.Features: > 0 };
 
     /// <summary>The estimated size; 1 if the job has none.</summary>
     public static double ReadSize(AnalysisState state) => state.Find<FeatureSize>()?.Value ?? 1;

@@ -19,7 +19,7 @@ using FedActors.Learning.Trainers;
 namespace FedActors.Learning.AutoTuning;
 
 /// <summary>Spends all of the budget that the preparation has left and that no later sum needs.</summary>
-internal abstract class GradientDescent(TrainingJob job) : IAnalysis
+internal abstract class GradientDescent(TrainingPlan job) : IAnalysis
 {
     // The number of steps is a multiple of this.
     private const int Multiple = 10;
@@ -28,7 +28,7 @@ internal abstract class GradientDescent(TrainingJob job) : IAnalysis
 
     public MaxVectorLengths MaxVectorLengths => new() { InTraining = Job.StepLength };
 
-    protected TrainingJob Job => job;
+    protected TrainingPlan Job => job;
 
     /// <summary>The share of the steps whose models are averaged.</summary>
     protected abstract double Tail { get; }

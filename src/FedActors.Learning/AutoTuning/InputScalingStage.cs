@@ -14,7 +14,7 @@ namespace FedActors.Learning.AutoTuning;
 
 /// <summary>dp-auto's preprocessing. Differentially private sums estimate the centre and scale of the inputs, and then
 /// of a numeric target.</summary>
-internal sealed class InputScalingStage(TrainingJob job) : IAnalysis
+internal sealed class InputScalingStage(TrainingPlan job) : IAnalysis
 {
     private const double Reach = DataIndependentDefaults.MaxScaledValue;
 
@@ -48,7 +48,7 @@ internal sealed class InputScalingStage(TrainingJob job) : IAnalysis
 
     /// <summary>Whether the job has a table to prepare. A general network that continues an earlier one keeps its
     /// scales.</summary>
-    public static bool AppliesTo(TrainingJob job) =>
+    public static bool AppliesTo(TrainingPlan job) =>
         !job.Model.IsGeneralNetwork || !job.Model.Network!.Terms.IsEmpty && job.Job.Terms.StartFrom is null;
 
     public AnalysisState Start(AnalysisState before)

@@ -27,7 +27,7 @@ internal sealed class LinearPreconditioner(ModelPlan model, LocationScale inputs
 
     private int Features => _factors.Length;
 
-    public IQuestion CreateQuestion(TrainingJob job, AnalysisState state, Func<double[]> point, double clip) =>
+    public IQuestion CreateQuestion(TrainingPlan job, AnalysisState state, Func<double[]> point, double clip) =>
         job.CreateQuestion(state, job.Model.Layout.Length,
             () => new Query(new RowModel(model, point()), inputs.Centre, _factors, targetSpread * clip));
 

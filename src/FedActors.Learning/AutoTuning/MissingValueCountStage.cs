@@ -13,7 +13,7 @@ namespace FedActors.Learning.AutoTuning;
 /// known values needs their share. There is no such sum unless the first count has clearly found patients with missing
 /// values.
 /// </summary>
-internal sealed class MissingValueCountStage(TrainingJob job) : IAnalysis
+internal sealed class MissingValueCountStage(TrainingPlan job) : IAnalysis
 {
     // A column that is nearly empty must not get a long step.
     private const double MinKnown = 0.2;

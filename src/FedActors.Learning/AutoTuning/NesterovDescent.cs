@@ -20,7 +20,7 @@ namespace FedActors.Learning.AutoTuning;
 
 /// <summary>Trains a logistic, softmax or linear regression, which may be the last layer of a linear probe.
 /// </summary>
-internal sealed class NesterovDescent(TrainingJob job) : GradientDescent(job)
+internal sealed class NesterovDescent(TrainingPlan job) : GradientDescent(job)
 {
     private const double Momentum = 0.8;
 

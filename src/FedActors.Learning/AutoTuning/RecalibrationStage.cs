@@ -19,7 +19,7 @@ using FedActors.Tables.PrivateQueries;
 namespace FedActors.Learning.AutoTuning;
 
 /// <summary>Corrects the scale of a logistic or linear regression, if the patients are enough for that.</summary>
-internal sealed class RecalibrationStage(TrainingJob job) : IAnalysis
+internal sealed class RecalibrationStage(TrainingPlan job) : IAnalysis
 {
     private const double Share = 0.05;
 
@@ -43,7 +43,7 @@ internal sealed class RecalibrationStage(TrainingJob job) : IAnalysis
     public static bool Suits(ModelPlan model) => model.IsLinear && model.Outcome != OutcomeKind.Class;
 
     /// <summary>The parts of the budget that the histogram will take; 0 if there will be none.</summary>
-    public static int CountParts(TrainingJob job, AnalysisState state)
+    public static int CountParts(TrainingPlan job, AnalysisState state)
     {
         var parts = job.Budget!.ToParts(Share);
         var counts = state.Find<NoisyCounts>()!;

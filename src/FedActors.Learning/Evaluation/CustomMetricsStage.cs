@@ -15,7 +15,7 @@ namespace FedActors.Learning.Evaluation;
 /// <summary>One exact sum gives the metrics that the job declares, for the final model. The script
 /// computes them for its held-out patients. The metrics of a network's mask take the same path.</summary>
 /// <param name="jobIn">The job with its inputs decided.</param>
-internal sealed class CustomMetricsStage(TrainingJob asSigned, Func<AnalysisState, TrainingJob> jobIn) : IAnalysis
+internal sealed class CustomMetricsStage(TrainingPlan asSigned, Func<AnalysisState, TrainingPlan> jobIn) : IAnalysis
 {
     public AnalysisLimits Limits { get; } = new(MaxRounds: 1)
     {
@@ -27,7 +27,7 @@ internal sealed class CustomMetricsStage(TrainingJob asSigned, Func<AnalysisStat
     public MaxVectorLengths MaxVectorLengths => new(new CustomMetricsQuestion(asSigned, GlobalModel.None).Length);
 
     /// <summary>The sums of each declared metric; none unless the hospitals have tested patients.</summary>
-    public static ImmutableArray<MetricSums> Read(TrainingJob job, AnalysisState state)
+    public static ImmutableArray<MetricSums> Read(TrainingPlan job, AnalysisState state)
     {
         if (state.Find<CustomMetricTotals>() is not { Failures: 0 } totals)
             return [];
@@ -105,7 +105,7 @@ internal sealed class CustomMetricsStage(TrainingJob asSigned, Func<AnalysisStat
     private sealed record CustomMetricTotals(double Failures, double[] Counts);
 
     // The sums of each metric, then 1 if the hospital could not apply the model.
-    private sealed record CustomMetricsQuestion(TrainingJob Job, GlobalModel Weights) : ITableQuestion
+    private sealed record CustomMetricsQuestion(TrainingPlan Job, GlobalModel Weights) : ITableQuestion
     {
         public int Length => MetricSums.Length * Job.OwnMetricSums.Length + 1;
 

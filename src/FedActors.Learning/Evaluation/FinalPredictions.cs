@@ -20,7 +20,7 @@ internal static class FinalPredictions
     private static readonly ConditionalWeakTable<JobPatients, Predicted> Known = [];
 
     /// <param name="usesHeldOut">Whether only held-out patients count. Else no hospital has any.</param>
-    public static Predictor CreatePredictor(TrainingJob job, GlobalModel weights, bool usesHeldOut)
+    public static Predictor CreatePredictor(TrainingPlan job, GlobalModel weights, bool usesHeldOut)
     {
         return (patients, cancellationToken) =>
         {
@@ -33,7 +33,7 @@ internal static class FinalPredictions
 
     /// <summary>Null if the model has diverged. The job then ends with a warning, and keeps its model.</summary>
     public static async ValueTask<Predictions?> GetAsync(
-        JobPatients patients, TrainingJob job, GlobalModel weights, CancellationToken cancellationToken)
+        JobPatients patients, TrainingPlan job, GlobalModel weights, CancellationToken cancellationToken)
     {
         Known.TryGetValue(patients, out var known);
         if (known?.Job == job.Hash && known.Weights == weights.Hash)
@@ -57,14 +57,14 @@ internal static class FinalPredictions
     }
 
     // The same rows as a TabularTrainer predicts. In a simulation, it has only their numbers.
-    private static PatientRecords ListTested(JobPatients patients, TrainingJob job)
+    private static PatientRecords ListTested(JobPatients patients, TrainingPlan job)
     {
         var heldOut = patients.Test.KeepUsable(job.Model.Design, onlyLearnable: true);
         return heldOut.Count > 0 ? heldOut : patients.Train.KeepUsable(job.Model.Design, onlyLearnable: true);
     }
 
     private static async ValueTask<Predictions?> PredictAsync(
-        ITrainer trainer, TrainingJob job, GlobalModel weights, CancellationToken cancellationToken)
+        ITrainer trainer, TrainingPlan job, GlobalModel weights, CancellationToken cancellationToken)
     {
         try
         {

@@ -8,7 +8,7 @@ namespace FedActors.Learning.Evaluation;
 
 /// <summary>The first sum of a training with differential privacy counts its held-out patients. If they are too few for
 /// a test, they train with the others.</summary>
-internal sealed class HeldOutCountStage(TrainingJob job) : IAnalysis
+internal sealed class HeldOutCountStage(TrainingPlan job) : IAnalysis
 {
     public AnalysisLimits Limits => field ??= job.Budget!.Disclose(NoisyCountStage.Sum, rounds: 1, Parts);
 

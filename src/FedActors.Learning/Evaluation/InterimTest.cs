@@ -12,7 +12,7 @@ namespace FedActors.Learning.Evaluation;
 
 /// <summary>The hospitals test a model between two rounds of training, in one sum. See InterimTest.md.</summary>
 /// <param name="job">With its inputs decided.</param>
-internal sealed class InterimTest(TrainingJob job, GlobalModel weights) : ITableQuestion
+internal sealed class InterimTest(TrainingPlan job, GlobalModel weights) : ITableQuestion
 {
     private const int FailuresAt = 0, PatientsAt = 1, OwnAt = 2;
 

@@ -14,7 +14,7 @@ namespace FedActors.Learning.Evaluation;
 /// first.
 /// </summary>
 /// <param name="jobIn">The job with its inputs decided.</param>
-internal sealed class ModelEvaluationStage(TrainingJob asSigned, Func<AnalysisState, TrainingJob> jobIn)
+internal sealed class ModelEvaluationStage(TrainingPlan asSigned, Func<AnalysisState, TrainingPlan> jobIn)
 {
     /// <summary>Why a hospital may be unable to apply a trained model.</summary>
     public const string FailureCause = "The training diverged.";
@@ -45,15 +45,15 @@ internal sealed class ModelEvaluationStage(TrainingJob asSigned, Func<AnalysisSt
         };
 
     /// <summary>Why the hospitals cannot test the final model in any way; null if they can.</summary>
-    public static string? FindObstacle(TrainingJob job)
+    public static string? FindObstacle(TrainingPlan job)
     {
         if (!job.Evaluation.ByHospitals)
             return "The job has evaluation.by-hospitals = off.";
         return job.ListMetrics().IsEmpty ? "The job has no target, and declares nothing in evaluation.metrics." : null;
     }
 
-    /// <inheritdoc cref="FindObstacle(TrainingJob)"/>
-    public static string? FindObstacle(TrainingJob job, AnalysisState state)
+    /// <inheritdoc cref="FindObstacle(TrainingPlan)"/>
+    public static string? FindObstacle(TrainingPlan job, AnalysisState state)
     {
         if (state.Find<PreparedInputs>() is not { HasSmallTest: true })
             return FindObstacle(job);

@@ -13,7 +13,7 @@ namespace FedActors.Learning.Evaluation;
 
 /// <summary>Counts the training patients with differential privacy. dp-auto derives its step size from the count.
 /// <see cref="HeldOutCountStage"/> must run first.</summary>
-internal sealed class NoisyCountStage(TrainingJob job) : IAnalysis
+internal sealed class NoisyCountStage(TrainingPlan job) : IAnalysis
 {
     internal const string Sum = "counts of patients, with differential privacy";
 

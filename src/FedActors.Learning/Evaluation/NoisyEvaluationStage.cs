@@ -15,7 +15,7 @@ namespace FedActors.Learning.Evaluation;
 /// <summary>The last sums of a training with differential privacy test the final model. They read only the held-out
 /// patients, so they have the whole budget. If these patients are too few even so, there are no such sums.
 /// <see cref="HeldOutCountStage"/> must come first.</summary>
-internal sealed class NoisyEvaluationStage(TrainingJob job)
+internal sealed class NoisyEvaluationStage(TrainingPlan job)
 {
     private const string NotEvaluated = "The final model is not tested by the hospitals.";
     private const double MostOfThem = 0.9;
@@ -23,7 +23,7 @@ internal sealed class NoisyEvaluationStage(TrainingJob job)
     private TrainingBudget Budget => job.Budget!;
 
     /// <summary>Whether the counted held-out patients are enough for a test.</summary>
-    internal static bool HasEnough(TrainingJob job, AnalysisState state)
+    internal static bool HasEnough(TrainingPlan job, AnalysisState state)
     {
         var test = Plan(job, state);
         return test.Patients >= CountNeeded(job, test);
@@ -39,7 +39,7 @@ internal sealed class NoisyEvaluationStage(TrainingJob job)
         return new AnalysisSequence(sums, new PublicationStage(new AnalysisLimits(MaxRounds: 0), Publish));
     }
 
-    private static NoisyTest Plan(TrainingJob job, AnalysisState state)
+    private static NoisyTest Plan(TrainingPlan job, AnalysisState state)
     {
         var counts = state.Find<HeldOutCounts>()!;
         var noise = counts.NoiseOfPart / Math.Sqrt(job.Budget!.EvaluationSums * job.Budget.PartsPerEvaluation);
@@ -52,7 +52,7 @@ internal sealed class NoisyEvaluationStage(TrainingJob job)
         return new NoisyTest(job.Goal, outcome, job.Subgroups);
     }
 
-    private static double CountNeeded(TrainingJob job, NoisyTest test) =>
+    private static double CountNeeded(TrainingPlan job, NoisyTest test) =>
         Math.Max(test.Needed, job.Evaluation.MinimumPatients);
 
     private AnalysisLimits DescribeLimits() => Budget.Disclose(

@@ -23,7 +23,7 @@ internal sealed class PatientTableQuestion : ITableQuestion
     private readonly ModelDesign _design;
     private readonly bool _isOfScript;
 
-    public PatientTableQuestion(TrainingJob decided)
+    public PatientTableQuestion(TrainingPlan decided)
     {
         _design = decided.Model.Design;
         _isOfScript = decided.Model.IsScript;
@@ -49,7 +49,7 @@ internal sealed class PatientTableQuestion : ITableQuestion
 
     /// <summary>The most <see cref="Length"/>. If sums remove inputs, later ones with more values enter the table.
     /// </summary>
-    public static long MeasureMaxLengths(TrainingJob job)
+    public static long MeasureMaxLengths(TrainingPlan job)
     {
         var later = job.Model.IsScript ? [] : job.Model.Design.Columns.Skip(MaxInputs);
         var ofLater = later.Sum(input => input.Values.Length + 1L + MomentSums.Length);

@@ -13,9 +13,9 @@ namespace FedActors.Learning.Evaluation;
 
 /// <summary>One exact sum gives the table of the patients who trained a model.</summary>
 /// <param name="jobIn">The job with its inputs decided.</param>
-internal sealed class PatientTableStage(TrainingJob job, Func<AnalysisState, TrainingJob> jobIn) : IAnalysis
+internal sealed class PatientTableStage(TrainingPlan job, Func<AnalysisState, TrainingPlan> jobIn) : IAnalysis
 {
-    private readonly ConditionalWeakTable<TrainingJob, PatientTableQuestion> _questions = [];
+    private readonly ConditionalWeakTable<TrainingPlan, PatientTableQuestion> _questions = [];
 
     public AnalysisLimits Limits { get; } = new(MaxRounds: 1)
     {

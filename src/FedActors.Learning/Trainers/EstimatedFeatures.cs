@@ -11,11 +11,11 @@ namespace FedActors.Learning.Trainers;
 internal sealed record EstimatedFeatures(ImmutableArray<Feature> Features)
 {
     // A trainer prepares its table again whenever it gets another object.
-    private static readonly ConditionalWeakTable<EstimatedFeatures, TrainingJob> Completed = [];
+    private static readonly ConditionalWeakTable<EstimatedFeatures, TrainingPlan> Completed = [];
 
     /// <summary>The job with the features that its sums have found so far.</summary>
-    public static TrainingJob Complete(TrainingJob job, AnalysisState state) =>
+    public static TrainingPlan Complete(TrainingPlan job, AnalysisState state) =>
         state.Find<EstimatedFeatures>() is { } fills ? Completed.GetValue(fills, found => found.AddTo(job)) : job;
 
-    private TrainingJob AddTo(TrainingJob job) => job.With(job.Model.Design with { Features = Features });
+    private TrainingPlan AddTo(TrainingPlan job) => job.With(job.Model.Design with { Features = Features });
 }

@@ -11,6 +11,6 @@ internal sealed record HeldOutTestDecision(bool IsSo)
     public static bool Read(AnalysisState state) => state.Find<HeldOutTestDecision>() is { IsSo: true };
 
     /// <summary>The patients that the sums of a training with differential privacy read.</summary>
-    public static PatientSets ChooseTraining(TrainingJob job, AnalysisState state) =>
+    public static PatientSets ChooseTraining(TrainingPlan job, AnalysisState state) =>
         job.Evaluation.AlwaysHoldOut || Read(state) ? PatientSets.Training : PatientSets.All;
 }

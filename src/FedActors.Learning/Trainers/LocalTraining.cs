@@ -20,7 +20,7 @@ namespace FedActors.Learning.Trainers;
 internal static class LocalTraining
 {
     /// <summary>Trains on one hospital's patients.</summary>
-    /// <param name="totalPatients">Training patients over all hospitals, <see cref="TrainingJob.Patients"/>.</param>
+    /// <param name="totalPatients">Training patients over all hospitals, <see cref="TrainingPlan.Patients"/>.</param>
     /// <param name="parameters">The round's model; length <see cref="IModel.Layout"/>.</param>
     /// <param name="patients">At least one row.</param>
     /// <param name="batchSeed">From <see cref="RoundSeed"/>. It has no effect if a batch holds all patients.</param>

@@ -93,7 +93,7 @@ public sealed record ModelPatients(PatientRecords Train, PatientRecords Test, IT
         PatientRecords Move(PatientRecords records) => records with { Table = table };
     }
 
-    private void EvaluateHere(TrainingJob job, GlobalModel weights)
+    private void EvaluateHere(TrainingPlan job, GlobalModel weights)
     {
         var design = job.Model.Design;
         var selected = RowFilter.Parse(job.Job).Apply(job.OnlyEvaluates ? Train : Test);

@@ -15,10 +15,10 @@ namespace FedActors.Learning.Trainers;
 internal sealed record NetworkCall(NetworkPass Pass, Func<float[]> ReadWeights);
 
 /// <summary>A differentially private query over the rows of a model.</summary>
-internal sealed record ModelQuestion(TrainingJob Job, int Length, Func<IPatientQuery> CreateQuery)
+internal sealed record ModelQuestion(TrainingPlan Job, int Length, Func<IPatientQuery> CreateQuery)
     : PrivateQuestion(DeclareColumns(Job), Length, CreateQuery)
 {
-    private static readonly ConditionalWeakTable<TrainingJob, QueryColumns> ColumnsCache = [];
+    private static readonly ConditionalWeakTable<TrainingPlan, QueryColumns> ColumnsCache = [];
 
     /// <summary>The final built-in model, if the question evaluates it.</summary>
     public GlobalModel? EvaluatedModel { get; init; }
@@ -27,7 +27,7 @@ internal sealed record ModelQuestion(TrainingJob Job, int Length, Func<IPatientQ
     public NetworkCall? Call { get; init; }
 
     /// <summary>Creates the query that evaluates these weights.</summary>
-    public static ModelQuestion CreateEvaluation(TrainingJob job, GlobalModel weights, NoisyTest test)
+    public static ModelQuestion CreateEvaluation(TrainingPlan job, GlobalModel weights, NoisyTest test)
     {
         var question = CreateForPredictions(job, weights, test.Length, test.CreateQuery);
         return job.Model.IsNetwork ? question : question with { EvaluatedModel = weights };
@@ -35,7 +35,7 @@ internal sealed record ModelQuestion(TrainingJob Job, int Length, Func<IPatientQ
 
     /// <summary>Asks a query that reads the predictions of these weights.</summary>
     public static ModelQuestion CreateForPredictions(
-        TrainingJob job, GlobalModel weights, int length, Func<IRowPredictor, IPatientQuery> createQuery)
+        TrainingPlan job, GlobalModel weights, int length, Func<IRowPredictor, IPatientQuery> createQuery)
     {
         if (!job.Model.IsNetwork)
             return new ModelQuestion(job, length, () => createQuery(new RowModel(job.Model, job.ReadWeights(weights))));
@@ -49,14 +49,14 @@ internal sealed record ModelQuestion(TrainingJob Job, int Length, Func<IPatientQ
     /// <summary>Asks for each patient's <see cref="GradientAndLoss"/> in a network.</summary>
     /// <param name="clip">The clipping norm of a gradient.</param>
     /// <param name="unit">The norm to which a gradient at the clipping norm is scaled in the sum.</param>
-    public static ModelQuestion CreateNetworkStep(TrainingJob job, Func<float[]> weights, double clip, double unit)
+    public static ModelQuestion CreateNetworkStep(TrainingPlan job, Func<float[]> weights, double clip, double unit)
     {
         var query = new GradientAndLoss(clip, unit, GradientAndLoss.ChooseMaxLoss(job.Model));
         return new ModelQuestion(job, job.StepLength, () => query) { Call = new(NetworkPass.Gradient, weights) };
     }
 
     /// <summary>The scaled terms, the target and the subgroups.</summary>
-    public static QueryColumns DeclareColumns(TrainingJob job) => ColumnsCache.GetValue(job, _ =>
+    public static QueryColumns DeclareColumns(TrainingPlan job) => ColumnsCache.GetValue(job, _ =>
     {
         var model = job.Model;
         var design = model.Design;
@@ -84,7 +84,7 @@ internal sealed record ModelQuestion(TrainingJob Job, int Length, Func<IPatientQ
 /// <summary>Makes the sums of a training with differential privacy.</summary>
 internal static class PrivateSteps
 {
-    extension(TrainingJob job)
+    extension(TrainingPlan job)
     {
         /// <summary>A question about the model's rows, with the imputation values that earlier sums have
         /// estimated. The rows of a linear probe are the inputs of its last layer.</summary>

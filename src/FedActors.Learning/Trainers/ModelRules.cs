@@ -21,7 +21,7 @@ internal static class ModelRules
     public const int MaxUpdateLength = 100_000_000;
 
     /// <summary>Empty if the job keeps all rules.</summary>
-    public static IEnumerable<Fault> FindFaults(TrainingJob job)
+    public static IEnumerable<Fault> FindFaults(TrainingPlan job)
     {
         // The other rules need a layout, and an outcome that the model can learn.
         if ((CheckOutcome(job.Model) ?? CheckStatistics(job.Model.Statistics) ?? CheckSize(job.Model))
@@ -148,7 +148,7 @@ internal static class ModelRules
         }
     }
 
-    private static IEnumerable<Fault> CheckDeclaredMetrics(TrainingJob job)
+    private static IEnumerable<Fault> CheckDeclaredMetrics(TrainingPlan job)
     {
         const string Key = "evaluation.metrics";
         var metrics = job.Evaluation.Metrics;
@@ -165,7 +165,7 @@ internal static class ModelRules
                 "Write, for example: dice { minimum = 0, maximum = 1, better = higher }.");
     }
 
-    private static IEnumerable<Fault> CheckEvaluation(TrainingJob job)
+    private static IEnumerable<Fault> CheckEvaluation(TrainingPlan job)
     {
         var requestedMetric = job.Evaluation.Metric;
         if (requestedMetric != Metric.Auto.Name && requestedMetric != job.Metric.Name)
@@ -181,7 +181,7 @@ internal static class ModelRules
                 "Remove the key. Or set evaluation.by-hospitals = on, and name a target or declare a metric.");
     }
 
-    private static Fault CreateUnknownMetricFault(TrainingJob job)
+    private static Fault CreateUnknownMetricFault(TrainingPlan job)
     {
         var model = job.Model.Outcome == OutcomeKind.Nothing
             ? "A model without a target"

@@ -31,7 +31,7 @@ internal sealed class NextGlobalModel(IAggregationStrategy strategy, ModelLayout
     private ElementType Element => layout.Element;
 
     /// <summary>Creates the server update for a round of a job's training, from 1.</summary>
-    public static NextGlobalModel For(TrainingJob job, int round = 1)
+    public static NextGlobalModel For(TrainingPlan job, int round = 1)
     {
         var strategy = job.CreateStrategy(round);
         if (job.Privacy.IsDistributed)

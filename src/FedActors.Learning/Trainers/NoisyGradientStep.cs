@@ -12,7 +12,7 @@ namespace FedActors.Learning.Trainers;
 /// Converts a noisy sum to an update and passes it to another strategy. So momentum and adaptive optimisers see only
 /// released numbers.
 /// </summary>
-internal sealed class NoisyGradientStep(TrainingJob job, IAggregationStrategy inner) : IAggregationStrategy
+internal sealed class NoisyGradientStep(TrainingPlan job, IAggregationStrategy inner) : IAggregationStrategy
 {
     /// <inheritdoc />
     public double[] FirstState(int parameters) => inner.FirstState(parameters);

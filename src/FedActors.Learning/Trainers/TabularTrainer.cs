@@ -60,9 +60,9 @@ public sealed class TabularTrainer : ITrainer
 
     /// <inheritdoc />
     public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken cancellationToken) =>
-        ValueTask.FromResult(Prepare((TrainingJob)job));
+        ValueTask.FromResult(Prepare((TrainingPlan)job));
 
-    private Readiness Prepare(TrainingJob job)
+    private Readiness Prepare(TrainingPlan job)
     {
         _model = null;
         _element = job.Model.Element;
@@ -76,7 +76,7 @@ public sealed class TabularTrainer : ITrainer
 
     // With differential privacy, no row may be read before the budget is charged. So the memory check uses the public
     // number of patients.
-    private static Fault? CheckWithoutRows(TrainingJob job) =>
+    private static Fault? CheckWithoutRows(TrainingPlan job) =>
         CheckWidth(job.Model.Design, Math.Min(job.Patients, job.SecureAggregation.WeightCap));
 
     /// <summary>The training patients of a job without differential privacy. There may be none.</summary>

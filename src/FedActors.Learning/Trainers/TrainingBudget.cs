@@ -26,7 +26,7 @@ public sealed class TrainingBudget
 
     private readonly JobContext _job;
 
-    public TrainingBudget(TrainingJob job)
+    public TrainingBudget(TrainingPlan job)
     {
         _job = job.Job;
         var privacy = job.Privacy;

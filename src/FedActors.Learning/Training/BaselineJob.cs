@@ -20,13 +20,13 @@ public sealed class BaselineJob
 {
     private const int RoundsOfWideFit = 80;
 
-    private readonly TrainingJob _job;
-    private readonly TrainingJob _together;
+    private readonly TrainingPlan _job;
+    private readonly TrainingPlan _together;
     private readonly CompiledJob _compiled;
     private AnalysisRun? _exactFit;                                             // the same for all patients
 
     /// <param name="federated">With its inputs decided.</param>
-    public BaselineJob(TrainingJob federated)
+    public BaselineJob(TrainingPlan federated)
     {
         var settings = federated.Job.Settings with
         {
@@ -38,7 +38,7 @@ public sealed class BaselineJob
         var evaluation = federated.Evaluation with { ByHospitals = federated.Evaluation.Selects, MinimumPatients = 1 };
         if (federated.Training is FedSgd)
             evaluation = evaluation with { Every = 1 };
-        _job = new TrainingJob(context, federated.Model, ChooseAlgorithm(federated), evaluation);
+        _job = new TrainingPlan(context, federated.Model, ChooseAlgorithm(federated), evaluation);
         _together = ChooseFederatedJob(_job);
         _compiled = context.Compile();
         MayStopEarly = IsWide(federated);
@@ -107,7 +107,7 @@ public sealed class BaselineJob
         return new PatientTable(rows.FeatureNames, [.. rows.Values], outcomes, patients);
     }
 
-    private static TrainingAlgorithm ChooseAlgorithm(TrainingJob federated)
+    private static TrainingAlgorithm ChooseAlgorithm(TrainingPlan federated)
     {
         if (federated.Model.IsNetwork && federated.HasNoise)
             return new FedAvg().WithNetworkDefaults().SuitNetwork(federated.Model);
@@ -123,7 +123,7 @@ public sealed class BaselineJob
     }
 
     // A private network is compared with the default training that it would have without differential privacy.
-    private static TrainingJob ChooseFederatedJob(TrainingJob job)
+    private static TrainingPlan ChooseFederatedJob(TrainingPlan job)
     {
         if (!job.Model.IsNetwork || job.Model.Layout.Length > FedSgd.MaxDefaultParameters)
             return job;
@@ -132,7 +132,7 @@ public sealed class BaselineJob
     }
 
     // With dp-auto's strong penalty, the predictions of L-BFGS settle long before the last digits of its weights.
-    private static bool IsWide(TrainingJob federated) =>
+    private static bool IsWide(TrainingPlan federated) =>
         federated.IsDpAuto && federated.Model.Layout.Length > Derivatives.MaxForHessian;
 
     // A constant input must become exactly 0. The fit would refuse the rounding error of its mean as too small.

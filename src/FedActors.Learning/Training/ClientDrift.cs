@@ -18,7 +18,7 @@ public static class ClientDrift
 
     /// <summary>For a simulation: warns if a model that was trained by gradient steps without differential privacy is
     /// clearly worse than the pooled one, by the job's chosen metric or by its first.</summary>
-    public static JobResult WarnOfGap(JobResult result, TrainingJob job, EvaluatedMetrics federated, Metrics pooled)
+    public static JobResult WarnOfGap(JobResult result, TrainingPlan job, EvaluatedMetrics federated, Metrics pooled)
     {
         if (!job.TrainsWithoutNoise)
             return result;
@@ -37,7 +37,7 @@ public static class ClientDrift
 
     /// <summary>Extends each warning that the outcome differs between hospitals, if the job takes local steps.
     /// </summary>
-    internal static JobResult ExplainDifferences(JobResult result, TrainingJob job)
+    internal static JobResult ExplainDifferences(JobResult result, TrainingPlan job)
     {
         if (!job.TakesLocalSteps)
             return result;
@@ -58,7 +58,7 @@ public static class ClientDrift
     }
 
     /// <summary>The remedy for a job that takes local steps.</summary>
-    internal static string Advise(TrainingJob job)
+    internal static string Advise(TrainingPlan job)
     {
         if (job.Model.IsScript)
             return "Let the script take fewer steps in each round, and run more rounds.";

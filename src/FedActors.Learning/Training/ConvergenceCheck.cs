@@ -42,7 +42,7 @@ internal static class ConvergenceCheck
     /// </summary>
     /// <param name="job">With its inputs decided.</param>
     /// <param name="allRounds">The job's committed rounds, from the first on.</param>
-    public static IEnumerable<Fault> ListWarnings(TrainingJob job, IReadOnlyList<RoundRecord> allRounds)
+    public static IEnumerable<Fault> ListWarnings(TrainingPlan job, IReadOnlyList<RoundRecord> allRounds)
     {
         if (job.IsExactFit || job.HasNoise)
             return [];
@@ -57,7 +57,7 @@ internal static class ConvergenceCheck
         return warnings.OfType<Fault>();
     }
 
-    private static Fault? CheckFailures(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    private static Fault? CheckFailures(TrainingPlan job, IReadOnlyList<RoundRecord> rounds)
     {
         var failures = rounds.Sum(round => round.Failed);
         if (failures == 0)
@@ -76,7 +76,7 @@ internal static class ConvergenceCheck
         return gain >= -Tolerance * Math.Abs(first);
     }
 
-    private static Fault? CheckLosses(TrainingJob job, IReadOnlyList<RoundRecord> rounds, bool isExcused)
+    private static Fault? CheckLosses(TrainingPlan job, IReadOnlyList<RoundRecord> rounds, bool isExcused)
     {
         if (job.Model.IsNetwork && rounds is [{ Loss: double.PositiveInfinity }, ..])
             return new Fault(TrainingFaults.TrainingRanAway,
@@ -125,7 +125,7 @@ internal static class ConvergenceCheck
         return (means, CriticalValue * deviation / Math.Sqrt(length));
     }
 
-    private static Fault? CheckClippedUpdates(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    private static Fault? CheckClippedUpdates(TrainingPlan job, IReadOnlyList<RoundRecord> rounds)
     {
         var clippedRounds = rounds.Count(round => round.Shortened > 0);
         if (clippedRounds == 0)
@@ -143,7 +143,7 @@ internal static class ConvergenceCheck
             $"{DivergenceAdvice.Checks} 3. Only if both are right, raise job.secure-aggregation.range.");
     }
 
-    private static Fault? CheckStatistics(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    private static Fault? CheckStatistics(TrainingPlan job, IReadOnlyList<RoundRecord> rounds)
     {
         var names = FormatOutOfRangeTensors(job, rounds, areStatistics: true);
         if (names.Length == 0)
@@ -154,7 +154,7 @@ internal static class ConvergenceCheck
             "The model's predictions can be wrong. Scale the inputs of the network, for example to a deviation of 1.");
     }
 
-    private static Fault? CheckCap(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    private static Fault? CheckCap(TrainingPlan job, IReadOnlyList<RoundRecord> rounds)
     {
         if (job.Job.Participation.Fraction < 1)
             return null;
@@ -170,7 +170,7 @@ internal static class ConvergenceCheck
             : null;
     }
 
-    private static Fault? CheckSkippedRows(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    private static Fault? CheckSkippedRows(TrainingPlan job, IReadOnlyList<RoundRecord> rounds)
     {
         if (!job.Model.IsNetwork || job.Job.Patients > 0 || job.Job.Participation.Fraction < 1)
             return null;
@@ -186,7 +186,7 @@ internal static class ConvergenceCheck
     }
 
     // The scale suits the job's rows. A script may name far fewer patients as its weight.
-    private static Fault? CheckRounding(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    private static Fault? CheckRounding(TrainingPlan job, IReadOnlyList<RoundRecord> rounds)
     {
         if (job.Model.IsBuiltIn)
             return null;
@@ -200,7 +200,7 @@ internal static class ConvergenceCheck
     }
 
     // The step of a hospital with the round's average weight.
-    private static double ComputeRoundingStep(TrainingJob job, RoundRecord round)
+    private static double ComputeRoundingStep(TrainingPlan job, RoundRecord round)
     {
         var cohort = round.Included.Length + round.Dropped.Length;
         var encoding = TrainingEncoding.Choose(job, cohort);
@@ -209,7 +209,7 @@ internal static class ConvergenceCheck
 
     // Empty if no tensor of this kind exceeded its range.
     private static string FormatOutOfRangeTensors(
-        TrainingJob job, IReadOnlyList<RoundRecord> rounds, bool areStatistics)
+        TrainingPlan job, IReadOnlyList<RoundRecord> rounds, bool areStatistics)
     {
         var outOfRangeTensors = rounds.SelectMany(round => round.TensorsBeyond).ToHashSet();
         var names = job.Model.Layout.Tensors
@@ -218,7 +218,7 @@ internal static class ConvergenceCheck
         return string.Join(", ", names.Take(MaxNamed)) + (names.Count > MaxNamed ? " and others" : "");
     }
 
-    private static Fault DescribeDivergence(TrainingJob job, string what)
+    private static Fault DescribeDivergence(TrainingPlan job, string what)
     {
         if (job.Model.IsScript)
             return new Fault(TrainingFaults.TrainingRanAway, what, "job.model.run", DivergenceAdvice.ChecksOfScripts);

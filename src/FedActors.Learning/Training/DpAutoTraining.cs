@@ -7,14 +7,14 @@ using FedActors.Learning.Trainers;
 namespace FedActors.Learning.Training;
 
 /// <summary>The last part of dp-auto. It asks nothing, and publishes the model. See AutoTuning/DpAuto.md.</summary>
-internal sealed class DpAutoTraining(TrainingJob job, GradientDescent descent) : IAnalysis
+internal sealed class DpAutoTraining(TrainingPlan job, GradientDescent descent) : IAnalysis
 {
     public AnalysisLimits Limits => field ??= job.Disclose(maxRounds: 0);
 
     public IJobModel Model => job;
 
     /// <summary>All parts of dp-auto after the count of the patients.</summary>
-    public static IEnumerable<IAnalysis> ListParts(TrainingJob job)
+    public static IEnumerable<IAnalysis> ListParts(TrainingPlan job)
     {
         yield return new MissingValueCountStage(job);
         if (FeatureSizeStage.AppliesTo(job))

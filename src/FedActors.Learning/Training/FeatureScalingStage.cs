@@ -14,7 +14,7 @@ namespace FedActors.Learning.Training;
 /// <summary>One secure sum gives the centre, the scale and the imputation value of each feature. A job whose design is
 /// already complete skips it.</summary>
 /// <param name="formula">Without its small groups. Null for a script or a network.</param>
-internal sealed class FeatureScalingStage(TrainingJob job, CohortCountStage cohort, Formula? formula) : IAnalysis
+internal sealed class FeatureScalingStage(TrainingPlan job, CohortCountStage cohort, Formula? formula) : IAnalysis
 {
     private readonly ConditionalWeakTable<PreparedInputs, FeatureMoments> _momentsCache = [];
 

@@ -14,15 +14,15 @@ namespace FedActors.Learning.Training;
 /// <summary>The first secure sums of a training without differential privacy. As in a regression, they count the
 /// patients, remove small groups from the formula, and check the data. Later stages get the completed job from
 /// <see cref="GetCompletedJob"/>.</summary>
-internal sealed class InputPreparationStage(TrainingJob job)
+internal sealed class InputPreparationStage(TrainingPlan job)
 {
-    private readonly ConditionalWeakTable<PreparedInputs, TrainingJob> _completed = [];
+    private readonly ConditionalWeakTable<PreparedInputs, TrainingPlan> _completed = [];
 
     private ModelDesign RequestedDesign => job.Model.Design;
 
     /// <summary>Returns the job with its completed design. The result is cached for each set of prepared
     /// inputs.</summary>
-    public TrainingJob GetCompletedJob(AnalysisState state) =>
+    public TrainingPlan GetCompletedJob(AnalysisState state) =>
         _completed.GetValue(state.Find<PreparedInputs>()!, Complete);
 
     /// <param name="checksData">Whether the hospitals also compare their data.</param>
@@ -94,7 +94,7 @@ internal sealed class InputPreparationStage(TrainingJob job)
         return AccessedColumns.Disclose(job.Job, names).Columns;
     }
 
-    private TrainingJob Complete(PreparedInputs prepared) => job.With(prepared.Design ?? RequestedDesign) with
+    private TrainingPlan Complete(PreparedInputs prepared) => job.With(prepared.Design ?? RequestedDesign) with
     {
         Patients = job.Patients > 0 ? job.Patients : prepared.Rows,
         DistinctPatients = prepared.Patients < prepared.Rows ? prepared.Patients : 0,

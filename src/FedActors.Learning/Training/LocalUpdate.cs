@@ -23,7 +23,7 @@ namespace FedActors.Learning.Training;
 /// without differential privacy, and encodes the update in fixed point for secure aggregation.</summary>
 internal sealed class LocalUpdate(TrainingStep step, StepInput input)
 {
-    private TrainingJob Job => step.Job;
+    private TrainingPlan Job => step.Job;
 
     private GlobalModel Model => step.Weights;
 

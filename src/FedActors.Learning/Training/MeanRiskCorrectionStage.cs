@@ -21,7 +21,7 @@ using FedActors.Tables.PrivateQueries;
 namespace FedActors.Learning.Training;
 
 /// <summary>Corrects the intercepts of a risk model. The ranking of the patients does not change.</summary>
-internal sealed class MeanRiskCorrectionStage(TrainingJob job) : IAnalysis
+internal sealed class MeanRiskCorrectionStage(TrainingPlan job) : IAnalysis
 {
     // With these weights, a patient's vector has a length of at most 1.
     private const double ResidualWeight = 0.707;

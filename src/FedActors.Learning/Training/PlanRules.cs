@@ -16,7 +16,7 @@ namespace FedActors.Learning.Training;
 internal static class PlanRules
 {
     /// <summary>The settings that do not fit together. The answer depends on the job alone.</summary>
-    public static IEnumerable<Fault> FindFaults(TrainingJob job)
+    public static IEnumerable<Fault> FindFaults(TrainingPlan job)
     {
         // The other rules need a sound model.
         if (ModelRules.FindFaults(job).ToList() is [_, ..] ofModel)
@@ -27,7 +27,7 @@ internal static class PlanRules
         return CheckAlgorithm(job).Concat(ofSelection).Concat(ofNoise).Concat(ofDpAuto);
     }
 
-    private static IEnumerable<Fault> CheckAlgorithm(TrainingJob job)
+    private static IEnumerable<Fault> CheckAlgorithm(TrainingPlan job)
     {
         const string Key = "training.algorithm";
         if (job.IsExactFit && !job.Model.IsProbe && !ModelTraits.Of(job.Model.Kind).HasHessian)
@@ -61,7 +61,7 @@ internal static class PlanRules
     }
 
     // No setting may turn the algorithm into another one.
-    private static IEnumerable<Fault> CheckDpAuto(TrainingJob job)
+    private static IEnumerable<Fault> CheckDpAuto(TrainingPlan job)
     {
         const string UseDpSgd = "set training.algorithm = dp-sgd";
         var privacy = job.Privacy;
@@ -79,7 +79,7 @@ internal static class PlanRules
                 "Remove the key, so that dp-auto can choose.");
     }
 
-    private static IEnumerable<Fault> CheckSelection(TrainingJob job)
+    private static IEnumerable<Fault> CheckSelection(TrainingPlan job)
     {
         const string Purpose = "To keep the best model or to stop early, a job";
         var key = job.Evaluation.Keep == ModelChoice.Best ? "evaluation.keep" : "evaluation.patience";
@@ -100,7 +100,7 @@ internal static class PlanRules
     }
 
     // Settings for which there is no proof of privacy.
-    private static IEnumerable<Fault> CheckNoise(TrainingJob job)
+    private static IEnumerable<Fault> CheckNoise(TrainingPlan job)
     {
         foreach (var fault in CheckClipping(job))
             yield return fault;
@@ -118,7 +118,7 @@ internal static class PlanRules
                     + "step.");
     }
 
-    private static IEnumerable<Fault> CheckClipping(TrainingJob job)
+    private static IEnumerable<Fault> CheckClipping(TrainingPlan job)
     {
         var model = job.Model;
         if (model.IsScript)

@@ -72,9 +72,9 @@ public sealed record PrivacyForecast(
         var accountant = RdpAccountant.Integer.Compose(run.Budget!.Terms.Whole);
         var found = MembershipInferenceBound.Found(accountant, FalseAlarms);
         // Only a tuned training has equal rounds.
-        var course = run.Model is TrainingJob { IsDpAuto: false, OnlyEvaluates: false } ? TraceCourse(noise) : [];
+        var course = run.Model is TrainingPlan { IsDpAuto: false, OnlyEvaluates: false } ? TraceCourse(noise) : [];
         var forecast = new PrivacyForecast(noise.Multiplier, enforced, course, null, [], found);
-        if (run.Model is TrainingJob { OnlyEvaluates: false } training)
+        if (run.Model is TrainingPlan { OnlyEvaluates: false } training)
         {
             var counted = size is { } given ? training with { Patients = given.Patients } : training;
             var hospitals =

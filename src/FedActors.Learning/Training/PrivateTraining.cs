@@ -25,7 +25,7 @@ namespace FedActors.Learning.Training;
 /// </summary>
 /// <param name="sums">Makes the sums of this round, with the noise of the job.</param>
 /// <param name="random">The operating system's generator.</param>
-internal sealed class PrivateTraining(TrainingJob job, NoisySum sums, IRandomSource random)
+internal sealed class PrivateTraining(TrainingPlan job, NoisySum sums, IRandomSource random)
 {
     /// <summary>The fixed-point grid to which sums are rounded before noise is added.</summary>
     public QuantizationGrid Grid => sums.Grid;

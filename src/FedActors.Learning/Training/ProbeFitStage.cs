@@ -14,7 +14,7 @@ namespace FedActors.Learning.Training;
 /// <summary>Fits the last layer of a <see cref="LinearProbe"/> exactly, as if all rows were in one place. It is the fit
 /// of a built-in regression, without the standard errors and tests that nobody needs for features.</summary>
 /// <param name="getJob">The job with its inputs decided.</param>
-internal sealed class ProbeFitStage(TrainingJob job, Func<AnalysisState, TrainingJob> getJob) : IAnalysis
+internal sealed class ProbeFitStage(TrainingPlan job, Func<AnalysisState, TrainingPlan> getJob) : IAnalysis
 {
     // Each hospital tabulates its rows once, although the fit can take hundreds of rounds.
     private readonly ConditionalWeakTable<PatientRecords, PatientTable> _tables = [];
@@ -111,7 +111,7 @@ internal sealed class ProbeFitStage(TrainingJob job, Func<AnalysisState, Trainin
         return unscaled;
     }
 
-    private PatientTable Tabulate(TrainingJob decided, JobPatients patients)
+    private PatientTable Tabulate(TrainingPlan decided, JobPatients patients)
     {
         var design = decided.Model.AsTableModel().Design;
         return _tables.GetValue(patients.Train, records =>

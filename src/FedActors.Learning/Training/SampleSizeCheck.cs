@@ -36,7 +36,7 @@ public sealed record SampleSizeCheck(long Patients, int Weights, double NoiseLen
 
     /// <summary>Null unless the job clips patients and knows its model.</summary>
     /// <param name="hospitals">Those invited to a round.</param>
-    public static SampleSizeCheck? TryCreate(TrainingJob job, int hospitals)
+    public static SampleSizeCheck? TryCreate(TrainingPlan job, int hospitals)
     {
         if (!job.HasNoise || !job.IsDecided)
             return null;

@@ -25,10 +25,10 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     protected override bool AllowsNoise => true;
 
     /// <inheritdoc cref="TrainingBinder.Bind"/>
-    public static TrainingJob Bind(JobContext job) => Bind(new TrainKind().ReadSettings(job), job);
+    public static TrainingPlan Bind(JobContext job) => Bind(new TrainKind().ReadSettings(job), job);
 
     /// <inheritdoc cref="TrainingBinder.Bind"/>
-    public static TrainingJob Bind(TrainSettings settings, JobContext job) => TrainingBinder.Bind(settings, job);
+    public static TrainingPlan Bind(TrainSettings settings, JobContext job) => TrainingBinder.Bind(settings, job);
 
     public override IAnalysis Outline(JobContext job)
     {
@@ -57,7 +57,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     protected override IAnalysis Create(TrainSettings settings, JobContext job) =>
         new AnalysisSequence(ListParts(Bind(settings, job), settings.PatientsPerCoefficient));
 
-    private static IEnumerable<IAnalysis> ListParts(TrainingJob job, int patientsPerCoefficient)
+    private static IEnumerable<IAnalysis> ListParts(TrainingPlan job, int patientsPerCoefficient)
     {
         yield return new PublicationStage(job.Reached, (_, result) => result);
         var subgroups = job.Subgroups;
@@ -69,7 +69,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
             : new AnalysisSequence(ListExactParts(job, patientsPerCoefficient));
     }
 
-    private static IEnumerable<IAnalysis> ListPartsWithNoise(TrainingJob job)
+    private static IEnumerable<IAnalysis> ListPartsWithNoise(TrainingPlan job)
     {
         yield return new PublicationStage(
             new AnalysisLimits(0), (_, result) => CohortCountStage.AddFilter(job.Job, result).WithModel(job));
@@ -82,7 +82,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
         yield return new NoisyEvaluationStage(job).Compose();
     }
 
-    private static IEnumerable<IAnalysis> ListExactParts(TrainingJob job, int patientsPerCoefficient)
+    private static IEnumerable<IAnalysis> ListExactParts(TrainingPlan job, int patientsPerCoefficient)
     {
         var inputs = new InputPreparationStage(job);
         yield return inputs.CreateAnalysis();
@@ -109,7 +109,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
         yield return new AnalysisSequence(tests);
     }
 
-    private static IEnumerable<IAnalysis> ListExactEvaluations(TrainingJob job, Func<AnalysisState, TrainingJob> jobIn)
+    private static IEnumerable<IAnalysis> ListExactEvaluations(TrainingPlan job, Func<AnalysisState, TrainingPlan> jobIn)
     {
         yield return new PatientTableStage(job, jobIn);
 

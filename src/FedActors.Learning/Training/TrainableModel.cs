@@ -18,11 +18,11 @@ namespace FedActors.Learning.Training;
 
 /// <summary>The model of a job that trains, for somebody who has all patients in one place. A simulation uses it to
 /// prepare their inputs, and to evaluate the model on held-out patients.</summary>
-public sealed class TrainableModel(TrainingJob plan)
+public sealed class TrainableModel(TrainingPlan plan)
 {
     private const double DefaultThreshold = 0.5;
 
-    public TrainingJob Plan => plan;
+    public TrainingPlan Plan => plan;
 
     /// <summary>The model as a hospital's trainer gets it.</summary>
     public ITableModel Weights => plan;
@@ -31,10 +31,10 @@ public sealed class TrainableModel(TrainingJob plan)
 
     public TrainingSchedule Schedule => new(plan.Training.Name, plan.Rounds, DescribeOpenEnd());
 
-    /// <inheritdoc cref="TrainingJob.Patients"/>
+    /// <inheritdoc cref="TrainingPlan.Patients"/>
     public long Patients => plan.Patients;
 
-    /// <inheritdoc cref="TrainingJob.Noise"/>
+    /// <inheritdoc cref="TrainingPlan.Noise"/>
     public StepNoise? Noise => plan.Noise;
 
     /// <summary>Whether a hospital's update counts with its patients, up to the job's weight cap.</summary>
@@ -53,12 +53,12 @@ public sealed class TrainableModel(TrainingJob plan)
     /// <summary>The specificity at which a report gives the sensitivity.</summary>
     public double Specificity => plan.Evaluation.Specificity;
 
-    /// <inheritdoc cref="TrainingJob.Subgroups"/>
+    /// <inheritdoc cref="TrainingPlan.Subgroups"/>
     public EvaluationSubgroups Subgroups => plan.Subgroups;
 
     /// <summary>Null unless the job trains these weights.</summary>
     public static TrainableModel? Find(IJobModel? model) =>
-        model is TrainingJob { OnlyEvaluates: false } job ? new TrainableModel(job) : null;
+        model is TrainingPlan { OnlyEvaluates: false } job ? new TrainableModel(job) : null;
 
     /// <summary>The job without the settings that decide only where it ends, and how it is evaluated.</summary>
     public static JobContext WithoutStoppingSettings(JobContext job)

@@ -18,12 +18,12 @@ namespace FedActors.Learning.Training;
 internal sealed class TrainedFormula
 {
     // Every hospital asks in every round. A job never changes.
-    private static readonly ConditionalWeakTable<TrainingJob, TrainedFormula> Known = [];
+    private static readonly ConditionalWeakTable<TrainingPlan, TrainedFormula> Known = [];
 
     private readonly ModelPlan _plan;
     private readonly ConditionalWeakTable<PatientTable, PatientTable> _tables = [];
 
-    private TrainedFormula(TrainingJob job)
+    private TrainedFormula(TrainingPlan job)
     {
         _plan = job.Model;
         Weights = new RegressionWeights(_plan.Layout, _plan.Design.Target);
@@ -55,7 +55,7 @@ internal sealed class TrainedFormula
     public RegressionWeights Weights { get; }
 
     /// <param name="decided">With its inputs decided.</param>
-    public static TrainedFormula Of(TrainingJob decided) => Known.GetValue(decided, job => new TrainedFormula(job));
+    public static TrainedFormula Of(TrainingPlan decided) => Known.GetValue(decided, job => new TrainedFormula(job));
 
     /// <summary>The rows of the fit at one hospital.</summary>
     public PatientTable Tabulate(JobPatients patients) =>

@@ -25,15 +25,15 @@ internal sealed class TrainedRegression : IAnalysis
     private const string EntryTimesAdvice = "If the rows are periods of one follow-up, name the column of their "
         + "beginning in target.start. If each row really begins at time 0, name a column of zeros.";
 
-    private readonly TrainingJob _job;
-    private readonly Func<AnalysisState, TrainingJob> _getJob;
+    private readonly TrainingPlan _job;
+    private readonly Func<AnalysisState, TrainingPlan> _getJob;
     private readonly ModelFitStage _fitting;
 
     /// <param name="getJob">The job with its inputs decided.</param>
     /// <param name="patientsPerCoefficient">For the <see cref="EventsPerVariableRule"/>; null if it does not
     /// apply.</param>
     public TrainedRegression(
-        TrainingJob job, Func<AnalysisState, TrainingJob> getJob, int? patientsPerCoefficient = null)
+        TrainingPlan job, Func<AnalysisState, TrainingPlan> getJob, int? patientsPerCoefficient = null)
     {
         _job = job;
         _getJob = getJob;
@@ -247,7 +247,7 @@ internal sealed class TrainedRegression : IAnalysis
         PenaltyKey: "training.l2");
 
     private IEnumerable<string> DescribeFit(
-        TrainingJob completedJob, TrainedFormula formula, MinimiserState minimiserState)
+        TrainingPlan completedJob, TrainedFormula formula, MinimiserState minimiserState)
     {
         var minimiser = formula.Method.Objective.IsWide ? "L-BFGS" : "Newton's method";
         if (IsExact)

@@ -14,13 +14,13 @@ using FedActors.Tables.Formulas;
 
 namespace FedActors.Learning.Training;
 
-/// <summary>Derives a <see cref="TrainingJob"/> from a job's settings. Every node repeats this derivation, so it need
+/// <summary>Derives a <see cref="TrainingPlan"/> from a job's settings. Every node repeats this derivation, so it need
 /// not trust another node's result.</summary>
 internal static class TrainingBinder
 {
     /// <summary>The job with everything that follows from its settings, its dictionary and its start.</summary>
     /// <exception cref="FaultException">The settings do not fit together, or do not fit the dictionary.</exception>
-    public static TrainingJob Bind(TrainSettings settings, JobContext context)
+    public static TrainingPlan Bind(TrainSettings settings, JobContext context)
     {
         var dictionary = context.Columns;
         var job = CreateJob(settings, context);
@@ -44,7 +44,7 @@ internal static class TrainingBinder
 
     /// <summary>The job as far as it is known without its dictionary. No node may run it.</summary>
     /// <exception cref="FaultException">The settings do not fit together, whatever the dictionary says.</exception>
-    public static TrainingJob BindWithoutDictionary(TrainSettings settings, JobContext context)
+    public static TrainingPlan BindWithoutDictionary(TrainSettings settings, JobContext context)
     {
         var job = CreateJob(settings, context);
         var hasOutcome = job.Model.Design.Target.Kind is not null;
@@ -53,7 +53,7 @@ internal static class TrainingBinder
         return job;
     }
 
-    private static TrainingJob CreateJob(TrainSettings settings, JobContext context)
+    private static TrainingPlan CreateJob(TrainSettings settings, JobContext context)
     {
         var (inputs, target, formula) = settings.ListColumns();
         var model = settings.Model.ToPlan().With(new ModelDesign(target) { Inputs = inputs, Formula = formula });
@@ -63,7 +63,7 @@ internal static class TrainingBinder
         var evaluation = settings.Evaluation;
         var metrics = ModelRules.ListCustomMetrics(model, evaluation.Metrics)
             .OrderBy(metric => metric.Name != evaluation.Metric);
-        var job = new TrainingJob(context, model, settings.Training, evaluation with { Metrics = [.. metrics] })
+        var job = new TrainingPlan(context, model, settings.Training, evaluation with { Metrics = [.. metrics] })
         {
             Times = settings.Times,
         };
@@ -117,7 +117,7 @@ internal static class TrainingBinder
             $"The formula of a training cannot have {unsupportedTerm}.", "Remove it, or set analysis = regression.");
     }
 
-    private static TrainingJob WithDataIndependentDefaults(TrainingJob job)
+    private static TrainingPlan WithDataIndependentDefaults(TrainingPlan job)
     {
         var scaled = DataIndependentDefaults.Scale(job.Model.Design, job.Job.Columns);
         var model = job.Model.With(scaled);
@@ -132,7 +132,7 @@ internal static class TrainingBinder
     }
 
     // Weights fit only the inputs that they were trained on. So an earlier job also gives its centres and scales.
-    private static TrainingJob WithInheritedDesign(TrainingJob job)
+    private static TrainingPlan WithInheritedDesign(TrainingPlan job)
     {
         var inherited = WarmStartMetadata.Read(job.Job).Model;
         if (inherited.Length == 0)

@@ -18,7 +18,7 @@ internal static class TrainingDiagnostics
     /// <summary>Adds the training curve, the participation of each hospital, and warnings.</summary>
     /// <param name="job">With its inputs decided.</param>
     /// <param name="rounds">All committed rounds of the job.</param>
-    public static JobResult AddTo(JobResult result, TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    public static JobResult AddTo(JobResult result, TrainingPlan job, IReadOnlyList<RoundRecord> rounds)
     {
         var iterations = RoundRecord.ListIterations(rounds);
         if (iterations.IsEmpty)
@@ -53,7 +53,7 @@ internal static class TrainingDiagnostics
     }
 
     // Says whether a network was trained as a linear probe. A network without frozen weights needs no such sentence.
-    private static string? DescribePath(TrainingJob job)
+    private static string? DescribePath(TrainingPlan job)
     {
         if (job.Model.Network is not { } network)
             return null;
@@ -67,7 +67,7 @@ internal static class TrainingDiagnostics
             : "The network has frozen weights, but it is not a linear probe, so it was trained as a general network.";
     }
 
-    private static string DescribeProbe(TrainingJob job)
+    private static string DescribeProbe(TrainingPlan job)
     {
         var kind = EnumText.Of(job.Model.AsTableModel().Kind);
         var features = job.Model.Network!.Probe!.Features;
@@ -78,7 +78,7 @@ internal static class TrainingDiagnostics
     }
 
     // The validation patients are fewer than the test patients, so they can lack a class that the final test has.
-    private static JobResult WarnOfUnvalidatedClasses(JobResult result, TrainingJob job, IEnumerable<Metrics> tests)
+    private static JobResult WarnOfUnvalidatedClasses(JobResult result, TrainingPlan job, IEnumerable<Metrics> tests)
     {
         var missing = tests.SelectMany(test => test.ListClassesWithoutDice()).Distinct().ToList();
         if (!job.Evaluation.Selects || missing.Count == 0)
@@ -102,7 +102,7 @@ internal static class TrainingDiagnostics
     // A round has the loss of the model that it starts from. All points have the same metric: the first declared one
     // that has a value, under its own name, or else the first metric of the target.
     private static ResultCurve TraceTraining(
-        TrainingJob job, ImmutableArray<RoundRecord> rounds, Dictionary<int, Metrics> tests)
+        TrainingPlan job, ImmutableArray<RoundRecord> rounds, Dictionary<int, Metrics> tests)
     {
         var declared = job.Evaluation.Metrics
             .FirstOrDefault(metric => tests.Values.Any(test => test.FindCustom(metric) is not null));

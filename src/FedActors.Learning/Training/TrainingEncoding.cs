@@ -14,7 +14,7 @@ internal static class TrainingEncoding
 
     /// <param name="hospitals">Those invited to the round.</param>
     /// <exception cref="ArgumentException">The ring has no room for so many hospitals.</exception>
-    public static FixedPointEncoding Choose(TrainingJob job, int hospitals)
+    public static FixedPointEncoding Choose(TrainingPlan job, int hospitals)
     {
         // Shared noise uses the grid of the code, and sums are in units of the clip.
         if (job.Privacy.IsDistributed)
@@ -40,7 +40,7 @@ internal static class TrainingEncoding
     /// network also needs them to be fine enough for an update of 1e-6. The hub sees the bits, so the number of
     /// patients or rows must not decide them.</summary>
     /// <param name="hospitals">Those invited to a round.</param>
-    public static int ChooseRingBits(TrainingJob job, int hospitals)
+    public static int ChooseRingBits(TrainingPlan job, int hospitals)
     {
         var rules = job.SecureAggregation;
         if (job.Noise is { RingBits: not null } noise)
@@ -61,7 +61,7 @@ internal static class TrainingEncoding
     }
 
     /// <summary>Why the ring is too small for so many hospitals; null if it is not.</summary>
-    public static Fault? CheckCapacity(TrainingJob job, int hospitals)
+    public static Fault? CheckCapacity(TrainingPlan job, int hospitals)
     {
         var rules = job.SecureAggregation;
         var overflow = $"A ring of {ChooseRingBits(job, hospitals)} bits has no room for";
@@ -72,7 +72,7 @@ internal static class TrainingEncoding
         return null;
     }
 
-    private static FixedPointEncoding? TryChoose(TrainingJob job, int hospitals)
+    private static FixedPointEncoding? TryChoose(TrainingPlan job, int hospitals)
     {
         try
         {
@@ -86,7 +86,7 @@ internal static class TrainingEncoding
 
     // The weight of an average hospital, for the small steps of scripts. Null if the job does not tell, and for the
     // models of tables: their steps are long, so they keep the whole range at any weight.
-    private static int? FindTypicalWeight(TrainingJob job, int hospitals)
+    private static int? FindTypicalWeight(TrainingPlan job, int hospitals)
     {
         if (job.Model.IsBuiltIn)
             return null;

@@ -62,7 +62,7 @@ public sealed record TrainingLimits(
     public ImmutableArray<RuleVerdict> Check(IJobModel? model)
     {
         // Sums have no steps, and each hospital's numbers count once.
-        if (model is not TrainingJob { OnlyEvaluates: false } job)
+        if (model is not TrainingPlan { OnlyEvaluates: false } job)
             return [CheckAlgorithm(TrainingAlgorithm.OnlySums)];
 
         var algorithm = CheckAlgorithm(job.Training.Name);
@@ -92,21 +92,21 @@ public sealed record TrainingLimits(
             "maximum-weights", weights <= MaximumWeights, $"{Write(weights)} weights", $"at most {MaximumWeights}");
     }
 
-    private RuleVerdict CheckRange(TrainingJob job)
+    private RuleVerdict CheckRange(TrainingPlan job)
     {
         var range = job.SecureAggregation.Range;
         return Judge(
             "minimum-range", range >= MinimumRange, $"range {Write(range)}", $"at least {Write(MinimumRange)}");
     }
 
-    private RuleVerdict CheckCap(TrainingJob job)
+    private RuleVerdict CheckCap(TrainingPlan job)
     {
         var cap = job.SecureAggregation.WeightCap;
         return Judge("minimum-weight-cap", job.HasNoise || cap >= MinimumWeightCap,
             $"weight-cap {cap}", $"at least {MinimumWeightCap} in secure sums without differential privacy");
     }
 
-    private IEnumerable<RuleVerdict> CheckSteps(TrainingJob job)
+    private IEnumerable<RuleVerdict> CheckSteps(TrainingPlan job)
     {
         var training = job.Steps;
         var range = job.SecureAggregation.Range;
@@ -130,7 +130,7 @@ public sealed record TrainingLimits(
     }
 
     // The rule waits until the patients are counted. No hospital answers a TrainingStep without their number.
-    private RuleVerdict CheckPenalty(TrainingJob job)
+    private RuleVerdict CheckPenalty(TrainingPlan job)
     {
         var l2 = job.Steps.L2;
         var isCounted = job.Patients > 0;

@@ -49,6 +49,6 @@ public static class TrainingResults
 
         /// <summary>The result of a job that trains this model.</summary>
         /// <param name="decided">With its inputs decided.</param>
-        public JobResult WithModel(TrainingJob decided) => result with { Model = decided.Describe() };
+        public JobResult WithModel(TrainingPlan decided) => result with { Model = decided.Describe() };
     }
 }

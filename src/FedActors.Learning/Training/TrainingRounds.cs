@@ -20,7 +20,7 @@ namespace FedActors.Learning.Training;
 /// </summary>
 /// <param name="resolveJob">Returns the job with the features that earlier steps have chosen. It returns the same
 /// object for the same choices.</param>
-internal sealed class TrainingRounds(TrainingJob job, Func<AnalysisState, TrainingJob> resolveJob) : IAnalysis
+internal sealed class TrainingRounds(TrainingPlan job, Func<AnalysisState, TrainingPlan> resolveJob) : IAnalysis
 {
     public AnalysisLimits Limits => field ??= job.Disclose(job.Rounds + CountTests()) with { Sums = [.. ListSums()] };
 
@@ -44,7 +44,7 @@ internal sealed class TrainingRounds(TrainingJob job, Func<AnalysisState, Traini
     private bool HasLayout => job.Bytes > 0;
 
     /// <summary>Only the training rounds, for a job whose features are already fixed.</summary>
-    public static IAnalysis Alone(TrainingJob job) => new TrainingRounds(job, _ => job);
+    public static IAnalysis Alone(TrainingPlan job) => new TrainingRounds(job, _ => job);
 
     public IEnumerable<Fault> FindFaults(int hospitals) =>
         TrainingEncoding.CheckCapacity(job, Math.Max(1, hospitals)) is { } overflow ? [overflow] : [];
@@ -154,7 +154,7 @@ internal sealed class TrainingRounds(TrainingJob job, Func<AnalysisState, Traini
         return state.Find<TestsSoFar>()?.LastRound != trained && resolveJob(state).IsEvaluatedAfter(trained);
     }
 
-    private AnalysisState ApplyTestResult(TrainingJob resolved, AnalysisState state, DecryptedSum sum)
+    private AnalysisState ApplyTestResult(TrainingPlan resolved, AnalysisState state, DecryptedSum sum)
     {
         var round = CountTrainedRounds(state);
         var totals = sum.Totals.AsSpan();
@@ -178,7 +178,7 @@ internal sealed class TrainingRounds(TrainingJob job, Func<AnalysisState, Traini
         return state.DropKept();
     }
 
-    private static AnalysisState SelectModel(TrainingJob resolved, AnalysisState state, Metrics metrics, int round)
+    private static AnalysisState SelectModel(TrainingPlan resolved, AnalysisState state, Metrics metrics, int round)
     {
         var selection = state.Find<ModelSelection>() ?? ModelSelection.None;
         var metric = resolved.Metric;
@@ -241,7 +241,7 @@ internal sealed class TrainingRounds(TrainingJob job, Func<AnalysisState, Traini
             + "neither trained nor tested the model. The curve of the training shows their metric.");
     }
 
-    private static GlobalModel Advance(TrainingJob resolved, int round, GlobalModel model, DecodedSum sum)
+    private static GlobalModel Advance(TrainingPlan resolved, int round, GlobalModel model, DecodedSum sum)
     {
         // The model would not change, so the next round would fail in the same way.
         if (sum.Failed == sum.Parties)

@@ -15,7 +15,7 @@ internal sealed record TrainingStep : Step
     /// <param name="job">The job, with its features fixed.</param>
     /// <param name="round">The round of training, from 1.</param>
     /// <param name="weights">The global model, as stored in the job's state.</param>
-    public TrainingStep(TrainingJob job, int round, GlobalModel weights) : base("train")
+    public TrainingStep(TrainingPlan job, int round, GlobalModel weights) : base("train")
     {
         Job = job;
         Weights = weights.As(job.Model.Layout);
@@ -27,7 +27,7 @@ internal sealed record TrainingStep : Step
         FullWeight = job.Patients;
     }
 
-    public TrainingJob Job { get; }
+    public TrainingPlan Job { get; }
 
     /// <summary>The model that the round starts from, with the state of its optimiser.</summary>
     public GlobalModel Weights { get; }

@@ -17,7 +17,7 @@ public sealed record TrainingWorkload(long BytesPerRound, int Rounds, double? Pa
     /// nothing.</summary>
     public static TrainingWorkload? Estimate(IJobModel? model, int hospitals)
     {
-        if (model is not TrainingJob { Model: { IsBuiltIn: false, IsProbe: false }, OnlyEvaluates: false } job)
+        if (model is not TrainingPlan { Model: { IsBuiltIn: false, IsProbe: false }, OnlyEvaluates: false } job)
             return null;
         // The size of a word does not depend on the number of rows, once they have been counted.
         var bits = TrainingEncoding.ChooseRingBits(job with { Patients = 1 }, hospitals);

@@ -33,7 +33,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
     private const string Key = "model.from";
 
     private readonly ModelPlan _describedModel;
-    private readonly TrainingJob _job;
+    private readonly TrainingPlan _job;
     private readonly ModelDesign _design;
     private readonly DataDictionary _dictionary;
     private readonly string _identity;
@@ -57,7 +57,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
 
     public OutcomeKind Outcome => _job.Model.Outcome;
 
-    public TrainingJob TrainedJob => _job;
+    public TrainingPlan TrainedJob => _job;
 
     public EvaluationGoal Goal => _job.Goal with { Baseline = _describedModel.Baseline };
 
@@ -166,7 +166,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
     }
 
     // Nobody is held out, because the job evaluates on all patients.
-    private static TrainingJob ReadJob(ValidateSettings settings, JobContext job, ModelPlan model)
+    private static TrainingPlan ReadJob(ValidateSettings settings, JobContext job, ModelPlan model)
     {
         // Until a hospital has added the earlier job's model, a stand-in reaches the same columns.
         if (job is { Terms.StartFrom: not null, Start.Inherited: "" })
@@ -183,7 +183,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
             Subgroups = settings.Subgroups,
             HeldOut = 0,
         };
-        return new TrainingJob(job, model, TrainingAlgorithm.None, evaluation);
+        return new TrainingPlan(job, model, TrainingAlgorithm.None, evaluation);
     }
 
     private static ModelPlan ReadModel(FinishedModelSettings settings, string inherited)

@@ -74,7 +74,7 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
         CheckValueKinds();
     }
 
-    public TrainingJob? TrainedJob => null;
+    public TrainingPlan? TrainedJob => null;
 
     public IWarmStart WarmStart => this;
 

@@ -141,7 +141,7 @@ internal interface IValidationSubject : IAnalysis
     EvaluationSubgroups Subgroups { get; }
 
     /// <summary>Null if the prediction is an expression.</summary>
-    TrainingJob? TrainedJob { get; }
+    TrainingPlan? TrainedJob { get; }
 
     /// <summary>Adds the values that it needs, and the groups of its outcome.</summary>
     void AddTo(Selection selection);

@@ -245,7 +245,7 @@ public sealed class ScriptJobTests : IDisposable
         }
         """;
 
-    private TrainingJob Read(string text, params KeyValuePair<string, string>[] overrides) =>
+    private TrainingPlan Read(string text, params KeyValuePair<string, string>[] overrides) =>
         TrainKind.Bind(JobContext.Read(JobFile.FromText(text, PathOf("job.conf"), overrides).Compile()));
 
     private JobSubmission Submit(string text) =>

@@ -138,7 +138,7 @@ public sealed class RehearsedJobTests
         Assert.That(model, Does.Not.Exist);
     }
 
-    private static TrainingJob ReadAtHub(SimulationOptions options)
+    private static TrainingPlan ReadAtHub(SimulationOptions options)
     {
         var text = RehearsedJob.Load(options, long.MaxValue, CancellationToken.None).Text;
         return TrainKind.Bind(JobContext.Read(JobFile.FromText(text, "job.conf", []).Compile()));

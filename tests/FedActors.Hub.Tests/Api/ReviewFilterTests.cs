@@ -6,7 +6,7 @@ namespace FedActors.Hub.Tests.Api;
 
 public sealed class ReviewFilterTests
 {
-    private static readonly JobProgress Progress = new(7, default, TimeSpan.FromSeconds(1));
+    private static readonly JobPace Progress = new(7, default, TimeSpan.FromSeconds(1));
 
     [Test]
     public void A_job_under_review_shows_the_number_of_its_fault_and_no_text_that_can_name_a_round()

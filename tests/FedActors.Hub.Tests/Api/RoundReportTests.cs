@@ -79,7 +79,7 @@ public sealed class RoundReportTests
     {
         var job = Job("first", JobStage.Running) with
         {
-            Progress = new JobProgress(11, Now, TimeSpan.FromSeconds(2)),
+            Progress = new JobPace(11, Now, TimeSpan.FromSeconds(2)),
         };
         Assert.That(List(job, Now.AddMinutes(5)),
             Does.Contain("round 12 of 60 for 5 min, 2.0 s a round"));

@@ -126,7 +126,7 @@ public sealed class ModelRetentionTests : IDisposable
         new SchedulerEvent.JobEnded(LastDay.AddDays(-150), Job, stage, "")
         {
             Signers = stage == JobStage.Done ? _study.Plan.Hospitals : [],
-            Progress = new JobProgress(3, LastDay.AddDays(-150), TimeSpan.Zero),
+            Progress = new JobPace(3, LastDay.AddDays(-150), TimeSpan.Zero),
         });
 
     // Both numbers count from the study's last day.

@@ -196,7 +196,7 @@ public class InterimTestTests
         Assert.That(metrics?.Hospitals, Is.EqualTo(isShown ? 1 : null));
     }
 
-    private static TrainingJob Plan(
+    private static TrainingPlan Plan(
         OutcomeKind outcome = OutcomeKind.Binary, int minimum = 5) => new(
         Plans.Small(patients: 100).Bind().Job,
         new ModelPlan(ModelKind.Mlp, ["x"])
@@ -207,10 +207,10 @@ public class InterimTestTests
         SameSteps.Take(20, 1, 0.1, null, 0),
         new EvaluationPlan { MinimumPatients = minimum });
 
-    private static Metrics? FiguresOf(TrainingJob plan, IModel model, double[] parameters, PatientTable[] hospitals) =>
+    private static Metrics? FiguresOf(TrainingPlan plan, IModel model, double[] parameters, PatientTable[] hospitals) =>
         FiguresOf(plan, Array.ConvertAll(hospitals, hospital => model.Predict(parameters, hospital)));
 
-    private static Metrics? FiguresOf(TrainingJob plan, params Predictions[] hospitals)
+    private static Metrics? FiguresOf(TrainingPlan plan, params Predictions[] hospitals)
     {
         var test = new InterimTest(plan, GlobalModel.None);
         var totals = new double[test.Length];

@@ -8,7 +8,7 @@ namespace FedActors.Learning.Tests.Trainers;
 
 public class ModelRulesTests
 {
-    private static readonly TrainingJob Job = Plans.Small(features: 1).Bind();
+    private static readonly TrainingPlan Job = Plans.Small(features: 1).Bind();
 
     [Test]
     public void Every_model_has_metrics_for_what_it_learns_and_no_others(
@@ -46,7 +46,7 @@ public class ModelRulesTests
         Assert.That(scaled.Identify(default), Is.Not.EqualTo(Job.Identify(default)));
     }
 
-    private static TrainingJob PlanJob(ModelKind kind, OutcomeKind outcome)
+    private static TrainingPlan PlanJob(ModelKind kind, OutcomeKind outcome)
     {
         var target = outcome switch
         {

@@ -236,7 +236,7 @@ public sealed class ExactFitTests
         return (await DirectFederation.RunAsync(Plans.Small().Open(_ => fit), patients)).Result;
     }
 
-    private static TrainingJob PlanJob(PatientTable[] hospitals, TrainingAlgorithm training)
+    private static TrainingPlan PlanJob(PatientTable[] hospitals, TrainingAlgorithm training)
     {
         var outcome = hospitals[0].Outcomes.Kind;
         var kind = Enum.GetValues<ModelKind>().First(one => ModelTraits.Of(one).Outcomes.SequenceEqual([outcome]));

@@ -13,7 +13,7 @@ public sealed class LocalUpdateTests
     private const int Features = 3;
     private const int Default = TestRound.DefaultPatients;
 
-    private static readonly TrainingJob Plan = PrivatePlans.Of(Features).With(new PrivacyPlan(PrivacyMode.Off)).Bind();
+    private static readonly TrainingPlan Plan = PrivatePlans.Of(Features).With(new PrivacyPlan(PrivacyMode.Off)).Bind();
 
     [TestCase(ElementType.Float64)]
     [TestCase(ElementType.Float32)]
@@ -106,7 +106,7 @@ public sealed class LocalUpdateTests
             Is.EqualTo("job.patients"));
 
     private static Task<(StepOutcome Outcome, DecodedSum Sum)> RunAsync(
-        TrainingJob plan, ITrainer trainer, CancellationToken cancellationToken = default) =>
+        TrainingPlan plan, ITrainer trainer, CancellationToken cancellationToken = default) =>
         new TestRound(plan, trainer).RunAsync(cancellationToken);
 
     private delegate TrainingResult Training(TrainingTask task, Span<byte> update);

@@ -197,7 +197,7 @@ public sealed class NetworkTrainingTests
         Assert.That(ModelRules.FindFaults(named).Single().What, Does.Contain("'EMA.*'"));
     }
 
-    private static TrainingJob WithNoise(PrivacyMode mode)
+    private static TrainingPlan WithNoise(PrivacyMode mode)
     {
         var job = new Federation([20, 20, 20]).Plan;
         return job with { Job = job.Job.With(new PrivacyPlan(mode) { NoiseMultiplier = 1 }) };
@@ -229,7 +229,7 @@ public sealed class NetworkTrainingTests
             Model = NextGlobalModel.For(Plan).Start(GlobalModel.Of(start, element: ElementType.Float32));
         }
 
-        public TrainingJob Plan { get; }
+        public TrainingPlan Plan { get; }
 
         public GlobalModel Model { get; private set; }
 

@@ -205,12 +205,12 @@ public sealed class PrivateTrainingTests
         Assert.That(update, Is.All.Zero);
     }
 
-    private static QuantizationGrid Grid(TrainingJob plan, int features) =>
+    private static QuantizationGrid Grid(TrainingPlan plan, int features) =>
         new(features + 2, plan.Privacy.Clip, plan.Privacy.NoiseMultiplier!.Value, 1, 20,
             plan.SecureAggregation.WeightCap);
 
     private static long[] Released(
-        TrainingJob plan, QuantizationGrid grid, LinearModel model, double[] parameters, PatientTable patients)
+        TrainingPlan plan, QuantizationGrid grid, LinearModel model, double[] parameters, PatientTable patients)
     {
         var released = new long[grid.Dimension];
         Releases.Release(plan, grid, model, parameters, patients, new SeededSource(Seed), released);

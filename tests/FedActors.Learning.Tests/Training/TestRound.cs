@@ -7,7 +7,7 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Learning.Tests.Training;
 
 /// <summary>Round 1 at one hospital, from a model of zeros.</summary>
-internal sealed class TestRound(TrainingJob job, ITrainer trainer, int hospitals = 5)
+internal sealed class TestRound(TrainingPlan job, ITrainer trainer, int hospitals = 5)
 {
     /// <summary>The weight of an update if training fails.</summary>
     public const int DefaultPatients = 12;

@@ -65,7 +65,7 @@ public sealed class JournalSerializerTests : ActorTest
     private static readonly ScheduledJob Scheduled = new("job", Job, At, JobStage.Failed, "why", IsToEnd: false)
     {
         Fault = Failure,
-        Progress = new JobProgress(3, At, TimeSpan.FromSeconds(2)),
+        Progress = new JobPace(3, At, TimeSpan.FromSeconds(2)),
         Readers = [Two],
         NominalPatients = 1000,
         Signers = [A],

@@ -27,7 +27,7 @@ public sealed class ScriptIsolationTests : IDisposable
     private static readonly SmallJob Probe = Plans.Small(patients: 5, name: "job").ForScript("probe", "weight 1")
         .WithTarget(new TargetSettings());
 
-    private static readonly TrainingJob Job = Probe.Bind();
+    private static readonly TrainingPlan Job = Probe.Bind();
 
     private readonly PatientFiles _disk = new();
     private readonly List<string> _log = [];
@@ -318,7 +318,7 @@ public sealed class ScriptIsolationTests : IDisposable
         return new ScriptTrainer(site, new PatientFolder(records, records with { Rows = [], Patients = [] }, source));
     }
 
-    private async Task<double> RunAsync(ITrainer trainer, TrainingJob job, CancellationToken cancellationToken)
+    private async Task<double> RunAsync(ITrainer trainer, TrainingPlan job, CancellationToken cancellationToken)
     {
         Assert.That((await trainer.PrepareAsync(job, cancellationToken)).Fault, Is.Null);
         var update = new byte[sizeof(double)];

@@ -33,7 +33,7 @@ public sealed class ScriptTrainerTests
     private string _manner = "trains";
 
     // The script gets the tensors of a logistic regression, and no target.
-    private TrainingJob Plan =>
+    private TrainingPlan Plan =>
         Small.ForScript(_manner.Replace(' ', '-'), "weight 3", "bias 1").WithTarget(new TargetSettings()).Bind();
 
     [SetUp]

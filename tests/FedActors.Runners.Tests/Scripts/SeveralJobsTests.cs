@@ -27,8 +27,8 @@ public sealed class SeveralJobsTests
     private const int EndlessRound = 9;
 
     private static readonly DataDictionary Dictionary = new(new DeclaredColumn("age", ColumnType.Number));
-    private static readonly TrainingJob Small = Plan("small");
-    private static readonly TrainingJob Large = Plan("large");
+    private static readonly TrainingPlan Small = Plan("small");
+    private static readonly TrainingPlan Large = Plan("large");
 
     private readonly PatientFiles _disk = new();
     private readonly FakeTimeProvider _clock = new(DateTimeOffset.UtcNow);
@@ -224,7 +224,7 @@ public sealed class SeveralJobsTests
 
     private SnapshotStore Snapshots => new(new(Path.Combine(_disk.Folder, "snapshots"), _ => { }));
 
-    private static TrainingJob Plan(string dataset)
+    private static TrainingPlan Plan(string dataset)
     {
         var job = Plans.Small(patients: 5, name: dataset).ForScript("counts-patients", "weight 4")
             .WithTarget(new TargetSettings());
@@ -233,7 +233,7 @@ public sealed class SeveralJobsTests
     }
 
     private async Task<JobPatients> OpenAsync(
-        HospitalDatasets node, TrainingJob job, CancellationToken cancellationToken)
+        HospitalDatasets node, TrainingPlan job, CancellationToken cancellationToken)
     {
         var rows = _disk.Query($"SELECT range AS age FROM range({(job.Job.Settings.Dataset == "small" ? 20 : 50)})");
         var study = MadeUpStudy.Plan(MadeUpStudy.NameHospitals(3));
@@ -247,7 +247,7 @@ public sealed class SeveralJobsTests
     }
 
     private static async Task<double> TrainAsync(
-        JobPatients data, TrainingJob job, int round, CancellationToken cancellationToken,
+        JobPatients data, TrainingPlan job, int round, CancellationToken cancellationToken,
         IProgress<StepProgress>? progress = null)
     {
         var update = new byte[4 * sizeof(double)];
@@ -257,7 +257,7 @@ public sealed class SeveralJobsTests
     }
 
     private static async Task<Task> BeginEndlessRoundAsync(
-        JobPatients data, TrainingJob job, CancellationToken cancellationToken)
+        JobPatients data, TrainingPlan job, CancellationToken cancellationToken)
     {
         var begun = new TaskCompletionSource();
         var progress = new Progress<StepProgress>(_ => begun.TrySetResult());
@@ -270,13 +270,13 @@ public sealed class SeveralJobsTests
     private static NUnit.Framework.Constraints.RangeConstraint HasRows(double patients) =>
         Is.InRange(0.55 * patients, patients);
 
-    private string FindFolder(TrainingJob job) =>
+    private string FindFolder(TrainingPlan job) =>
         Path.Combine(_disk.Folder, "trainers", "default", WorkFolder.Name(job.Hash));
 
     private string[] FindCopies() => Directory.GetFiles(_disk.Folder, "patients.csv", SearchOption.AllDirectories);
 
-    private bool IsRunning(TrainingJob job) => ScriptProcess.Find(FindFolder(job)) is not null;
+    private bool IsRunning(TrainingPlan job) => ScriptProcess.Find(FindFolder(job)) is not null;
 
-    private int CountStarts(TrainingJob job) =>
+    private int CountStarts(TrainingPlan job) =>
         File.ReadLines(Path.Combine(FindFolder(job), ScriptProcess.LogFile)).Count(line => line == "started");
 }

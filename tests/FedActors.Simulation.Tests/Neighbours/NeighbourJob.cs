@@ -123,7 +123,7 @@ internal sealed class NeighbourJob
     public void WriteResult(string folder)
     {
         File.WriteAllBytes(Path.Combine(folder, "result.json"), Result.ToBytes());
-        if (_run.Model is not TrainingJob training)
+        if (_run.Model is not TrainingPlan training)
             return;
         using var file = File.Create(Path.Combine(folder, "model.safetensors"));
         Safetensors.Write(file, training.Model.Layout, Weights.ParameterBytes().Span);

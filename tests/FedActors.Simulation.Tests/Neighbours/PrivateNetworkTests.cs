@@ -63,7 +63,7 @@ public sealed class PrivateNetworkTests : IDisposable
     public async Task Every_block_of_a_large_network_moves_at_the_rate_of_its_tensor()
     {
         var run = Open("binary", "training.rounds = 1", isLost: _ => false, idleWeights: ManyWeights);
-        var start = ((TrainingJob)run.Run.Model!).ReadWeights(run.Start);
+        var start = ((TrainingPlan)run.Run.Model!).ReadWeights(run.Start);
 
         var trained = (await run.RunAsync(seed: 1)).Trained.Parameters.ToArray();
 

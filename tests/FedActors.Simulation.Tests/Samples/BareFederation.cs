@@ -22,7 +22,7 @@ internal static class BareFederation
 
     /// <summary>The parameters of the federation's exact fit.</summary>
     /// <param name="job">Null for a logistic regression.</param>
-    public static double[] FitExactly(FederatedData data, TrainingJob? job = null)
+    public static double[] FitExactly(FederatedData data, TrainingPlan? job = null)
     {
         job ??= Job(data);
         job = job with { Training = new Newton { Rounds = 12, L2 = job.Training.Penalty } };
@@ -36,18 +36,18 @@ internal static class BareFederation
     }
 
     /// <param name="job">Null for a logistic regression.</param>
-    public static Baselines Compare(FederatedData data, TrainingJob? job = null) =>
+    public static Baselines Compare(FederatedData data, TrainingPlan? job = null) =>
         PlanBaselines(data, job ?? Job(data)).RunAsync(default).GetAwaiter().GetResult();
 
     /// <summary>The parameters of the baseline that has these patients.</summary>
-    public static double[] FitAlone(PatientTable patients, FederatedData data, TrainingJob job)
+    public static double[] FitAlone(PatientTable patients, FederatedData data, TrainingPlan job)
     {
         var run = PlanBaselines(data, job).TryRunAsync([data.Hospitals[0] with { Train = patients }], default);
         return [.. InMemoryRun.Wait(run).Parameters];
     }
 
     /// <summary>The parameters of one hospital's baseline.</summary>
-    public static double[] FitAlone(string hospital, FederatedData data, TrainingJob? job = null) =>
+    public static double[] FitAlone(string hospital, FederatedData data, TrainingPlan? job = null) =>
         FitAlone(data.Hospitals.Single(one => $"{one.Hospital}" == hospital).Train, data, job ?? Job(data));
 
     /// <summary>The model after each round.</summary>
@@ -105,7 +105,7 @@ internal static class BareFederation
     }
 
     /// <summary>A job on these patients; the baselines read its model and its l2.</summary>
-    public static TrainingJob Job(FederatedData data, long seed = 7)
+    public static TrainingPlan Job(FederatedData data, long seed = 7)
     {
         var small = Plans.Small();
         return (small with { Terms = small.Terms with { Seed = seed } }).Bind() with
@@ -116,6 +116,6 @@ internal static class BareFederation
         };
     }
 
-    private static BaselineRuns PlanBaselines(FederatedData data, TrainingJob job) =>
+    private static BaselineRuns PlanBaselines(FederatedData data, TrainingPlan job) =>
         new(data, new TrainableModel(job with { Model = job.Model.WithPlainForm() }));
 }

@@ -72,7 +72,7 @@ public class BreastSurvivalTests
         Assert.That(data.Hospitals.Sum(hospital => hospital.Train.Positives), Is.EqualTo(119));
     }
 
-    private static TrainingJob Job(FederatedData data, double l2)
+    private static TrainingPlan Job(FederatedData data, double l2)
     {
         var job = BareFederation.Job(data);
         return job with

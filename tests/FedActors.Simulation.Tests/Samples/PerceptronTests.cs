@@ -125,20 +125,20 @@ public class PerceptronTests
 
     private static double LogOdds(double probability) => Math.Log(probability / (1 - probability));
 
-    private static double Federated(FederatedData data, TrainingJob job)
+    private static double Federated(FederatedData data, TrainingPlan job)
     {
         var model = ModelCatalog.Create(job.Model);
         var fit = BareFederation.Rounds(data, job.Steps, model, job.Job.Terms.Seed).Last();
         return Evaluator.Score(model.Predict(fit, data.Test)).GetValue(Metric.Auroc);
     }
 
-    private static (FederatedData Data, TrainingJob Job) Stroke(long seed)
+    private static (FederatedData Data, TrainingPlan Job) Stroke(long seed)
     {
         var data = SampleData.StrokeNetworks();
         return (data, Job(data, seed));
     }
 
-    private static TrainingJob Job(FederatedData data, long seed) => BareFederation.Job(data, seed) with
+    private static TrainingPlan Job(FederatedData data, long seed) => BareFederation.Job(data, seed) with
     {
         Model = new ModelPlan(ModelKind.Mlp, data.Test.FeatureNames) { Hidden = [16] },
         Training = BareFederation.FedAvg(200),

@@ -257,7 +257,7 @@ public sealed class ResultCommandsTests
         return answer.Sign(claim, identity.SiteKey);
     }
 
-    private static TrainingJob PlanModel()
+    private static TrainingPlan PlanModel()
     {
         var plan = Plans.Small(1, name: "fit").Bind();
         var inputs = plan.Model.Features.Select(column => PlainInput.Number(column));

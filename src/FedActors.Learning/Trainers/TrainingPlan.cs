@@ -27,15 +27,15 @@ namespace FedActors.Learning.Trainers;
 /// <summary>A job's model, training algorithm and evaluation plan. Each node derives this record from the job's
 /// settings; it is never sent. The job's first sums can complete the model's design and the patient counts.</summary>
 /// <param name="Job">With the clip that the analysis has derived.</param>
-public sealed record TrainingJob(
+public sealed record TrainingPlan(
     JobContext Job, ModelPlan Model, TrainingAlgorithm Training, EvaluationPlan Evaluation) : ITableModel
 {
     // All hospitals of a process ask for these values in every round. A field would survive a copy by 'with'.
-    private static readonly ConditionalWeakTable<TrainingJob, StepNoise> Noises = [];
-    private static readonly ConditionalWeakTable<TrainingJob, TrainingBudget> Budgets = [];
-    private static readonly ConditionalWeakTable<TrainingJob, string> Descriptions = [];
+    private static readonly ConditionalWeakTable<TrainingPlan, StepNoise> Noises = [];
+    private static readonly ConditionalWeakTable<TrainingPlan, TrainingBudget> Budgets = [];
+    private static readonly ConditionalWeakTable<TrainingPlan, string> Descriptions = [];
     private static readonly ConditionalWeakTable<JobContext, CompiledJob> Compiled = [];
-    private static readonly ConditionalWeakTable<TrainingJob, TrainingJob> TableJobs = [];
+    private static readonly ConditionalWeakTable<TrainingPlan, TrainingPlan> TableJobs = [];
 
     /// <summary>The training rows at all hospitals together; 0 until a sum has counted them. With differential privacy,
     /// this is the public number of patients.</summary>
@@ -235,7 +235,7 @@ public sealed record TrainingJob(
         [.. Evaluation.Metrics.Concat(Metric.ListFor(Model.Outcome)).DistinctBy(metric => metric.Name)];
 
     /// <summary>The job with these decided inputs, and with a learning rate that suits them.</summary>
-    public TrainingJob With(ModelDesign design)
+    public TrainingPlan With(ModelDesign design)
     {
         var model = Model.With(design);
         if (model.IsNetwork && !HasNoise && Training is FedAvg plan)
@@ -244,12 +244,12 @@ public sealed record TrainingJob(
     }
 
     /// <summary>The job with <see cref="ModelPlan.AsTableModel"/> as its model.</summary>
-    public TrainingJob AsTableModel() =>
+    public TrainingPlan AsTableModel() =>
         Model.IsProbe ? TableJobs.GetValue(this, job => job with { Model = job.Model.AsTableModel() }) : this;
 
     /// <summary>Returns the job with the largest design that it could end up with: a missing-value indicator for every
     /// input.</summary>
-    public TrainingJob WithWidestDesign()
+    public TrainingPlan WithWidestDesign()
     {
         if (IsDecided || Model.IsNetwork || Model.Design.Columns.IsEmpty)
             return this;

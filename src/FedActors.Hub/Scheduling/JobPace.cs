@@ -7,19 +7,19 @@ namespace FedActors.Hub.Scheduling;
 /// <param name="Committed">Number of committed training iterations.</param>
 /// <param name="Since">When the last round was committed, or when the job began or continued.</param>
 /// <param name="PerRound">Average time for a round. Newer rounds count more. Zero before the first round.</param>
-public sealed record JobProgress(int Committed, DateTimeOffset Since, TimeSpan PerRound)
+public sealed record JobPace(int Committed, DateTimeOffset Since, TimeSpan PerRound)
 {
     /// <summary>The progress of a job that continues now, after these rounds.</summary>
-    public static JobProgress Replay(ImmutableArray<CommittedSum> committed, DateTimeOffset now) =>
-        committed.Aggregate(new JobProgress(0, now, TimeSpan.Zero), (progress, record) => progress.After(record, now));
+    public static JobPace Replay(ImmutableArray<CommittedSum> committed, DateTimeOffset now) =>
+        committed.Aggregate(new JobPace(0, now, TimeSpan.Zero), (progress, record) => progress.After(record, now));
 
     /// <summary>Counts only rounds that improve the model, as <c>training.rounds</c> does.</summary>
-    public JobProgress After(CommittedSum record, DateTimeOffset now)
+    public JobPace After(CommittedSum record, DateTimeOffset now)
     {
         if (record.Iteration == 0)
             return this with { Since = now };
         // An exponential moving average, with the weight 0.2 for the newest round.
         var perRound = PerRound == TimeSpan.Zero ? record.Duration : 0.8 * PerRound + 0.2 * record.Duration;
-        return new JobProgress(record.Iteration, now, perRound);
+        return new JobPace(record.Iteration, now, perRound);
     }
 }
