@@ -1,49 +1,53 @@
-using FedActors.Core.Results;
-using FedActors.Simulation;
+using System.Globalization;
+using FedActors;
 
-// Five hospitals share 569 biopsies. Each holds some out, to test the model.
+// Five simulated hospitals share the biopsies, except for three that stand for new patients.
 string[] hospitals = ["amsterdam", "berlin", "madrid", "milan", "paris"];
 var lines = File.ReadLines(Path.Combine(AppContext.BaseDirectory, "biopsies.csv")).Skip(1);
-var biopsies = lines.Select((line, row) => Biopsy.Parse(line, hospitals[row % hospitals.Length]));
+var biopsies = lines.Select((line, row) => Biopsy.Parse(line, hospitals[row % hospitals.Length])).ToArray();
+var (known, unseen) = (biopsies[..^3], biopsies[^3..]);
 
-var federation = SimulatedFederation.FromRows(biopsies)
-    .WithDropout("madrid", firstRound: 8, lastRound: 10)
-    .WithCrash("paris", round: 14);
-
-var done = await federation.RunAsync("""
-    job {
-      name = csharp
-      target = malignant
-      training { algorithm = fedavg, rounds = 15 }
-      participation.minimum = 4      # one of the five may drop out
-    }
-    """, PrintRound);
-
-Console.WriteLine($"AUROC on {done.Metrics!.N} held-out biopsies: {done.Metrics.Auroc:0.000}");
-foreach (var term in done.Result.Terms)
-    Console.WriteLine($"  {term.Name,-16} {term.Estimate,8:0.000}");
-foreach (var note in done.Notes)
-    Console.WriteLine($"note: {note}");
-Console.WriteLine($"Report: {Path.Combine(done.Folder, "report.html")}");
-
-static void PrintRound(RoundRecord round)
+var job = new TrainingJob(nameof(Biopsy.Malignant))
 {
-    var loss = double.IsNaN(round.Loss) ? "" : $", loss {round.Loss:0.000}";
-    var missing = string.Concat(round.Dropped.Select(dropout => $", without {dropout.Hospital}"));
-    Console.WriteLine($"round {round.Id.Round,2}: {round.Step}, {round.Included.Length} hospitals{loss}{missing}");
-}
+    Inputs = [nameof(Biopsy.Measurements)],
+    Model = ModelType.NeuralNetwork(8),
+    Rounds = 20,
+    Epsilon = 3,
+    MinimumHospitals = 4,
+};
 
-// Each property is a column, with its name in snake case.
-internal sealed record Biopsy(string Hospital, double MeanRadius, double MeanTexture, double WorstRadius, bool Malignant)
+var result = await SimulatedFederation.FromRows(known)
+    .WithDropout("madrid", first: 8, last: 10)
+    .WithCrash("paris", aggregation: 14)
+    .RunAsync(job, new ConsoleProgress());
+
+Console.WriteLine($"Private federated model: {result.Metrics} on {result.Metrics.Count} held-out biopsies");
+Console.WriteLine($"Pooled data without privacy: {result.Comparison!.Pooled}");
+foreach (var warning in result.Warnings)
+    Console.WriteLine($"Warning: {warning}");
+
+var risks = result.Predict(unseen);
+foreach (var (biopsy, risk) in unseen.Zip(risks))
+    Console.WriteLine($"Probability of malignancy: {risk:0.00} (really {(biopsy.Malignant ? "malignant" : "benign")})");
+foreach (var warning in risks.Warnings)
+    Console.WriteLine($"Warning: {warning}");
+
+result.Save("out/csharp");
+Console.WriteLine("Report: out/csharp/report.html");
+
+// Each property is a column, and the array is a vector of 30 inputs.
+internal sealed record Biopsy(string Hospital, float[] Measurements, bool Malignant)
 {
     public static Biopsy Parse(string line, string hospital)
     {
         var cells = line.Split(',');
-        return new Biopsy(
-            hospital,
-            MeanRadius: double.Parse(cells[0]),
-            MeanTexture: double.Parse(cells[1]),
-            WorstRadius: double.Parse(cells[20]),
-            Malignant: cells[^1] == "malignant");
+        var measurements = Array.ConvertAll(cells[..^1], cell => float.Parse(cell, CultureInfo.InvariantCulture));
+        return new Biopsy(hospital, measurements, Malignant: cells[^1] == "malignant");
     }
+}
+
+// In a console program, Progress<T> could print the reports out of order.
+internal sealed class ConsoleProgress : IProgress<JobProgress>
+{
+    public void Report(JobProgress value) => Console.WriteLine(value);
 }

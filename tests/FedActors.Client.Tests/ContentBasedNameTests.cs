@@ -1,3 +1,4 @@
+using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Protocol.Studies;
 
@@ -32,7 +33,7 @@ public sealed class ContentBasedNameTests
         var study = Study with { Jobs = [Compile(Tight, Sex).Rename("women")] };
 
         Assert.That(Name(FromR, Sex), Is.EqualTo(Name(Tight, Sex)));
-        Assert.That(ContentBasedName.FindPlanned(Compile(FromR, Sex), study), Is.SameAs(study.Jobs[0]));
+        Assert.That(FindPlanned(Compile(FromR, Sex), study), Is.SameAs(study.Jobs[0]));
     }
 
     [Test]
@@ -41,9 +42,9 @@ public sealed class ContentBasedNameTests
         var study = Study with { Jobs = [Compile(Logistic, MoreColumns).Rename("adjusted")] };
         var job = Compile(Logistic, Columns);
 
-        Assert.That(ContentBasedName.FindPlanned(job, study), Is.SameAs(study.Jobs[0]));
-        Assert.That(ContentBasedName.FindPlanned(job.Rename("again"), study), Is.Null);
-        Assert.That(ContentBasedName.FindPlanned(Compile($"{Logistic}, firth = on", Columns), study), Is.Null);
+        Assert.That(FindPlanned(job, study), Is.SameAs(study.Jobs[0]));
+        Assert.That(FindPlanned(job.Rename("again"), study), Is.Null);
+        Assert.That(FindPlanned(Compile($"{Logistic}, firth = on", Columns), study), Is.Null);
     }
 
     [Test]
@@ -51,11 +52,14 @@ public sealed class ContentBasedNameTests
     {
         var study = Study with { Jobs = [Compile("analysis = describe", Columns).Rename("table")] };
 
-        Assert.That(ContentBasedName.FindPlanned(Compile("analysis = describe", MoreColumns), study), Is.Null);
+        Assert.That(FindPlanned(Compile("analysis = describe", MoreColumns), study), Is.Null);
     }
 
+    private static CompiledJob? FindPlanned(CompiledJob job, StudyPlan study) =>
+        ContentBasedName.FindPlanned(job, study, AnalysisCatalog.BuiltIn);
+
     private static string Name(string job, string columns) =>
-        ContentBasedName.Give(UsedColumns.Keep(Compile(job, columns), Study)).Terms.Name;
+        ContentBasedName.Give(UsedColumns.Keep(Compile(job, columns), Study, AnalysisCatalog.BuiltIn)).Terms.Name;
 
     private static CompiledJob Compile(string job, string columns)
     {

@@ -73,6 +73,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
             Assert.That(_federation.LedgerOf(hospital).Spent.Epsilon, Is.InRange(1.8, 2), hospital);
 
         await CheckSumAnalysisAsync();
+        await CheckLibraryClientAsync();
     }
 
     [Test]
@@ -182,6 +183,69 @@ public sealed class NewAnalysisTests : IAsyncDisposable
             Is.EqualTo((string?[])["FA-8135", null]));
     }
 
+    // A researcher's program that needs only the namespace FedActors.
+    private async Task CheckLibraryClientAsync()
+    {
+        var training = new TrainingJob("Y") { Inputs = ["X"] };
+        var mean = FederatedJob.Parse("job { analysis = mean-of-x, privacy { mode = patient-local, epsilon = 0.3 } }");
+        var proposal = new StudyProposal("library", "A test.")
+        {
+            Hospitals = SmallFederation.Hospitals,
+            Dataset = "ward",
+            Columns = ["X", "Y"],
+            Ends = new DateOnly(2999, 12, 31),
+            Epsilon = 0.3,
+            Jobs = [training, mean],
+        };
+        using var client = await FederationClient.ConnectAsync(
+            _federation.Office.Researcher, new() { Analyses = [new MeanOfX()] });
+
+        var study = await client.ProposeAsync(proposal);
+        var approval = study.WaitForApprovalAsync();
+        foreach (var officer in WaitForProposal("library"))
+        {
+            Assert.That(approval.IsCompleted, Is.False);
+            officer.Decisions.Approve("library");
+        }
+        await approval;
+        var progress = new ProgressList<JobProgress>();
+        var trained = await study.RunAsync(training, progress);
+        var noisy = await study.RunAsync(mean);
+
+        Assert.That(progress.Max(report => report.Aggregation), Is.Positive);
+        Assert.That(trained.Predict([new { X = 3 }]).Single(), Is.EqualTo(1 / 3.0).Within(0.05));
+        Assert.That(noisy.Verify(client.Fingerprint), Does.Contain("Hospitals that computed it: 3 of 3"));
+        var repeated = await client.GetStudy("library").RunAsync(mean);
+        Assert.That(repeated.Details.ToBytes(), Is.EqualTo(noisy.Details.ToBytes()));
+        CheckSavedResult(trained, client.Fingerprint);
+
+        var refused = await client.ProposeAsync(proposal with { Name = "refused", Epsilon = null, Jobs = [training] });
+        WaitForProposal("refused")[0].Decisions.Refuse("refused", "Not this year.");
+        var refusal = Assert.CatchAsync<FedActorsException>(() => refused.WaitForApprovalAsync());
+        Assert.That(refusal.Message, Does.StartWith("FA-8107").And.Contain("Not this year."));
+    }
+
+    private void CheckSavedResult(FederatedResult result, string fingerprint)
+    {
+        var folder = In("saved");
+        result.Save(folder);
+        Assert.That(FederatedResult.Load(folder).Verify(fingerprint), Does.Contain("verified"));
+        Assert.That(() => result.Verify(new string('0', 64)), Throws.InstanceOf<FedActorsException>());
+        foreach (var file in (string[])["summary.json", "model.json"])
+        {
+            File.AppendAllText(Path.Combine(folder, file), " ");
+            var failure = Assert.Catch<FedActorsException>(() => FederatedResult.Load(folder).Verify(fingerprint));
+            Assert.That(failure.Message, Does.StartWith("FA-8212").And.Contain($"({file})"));
+        }
+    }
+
+    private List<DataOfficer> WaitForProposal(string name)
+    {
+        foreach (var officer in _officers.Values)
+            Assert.That(() => officer.ListStudies().Any(study => study.Plan.Name == name), Is.True.After(60_000, 50));
+        return [.. _officers.Values];
+    }
+
     private HospitalNode ReadNode(string hospital) =>
         HospitalNode.Read(_federation.Office.PathOf(hospital, "node.conf"));
 
@@ -251,9 +315,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
         var plan = StudyFile.Read(In("study.conf"), Extended);
         _study = SignedStudy.Sign(author.Roster.Federation, plan, author.Name, author.SiteKey);
         await SendAsync(new OperatorRequest.ProposeStudy(JsonSerializer.Serialize(_study, StudyJson.Options)));
-        foreach (var officer in _officers.Values)
-            Assert.That(() => officer.ListStudies().Any(study => study.Plan.Name == plan.Name),
-                Is.True.After(60_000, 50));
+        WaitForProposal(plan.Name);
     }
 
     private void ApproveEverywhere()

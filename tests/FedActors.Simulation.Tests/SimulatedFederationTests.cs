@@ -10,36 +10,31 @@ namespace FedActors.Simulation.Tests;
 
 /// <summary>The library's simulation, and an analysis of a user's own.</summary>
 [Category("Slow")]
-[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-public sealed class SimulatedFederationTests : IDisposable
+public sealed class SimulatedFederationTests
 {
     private const int Patients = 400;
     private const string Training = "target = died, training { algorithm = fedavg, rounds = 4 }";
     private const string Moments = "analysis = moments, column = age";
 
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fedactors-library-");
-
     public enum Arm { Placebo, Drug }
-
-    public void Dispose() => _folder.Delete(recursive: true);
 
     // Up to 32 hospitals use masks.
     [Test]
     public async Task A_hospital_misses_exactly_the_rounds_of_its_dropout_and_its_crash([Values(5, 40)] int hospitals)
     {
-        var watched = new List<RoundRecord>();
+        var progress = new ProgressList<JobProgress>();
         var federation = Create(hospitals).WithDropout("h1", 5, 6).WithCrash("h2", 7).WithDropout("h3", 9);
 
-        var done = await federation.RunAsync(Job($"{Training}, participation.minimum = 4"), watched.Add);
+        await federation.RunAsync(Job($"{Training}, participation.minimum = 4"), progress);
 
-        Assert.That(watched, Is.EqualTo(done.Rounds));
-        Assert.That(watched.Select(round => round.Id.Round), Is.EqualTo(Enumerable.Range(1, watched.Count)));
+        Assert.That(progress.Select(report => report.Aggregation), Is.EqualTo(Enumerable.Range(1, progress.Count)));
+        Assert.That(progress.Select(report => report.TrainingRound).OfType<int>(), Is.EqualTo([1, 2, 3, 4]));
         Assert.That(ListMissed("h1"), Is.EqualTo([5, 6]));
         Assert.That(ListMissed("h2"), Is.EqualTo([7]));
-        Assert.That(ListMissed("h3"), Is.EqualTo(Enumerable.Range(9, watched.Count - 8)).And.Not.Empty);
+        Assert.That(ListMissed("h3"), Is.EqualTo(Enumerable.Range(9, progress.Count - 8)).And.Not.Empty);
 
-        IEnumerable<int> ListMissed(string hospital) => done.Rounds
-            .Where(round => !round.Included.Contains(new(hospital))).Select(round => round.Id.Round);
+        IEnumerable<int> ListMissed(string hospital) =>
+            progress.Where(report => !report.Hospitals.Contains(hospital)).Select(report => report.Aggregation);
     }
 
     [Test]
@@ -51,9 +46,9 @@ public sealed class SimulatedFederationTests : IDisposable
 
         var done = await Create(hospitals).WithCrash("h2", 6).WithCrash("h2", 99).RunAsync(job);
 
-        Assert.That(done.Rounds[5].Id.Attempt, Is.EqualTo(2));
-        Assert.That(done.Result.WeightsSha256, Is.EqualTo(undisturbed.Result.WeightsSha256));
-        Assert.That(done.Notes, Has.One.Contain("round 99"));
+        Assert.That(done.Notes, Has.One.Contain("was interrupted"));
+        Assert.That(done.Details.WeightsSha256, Is.EqualTo(undisturbed.Details.WeightsSha256));
+        Assert.That(done.Notes, Has.One.Contain("aggregation 99"));
     }
 
     [Test]
@@ -80,14 +75,13 @@ public sealed class SimulatedFederationTests : IDisposable
         foreach (var row in ListRows(5))
             table.Rows.Add(row.Hospital, row.Age, $"{row.Arm}", row.Died);
 
-        var ofRows = (await Create(5).RunAsync(Job(Regression))).Result;
-        var ofTable = await SimulatedFederation.FromTable(table).WithOutputFolder(_folder.FullName)
-            .RunAsync(Job(Regression));
+        var ofRows = (await Create(5).RunAsync(Job(Regression))).Details;
+        var ofTable = await SimulatedFederation.FromTable(table).RunAsync(Job(Regression));
 
         Assert.That(ofRows.Terms[2].Name, Is.EqualTo("armDrug"));
-        Assert.That(ofTable.Result.Terms[2].Name, Is.EqualTo("armPlacebo"));
-        Assert.That(ofTable.Result.Terms[2].Estimate, Is.EqualTo(-ofRows.Terms[2].Estimate).Within(1e-8));
-        Assert.That(ofTable.Result.Patients!.Used, Is.EqualTo(ListRows(5).Count(row => row.Age is not null)));
+        Assert.That(ofTable.Details.Terms[2].Name, Is.EqualTo("armPlacebo"));
+        Assert.That(ofTable.Details.Terms[2].Estimate, Is.EqualTo(-ofRows.Terms[2].Estimate).Within(1e-8));
+        Assert.That(ofTable.Details.Patients!.Used, Is.EqualTo(ListRows(5).Count(row => row.Age is not null)));
     }
 
     [Test]
@@ -98,7 +92,7 @@ public sealed class SimulatedFederationTests : IDisposable
 
         var done = await Create(40).RunAsync(Job($"{Moments}, where = \"died\""));
 
-        var found = MomentsAnalysis.Table.Read(done.Result).Single();
+        var found = MomentsAnalysis.Table.Read(done.Details).Single();
         Assert.That(found.Mean, Is.EqualTo(mean).Within(1e-9));
         Assert.That(found.Variance, Is.EqualTo(selected.Average(age => Math.Pow(age - mean, 2))).Within(1e-9));
     }
@@ -110,9 +104,9 @@ public sealed class SimulatedFederationTests : IDisposable
             new { Hospital = patient % 3, Patient = long.MaxValue - patient, Age = patient }, 1 + patient));
 
         var done = await SimulatedFederation.FromRows(rows).WithAnalysis(new MomentsAnalysis())
-            .WithOutputFolder(_folder.FullName).RunAsync(Job(Moments));
+            .RunAsync(Job(Moments));
 
-        Assert.That(MomentsAnalysis.Table.Read(done.Result).Single().Mean, Is.EqualTo(14.5).Within(1e-9));
+        Assert.That(MomentsAnalysis.Table.Read(done.Details).Single().Mean, Is.EqualTo(14.5).Within(1e-9));
     }
 
     // The noise in the mean has a standard deviation below 1 year.
@@ -123,9 +117,9 @@ public sealed class SimulatedFederationTests : IDisposable
 
         var done = await Create(5).RunAsync(Job($"{Moments}, privacy.epsilon = 8"));
 
-        var found = MomentsAnalysis.Table.Read(done.Result).Single();
+        var found = MomentsAnalysis.Table.Read(done.Details).Single();
         Assert.That(found.Mean, Is.EqualTo(mean).Within(15).And.Not.EqualTo(mean));
-        Assert.That(done.Result.Privacy.Epsilon, Is.InRange(1, 8));
+        Assert.That(done.Details.Privacy.Epsilon, Is.InRange(1, 8));
     }
 
     // The query throws for a stand-in, which would drop every patient.
@@ -138,9 +132,9 @@ public sealed class SimulatedFederationTests : IDisposable
         var job = Job($"{Moments}, where = \"visit == 1\", privacy {{ mode = patient-distributed, epsilon = 8 }}");
 
         var done = await SimulatedFederation.FromRows(rows).WithAnalysis(new MomentsAnalysis())
-            .WithOutputFolder(Path.Combine(_folder.FullName, "out")).RunAsync(job);
+            .RunAsync(job);
 
-        Assert.That(done.Result.Patients!.Dropped, Is.LessThan(Patients / 4));
+        Assert.That(done.Details.Patients!.Dropped, Is.LessThan(Patients / 4));
     }
 
     [TestCase("", true)]
@@ -150,16 +144,15 @@ public sealed class SimulatedFederationTests : IDisposable
         var rows = ListRows(hospitals: 4).Select(
             (row, index) => new { row.Hospital, row.Age, SubjectId = index % 100, Visit = index / 100 });
 
-        var done = await SimulatedFederation.FromRows(rows).WithOutputFolder(_folder.FullName)
+        var done = await SimulatedFederation.FromRows(rows)
             .RunAsync(Job($"analysis = describe, inputs = [age], {keys}"));
 
-        var stored = JobResult.Parse(await File.ReadAllBytesAsync(Path.Combine(_folder.FullName, "result.json")));
-        var columns = stored.Warnings.Where(warning => warning.Code == "FA-4109").Select(item => item.Columns?[0]);
+        var columns = done.Details.Warnings.Where(item => item.Code == "FA-4109").Select(item => item.Columns?[0]);
         Assert.That(columns, warns ? Is.EqualTo(["subject_id"]) : Is.Empty);
-        Assert.That(done.Result.Warnings, Has.Length.EqualTo(stored.Warnings.Length));
+        Assert.That(done.Warnings.Any(warning => warning.StartsWith("FA-4109")), Is.EqualTo(warns));
     }
 
-    private static string Job(string keys) => $"job {{ name = library, {keys} }}";
+    private static FederatedJob Job(string keys) => FederatedJob.Parse($"job {{ {keys} }}");
 
     private static IEnumerable<Row> ListRows(int hospitals)
     {
@@ -172,8 +165,8 @@ public sealed class SimulatedFederationTests : IDisposable
         }
     }
 
-    private SimulatedFederation Create(int hospitals) => SimulatedFederation.FromRows(ListRows(hospitals))
-        .WithAnalysis(new MomentsAnalysis()).WithOutputFolder(Path.Combine(_folder.FullName, "out"));
+    private static SimulatedFederation Create(int hospitals) =>
+        SimulatedFederation.FromRows(ListRows(hospitals)).WithAnalysis(new MomentsAnalysis()).WithoutComparison();
 
     public sealed record Row(string Hospital, int? Age, Arm Arm, bool Died);
 

@@ -26,6 +26,7 @@ public sealed class ProjectTests
         ["Client"] = ["Runtime", "Runners", "Web"],
         ["Node"] = ["Hub", "Hospital", "PetabridgeCmd"],
         ["Simulation"] = ["Hub", "Hospital", "Client"],
+        ["Facade"] = ["Simulation"],
         ["CommandLine"] = ["Protocol"],
         ["Cli"] = ["CommandLine", "Node", "Simulation"],
         ["PetabridgeCmd"] = ["Hub", "PetabridgeStub"],

@@ -1,3 +1,4 @@
+using FedActors.Runtime.Api;
 using FedActors.Runtime.Transport;
 
 namespace FedActors.Client.Connection;
@@ -9,6 +10,12 @@ public sealed record ProgressLog(Action<string> Say, TimeProvider Clock)
     /// <summary>Whether to leave out routine lines. They would stay in the output of each notebook cell.</summary>
     public bool IsBrief { get; init; }
 
+    /// <summary>Also receives each note, for a caller that keeps them.</summary>
+    public Action<string>? OnNote { get; init; }
+
+    /// <summary>Receives the hub's updates about a running job. The hub repeats them after a reconnection.</summary>
+    public Action<HubReply>? OnJobUpdate { get; init; }
+
     /// <summary>Says something that a brief log leaves out.</summary>
     public void Detail(string text)
     {
@@ -17,7 +24,11 @@ public sealed record ProgressLog(Action<string> Say, TimeProvider Clock)
     }
 
     /// <summary>Says something that the person should know, but need not act on.</summary>
-    public void Note(string text) => Say($"note: {text}");
+    public void Note(string text)
+    {
+        OnNote?.Invoke(text);
+        Say($"note: {text}");
+    }
 
     /// <inheritdoc cref="TransferProgress" path="/param[@name='activity']"/>
     public TransferProgress FollowTransfer(string activity) => new(activity, Say, Clock);

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using FedActors.Analyses;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Studies;
@@ -30,12 +31,13 @@ public static class ContentBasedName
 
     /// <summary>The planned job that asks the same; null if there is none. A job with a name finds only its namesake.
     /// </summary>
-    public static CompiledJob? FindPlanned(CompiledJob job, StudyPlan study)
+    public static CompiledJob? FindPlanned(CompiledJob job, StudyPlan study, AnalysisCatalog catalog)
     {
         var content = HashWithoutDictionary(job);
         return study.Jobs.Where(planned => job.Terms.Name == None || job.Terms.Name == planned.Terms.Name)
             .Where(planned => HashWithoutDictionary(planned) == content)
-            .FirstOrDefault(planned => UsedColumns.List(planned).SequenceEqual(UsedColumns.List(job)));
+            .FirstOrDefault(
+                planned => UsedColumns.List(planned, catalog).SequenceEqual(UsedColumns.List(job, catalog)));
     }
 
     // R rewrites spaces and quotes, so they must not change the name of a job.

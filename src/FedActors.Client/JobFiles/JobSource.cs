@@ -58,8 +58,8 @@ public sealed record JobSource(string Text, string Path)
     public JsonObject ListKeys() => HoconReader.Of(Parse().Given, "job", Path, []).ToTree();
 
     /// <inheritdoc cref="JobFile.FromText"/>
-    public JobFile Open(StudyPlan? study = null) =>
-        JobFile.FromText(Text, Path, Overrides, AnalysisCatalog.BuiltIn, study);
+    public JobFile Open(StudyPlan? study = null, AnalysisCatalog? catalog = null) =>
+        JobFile.FromText(Text, Path, Overrides, catalog, study);
 
     /// <inheritdoc cref="JobFile.OpenPlanned"/>
     internal JobFile OpenPlanned(StudyPlan study, AnalysisCatalog catalog) =>

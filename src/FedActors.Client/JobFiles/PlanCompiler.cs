@@ -50,8 +50,8 @@ internal sealed class PlanCompiler(StudyPlan study, AnalysisCatalog catalog)
     }
 
     /// <summary>A job with its own dictionary must stay as <c>job run</c> would sign it.</summary>
-    public static CompiledJob Trim(CompiledJob job, JobSource source, StudyPlan study) =>
-        source.Has(DictionaryFile.Key) ? job : UsedColumns.Keep(job, study);
+    public static CompiledJob Trim(CompiledJob job, JobSource source, StudyPlan study, AnalysisCatalog catalog) =>
+        source.Has(DictionaryFile.Key) ? job : UsedColumns.Keep(job, study, catalog);
 
     // Each job gives its model to the next one, and this job is the last.
     private static Stack<JobSource> ListLineage(JobSource job, IReadOnlyList<JobSource> jobs)
@@ -82,7 +82,7 @@ internal sealed class PlanCompiler(StudyPlan study, AnalysisCatalog catalog)
     {
         if (Columns is not { } columns)
             return Prepare(source, soFar);
-        return ContentBasedName.Give(Trim(Prepare(Complete(source, columns), soFar), source, soFar));
+        return ContentBasedName.Give(Trim(Prepare(Complete(source, columns), soFar), source, soFar, catalog));
     }
 
     private CompiledJob Prepare(JobSource source, StudyPlan soFar)

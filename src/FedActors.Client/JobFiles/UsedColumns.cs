@@ -12,11 +12,11 @@ internal static class UsedColumns
 {
     /// <summary>The job with only the columns that it uses. So it stays the same if a dataset or a study gains a
     /// column. A job that takes all columns takes those of its study.</summary>
-    public static CompiledJob Keep(CompiledJob compiled, StudyPlan study)
+    public static CompiledJob Keep(CompiledJob compiled, StudyPlan study, AnalysisCatalog catalog)
     {
         var job = JobContext.Read(compiled);
-        var used = List(compiled);
-        if (AnalysisCatalog.BuiltIn.FindListed(job) is { TakesAllColumns: true } wanted)
+        var used = List(compiled, catalog);
+        if (catalog.FindListed(job) is { TakesAllColumns: true } wanted)
             used = used.Where(column => study.Covers(column) || wanted.Names.Contains(column));
         var mentioned = job.Settings.Variables.Select(variable => variable.Is).Concat(job.Conditions)
             .SelectMany(ExpressionText.ListNames);
@@ -26,6 +26,6 @@ internal static class UsedColumns
     }
 
     /// <summary>Sorted.</summary>
-    public static IEnumerable<string> List(CompiledJob job) =>
-        AnalysisRun.Open(job, AnalysisCatalog.BuiltIn.Create).Limits.Columns.Order(StringComparer.Ordinal);
+    public static IEnumerable<string> List(CompiledJob job, AnalysisCatalog catalog) =>
+        AnalysisRun.Open(job, catalog.Create).Limits.Columns.Order(StringComparer.Ordinal);
 }

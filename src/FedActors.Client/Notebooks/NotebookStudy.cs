@@ -5,6 +5,7 @@ using FedActors.Client.Connection;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
 using FedActors.Client.Signing;
+using FedActors.Client.Verification;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Api;
@@ -13,30 +14,41 @@ using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.Notebooks;
 
-/// <summary>A researcher's work in a federation, from Python or R. A job here needs no name and no dictionary.
+/// <summary>A researcher's work in a federation, from Python, R or C#. A job here needs no name and no dictionary.
 /// </summary>
-public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
+/// <param name="catalog">Null for the built-in analyses.</param>
+public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress, AnalysisCatalog? catalog = null)
 {
-    private readonly Researcher _researcher = new(hub, progress);
+    private readonly Researcher _researcher = new(hub, progress) { Analyses = catalog ?? AnalysisCatalog.BuiltIn };
+
+    private AnalysisCatalog Analyses => _researcher.Analyses;
 
     /// <summary>Signs and submits the request's job. If the hub knows it already, nothing changes.</summary>
     /// <exception cref="FaultException">The job has faults, or the hub refuses it.</exception>
     public async Task<JobAccepted> SubmitAsync(NotebookRequest request, CancellationToken cancellationToken)
     {
         var study = await _researcher.FetchStudyAsync($"{request.Study}", cancellationToken);
+        return await SubmitAsync(study, NotebookRequest.ReadJob(request.Job), cancellationToken);
+    }
+
+    /// <summary>Signs and submits a job. If the hub knows it already, nothing changes.</summary>
+    /// <exception cref="FaultException">The job has faults, or the hub refuses it.</exception>
+    public async Task<JobAccepted> SubmitAsync(
+        VerifiedStudy study, JobSource source, CancellationToken cancellationToken)
+    {
         var plan = study.Plan;
-        var source = NotebookRequest.ReadJob(request.Job);
         var columns = source.Has(DictionaryFile.Key) ? [] : await FetchColumnsAsync(plan, cancellationToken);
         var completedSource = PlanCompiler.Complete(source, columns);
         var submission = await _researcher.PrepareAsync(completedSource, study, cancellationToken);
-        var job = PlanCompiler.Trim(submission.Job, source, plan);
+        var job = PlanCompiler.Trim(submission.Job, source, plan, Analyses);
         var namedJob = ContentBasedName.Give(job);
         // An amendment can plan a job that the hub has already. A second run would spend its budget again.
         var mayHaveRun = job.Terms.Name == ContentBasedName.None
             && study.FindSubmission(namedJob) is { } earlier && study.MayHaveBegun(earlier);
         var planned = mayHaveRun
             ? null
-            : ContentBasedName.FindPlanned(WithPlannedModelReference(job, completedSource, source, plan), plan);
+            : ContentBasedName.FindPlanned(
+                WithPlannedModelReference(job, completedSource, source, plan), plan, Analyses);
         job = planned ?? namedJob;
         return (await _researcher.SubmitAsync(study, submission with { Job = job }, source.Path, cancellationToken))
             .Document;
@@ -69,7 +81,15 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
         var plan = request.Study is JsonValue path
             ? StudyFile.Read($"{path}", onNote: progress.Note)
             : await CompileAsync(request, cancellationToken);
-        var signed = request.Reason is { } reason
+        return await ProposeAsync(plan, request.Reason, cancellationToken);
+    }
+
+    /// <summary>Signs a study, and sends it to the data officers.</summary>
+    /// <param name="reason">Why the study is amended; null for a new study.</param>
+    /// <exception cref="FaultException">The study or one of its jobs has faults, or the hub refuses it.</exception>
+    public async Task<StudyDetails> ProposeAsync(StudyPlan plan, string? reason, CancellationToken cancellationToken)
+    {
+        var signed = reason is not null
             ? await _researcher.SignAmendmentAsync(plan, HoconReader.Notebook, reason, cancellationToken)
             : _researcher.Sign(plan);
         var reply = await OperatorClient.RunSingleAsync(hub, signed, cancellationToken);
@@ -101,7 +121,7 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
 
     // A planned evaluation refers to its model by the name of the source job, not by a result. This rewrites the job in
     // the same way, so that it can be compared with the plan.
-    private static CompiledJob WithPlannedModelReference(
+    private CompiledJob WithPlannedModelReference(
         CompiledJob job, JobSource completedSource, JobSource source, StudyPlan plan)
     {
         if (job.Terms.StartFrom is not { } sourceJob || source.FindModel().Length == 0)
@@ -110,8 +130,8 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
         if (!isPlanned || !plan.Jobs.Any(planned => planned.Terms.StartFrom == sourceJob))
             return job;
         var linked = completedSource.Set(JobSource.ModelKey, HoconWriter.FormatText(sourceJob));
-        var file = linked.OpenPlanned(plan, AnalysisCatalog.BuiltIn);
-        return PlanCompiler.Trim(JobSubmission.Prepare(file, plan).Job, source, plan);
+        var file = linked.OpenPlanned(plan, Analyses);
+        return PlanCompiler.Trim(JobSubmission.Prepare(file, plan).Job, source, plan, Analyses);
     }
 
     private async Task<ImmutableArray<DeclaredColumn>> FetchColumnsAsync(

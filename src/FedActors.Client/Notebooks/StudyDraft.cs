@@ -43,7 +43,14 @@ public sealed class StudyDraft
     /// <summary>The study with its jobs.</summary>
     /// <param name="columns">The dictionary of the jobs that have none.</param>
     /// <exception cref="FaultException">A job has faults.</exception>
-    public StudyPlan Compile(ImmutableArray<DeclaredColumn> columns) => WithJobs(CompileJobs(columns));
+    public StudyPlan Compile(ImmutableArray<DeclaredColumn> columns) =>
+        Compile(columns, _jobs, AnalysisCatalog.BuiltIn);
+
+    /// <summary>The study with these jobs in place of its own.</summary>
+    /// <inheritdoc cref="Compile(ImmutableArray{DeclaredColumn})"/>
+    public StudyPlan Compile(
+        ImmutableArray<DeclaredColumn> columns, IReadOnlyList<JobSource> jobs, AnalysisCatalog catalog) =>
+        WithJobs(CompileJobs(columns, jobs, catalog));
 
     /// <summary>Writes the study's file, its dictionary, and a file for each job. The command line reads them.
     /// </summary>
@@ -52,7 +59,7 @@ public sealed class StudyDraft
     /// <exception cref="FaultException">FA-3001: a file exists with another content, or cannot be written.</exception>
     public string WriteFiles(string folder, ImmutableArray<DeclaredColumn> columns, ProgressLog progress)
     {
-        var entries = CompileJobs(columns);
+        var entries = CompileJobs(columns, _jobs, AnalysisCatalog.BuiltIn);
         var plan = WithJobs(entries);
         StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
         OutputFile.Write(folder, () => Directory.CreateDirectory(folder));
@@ -127,13 +134,14 @@ public sealed class StudyDraft
 
     // Notebook users try each call in a simulation first. So a plan that refers to a simulated model is treated as a
     // mistake.
-    private List<PlanCompiler.Entry> CompileJobs(ImmutableArray<DeclaredColumn> columns)
+    private List<PlanCompiler.Entry> CompileJobs(
+        ImmutableArray<DeclaredColumn> columns, IReadOnlyList<JobSource> jobs, AnalysisCatalog catalog)
     {
-        var compiler = new PlanCompiler(WithoutJobs, AnalysisCatalog.BuiltIn)
+        var compiler = new PlanCompiler(WithoutJobs, catalog)
         {
             Columns = columns,
             OnSimulatedModel = fault => throw new FaultException(fault),
         };
-        return compiler.Compile(_jobs);
+        return compiler.Compile(jobs);
     }
 }

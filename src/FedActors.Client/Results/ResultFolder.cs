@@ -36,7 +36,8 @@ public sealed class ResultFolder(string path)
     /// <summary>The card of a job's model.</summary>
     public const string ModelCard = "model-card.html";
 
-    private const string OutdatedMarkerFile = "OUTDATED.txt";
+    /// <summary>The file that says why a result is outdated. No signature covers it.</summary>
+    public const string OutdatedMarkerFile = "OUTDATED.txt";
 
     /// <summary>The names of a model's files.</summary>
     public static readonly ImmutableArray<string> ModelFiles =
@@ -87,9 +88,7 @@ public sealed class ResultFolder(string path)
         foreach (var (name, table) in tables)
         {
             if (File.Exists(GetPath(name)) && !previousFiles.Contains(name) && !ContainsTableFile(table))
-                throw new FaultException(new Fault(ClientFaults.OutputHoldsAnotherJob,
-                    $"The folder holds '{name}', which is not from a result.", path,
-                    "Give another folder with --out."));
+                throw CreateForeignFileFault(name);
         }
         previousFiles.ForEach(name => TryDelete(GetPath(name)));
         TryDelete(GetPath(SignatureFile.Name));
@@ -181,6 +180,38 @@ public sealed class ResultFolder(string path)
         Write(SignatureFile.Name, signatures.ToBytes());
     }
 
+    /// <summary>Reads all files of the folder's result into memory, by name. Other files are ignored.</summary>
+    /// <exception cref="FaultException">FA-3007: the folder has no result, or a file cannot be read.</exception>
+    public Dictionary<string, byte[]> ReadFiles()
+    {
+        try
+        {
+            JobResult.Parse(File.ReadAllBytes(GetPath("result.json")));
+            return ListAllFiles().ToDictionary(name => name, name => File.ReadAllBytes(GetPath(name)));
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or JsonException)
+        {
+            throw new FaultException(new Fault(DescribeFaults.ResultUnreadable,
+                "The folder has no result, or one of its files is damaged or cannot be read.", path,
+                "Specify a folder that contains result.json, and check that you may read it."));
+        }
+    }
+
+    /// <summary>Writes what <see cref="ReadFiles"/> has read. It replaces an earlier result, but no other file.
+    /// </summary>
+    /// <exception cref="FaultException">As for <see cref="WriteResult"/>.</exception>
+    public void WriteFiles(IReadOnlyDictionary<string, byte[]> files)
+    {
+        var previousFiles = ListAllFiles();
+        if (files.Keys.Except(previousFiles).FirstOrDefault(name => File.Exists(GetPath(name))) is { } foreign)
+            throw CreateForeignFileFault(foreign);
+        // With the result written first, a second attempt recognises the files of an interrupted one.
+        foreach (var name in previousFiles.Where(name => name != "result.json"))
+            TryDelete(GetPath(name));
+        foreach (var (name, content) in files.OrderBy(file => file.Key != "result.json"))
+            Write(name, content);
+    }
+
     /// <summary>Deletes what <see cref="WriteResult"/> wrote.</summary>
     public void DeleteResult()
     {
@@ -260,7 +291,23 @@ public sealed class ResultFolder(string path)
         return File.Exists(GetPath(name)) && Read(name, text => CsvTables.HasHeader(text, table));
     }
 
-    // The files that belong to the result in this folder.
+    private FaultException CreateForeignFileFault(string name) => new(new Fault(ClientFaults.OutputHoldsAnotherJob,
+        $"The folder contains '{name}', which does not belong to a result.", path, "Choose another output folder."));
+
+    // Every existing file of this folder's result, including its reports and signatures.
+    private List<string> ListAllFiles()
+    {
+        if (!File.Exists(GetPath("result.json")))
+            return [];
+        string[] names =
+        [
+            "result.json", "report.html", "summary.json", "rounds.jsonl", SignatureFile.Name, OutdatedMarkerFile,
+            .. ListResultFiles(withModel: true),
+        ];
+        return [.. names.Distinct().Where(name => File.Exists(GetPath(name)))];
+    }
+
+    // The tables, figures and model files of the result in this folder.
     private List<string> ListResultFiles(bool withModel)
     {
         if (!File.Exists(GetPath("result.json")))

@@ -29,12 +29,15 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
 
     private readonly MemberIdentity _person = hub.RequirePerson();
 
+    /// <summary>The analyses that the researcher's jobs can use.</summary>
+    public AnalysisCatalog Analyses { get; init; } = AnalysisCatalog.BuiltIn;
+
     /// <summary>Reads a study file and its jobs, and signs them. A version from the identity folder is signed already,
     /// and is sent as it is.</summary>
     public OperatorRequest.ProposeStudy SignStudy(string file)
     {
         if (!file.EndsWith(LocalStudyStore.SignedExtension, StringComparison.Ordinal))
-            return Sign(StudyFile.Read(file, onNote: progress.Note));
+            return Sign(StudyFile.Read(file, Analyses, progress.Note));
         try
         {
             var signed = JsonSerializer.Deserialize<SignedStudy>(File.ReadAllText(file), StudyJson.Options);
@@ -53,7 +56,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     /// <exception cref="FaultException">FA-8130: the file changes nothing.</exception>
     public Task<OperatorRequest.ProposeStudy> SignAmendmentAsync(
         string file, string reason, CancellationToken cancellationToken) =>
-        SignAmendmentAsync(StudyFile.Read(file, onNote: progress.Note), file, reason, cancellationToken);
+        SignAmendmentAsync(StudyFile.Read(file, Analyses, progress.Note), file, reason, cancellationToken);
 
     internal async Task<OperatorRequest.ProposeStudy> SignAmendmentAsync(
         StudyPlan plan, string file, string reason, CancellationToken cancellationToken)
@@ -150,7 +153,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         if (plan.Version == 1
             && StudyRules.CheckCase(plan.Name, hub.StudyStore!.ListStudies(), "study.name") is { } caseConflict)
             throw new FaultException(caseConflict);
-        var planned = StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
+        var planned = StudyFile.Check(plan, Analyses);
         progress.Note(StudyAccess.Derive(plan, planned, StudyAccess.DefaultMinCount).DescribeForResearcher());
         return SignProposal(plan);
     }
@@ -182,8 +185,8 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         var names = study.Jobs.Select(existingJob => existingJob.Terms.Name);
         if (StudyRules.CheckCase(job.Terms.Name, names, $"{path}: job.name") is { } caseConflict)
             throw new FaultException(caseConflict);
-        var run = new StudyReader(AnalysisCatalog.BuiltIn.Create).ReadJob(study.Signed, job, path).Run;
-        new RequestCostCheck(AnalysisCatalog.BuiltIn, ThreadClock.Limit).Read(study.Signed, job);
+        var run = new StudyReader(Analyses.Create).ReadJob(study.Signed, job, path).Run;
+        new RequestCostCheck(Analyses, ThreadClock.Limit).Read(study.Signed, job);
         if (run.FindFaults([.. study.Plan.Hospitals.Where(_person.Roster.Contains)], path) is [_, ..] faults)
             throw new FaultException(faults);
 
@@ -200,15 +203,15 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     private async Task<JobFile> OpenJobAsync(JobSource source, StudyPlan study, CancellationToken cancellationToken)
     {
         if (source.FindEvaluatedJob() is not { } earlier)
-            return source.Open(study);
+            return source.Open(study, Analyses);
         if (study.Jobs.Any(job => job.Terms.Name == source.FindName() && job.Terms.StartFrom == earlier))
-            return source.Open(study);
+            return source.Open(study, Analyses);
         var folder = Directory.CreateTempSubdirectory("fedactors-model-").FullName;
         try
         {
             await ResultExport.ExportAsync(
                 hub, $"{study.Name}.{earlier}", folder, progress with { Say = _ => { } }, cancellationToken);
-            return source.Set(JobSource.ModelKey, JsonSerializer.Serialize(folder)).Open(study);
+            return source.Set(JobSource.ModelKey, JsonSerializer.Serialize(folder)).Open(study, Analyses);
         }
         catch (FaultException e) when (e.Faults[0].Number == JobFaults.UnknownJob)
         {
@@ -236,6 +239,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
                     unreachableSince = null;
                     if (reply.Document is JobStatus finalStatus)
                         return finalStatus;
+                    progress.OnJobUpdate?.Invoke(reply.Document);
                     watchFilter.Tell(reply.Document, reply.Text);
                 }
             }

@@ -104,7 +104,8 @@ public sealed class StudyRun(HubEndpoint hub, ProgressLog progress)
     {
         try
         {
-            return JobContext.Read(UsedColumns.Keep(job, study)).WithoutRevision().Compile().Hash;
+            var trimmed = UsedColumns.Keep(job, study, AnalysisCatalog.BuiltIn);
+            return JobContext.Read(trimmed).WithoutRevision().Compile().Hash;
         }
         catch (FaultException)
         {

@@ -45,6 +45,9 @@ public sealed class VerifiedStudy
         _answers.Where(entry => entry.Answer.Use is not null)
         .ToDictionary(entry => entry.Hospital, entry => entry.Answer.Use!.Timeline);
 
+    /// <summary>Each hospital's signed answer to the newest version.</summary>
+    public ImmutableArray<StudyStatus.Approval> Approvals => DisplayDetails.Hospitals;
+
     /// <summary>For display only. The dates, the job stages and the hospitals' absence are unverified.</summary>
     internal StudyDetails DisplayDetails { get; }
 

@@ -12,9 +12,12 @@ namespace FedActors.Core.Results;
 /// What a job publishes: <c>result.json</c>. It holds no time, path, attempt or open sum. A part that does not apply is
 /// absent. A hidden or undefined number is null in the file.
 /// </summary>
+/// <param name="Job">The job's name within its study.</param>
+/// <param name="Analysis">The name of the analysis, such as <c>train</c>.</param>
 /// <param name="Hospitals">The hospitals that are in at least one sum, sorted.</param>
 public sealed record JobResult(string Job, string Analysis, ImmutableArray<string> Hospitals)
 {
+    /// <summary>The file's format and its version.</summary>
     [JsonPropertyOrder(-1)]
     public string Schema { get; init; } = "fedactors.result/1";
 
@@ -30,6 +33,7 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
     /// <summary>The formula of the analysis, as R writes it; null if it has none.</summary>
     public string? Formula { get; init; }
 
+    /// <summary>How many patients the job used and left out; null if it counted none.</summary>
     public PatientCounts? Patients { get; init; }
 
     /// <summary>On the scale of the linear predictor, for one unit of the column, and named as R names them.</summary>
@@ -64,8 +68,10 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
     /// <summary>Statistical tests; null if the analysis makes none.</summary>
     public ImmutableArray<ResultTest>? Tests { get; init; }
 
+    /// <summary>Each table also becomes a CSV file and a part of the report.</summary>
     public ImmutableArray<ResultTable> Tables { get; init; } = [];
 
+    /// <summary>Curves such as survival or ROC curves.</summary>
     public ImmutableArray<ResultCurve> Curves { get; init; } = [];
 
     /// <summary>The statistics of the analysis <c>describe</c>, with rounded counts.</summary>
@@ -79,12 +85,16 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
     [JsonConverter(typeof(OrdinalDictionaryConverter<string>))]
     public ImmutableSortedDictionary<string, string>? Labels { get; init; }
 
+    /// <summary>Which hospitals took part in each step of the job.</summary>
     public ImmutableArray<StepHospitals> Steps { get; init; } = [];
 
+    /// <summary>Problems that may make the result wrong or misleading.</summary>
     public ImmutableArray<Warning> Warnings { get; init; } = [];
 
+    /// <summary>The differential privacy guarantee, if there is one.</summary>
     public ResultPrivacy Privacy { get; init; } = new("off");
 
+    /// <summary>How the sums were protected.</summary>
     public SecureAggregationSummary? SecureAggregation { get; init; }
 
     /// <summary>The study's <c>minimum-count</c>.</summary>
@@ -165,23 +175,29 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
         return isUsedTotal ? PublishedCount.Unrounded(count) : SmallCounts.Round(count);
     }
 
+    /// <summary>Returns the result with one more coefficient.</summary>
     public JobResult AddTerm(Term term) => this with { Terms = Terms.Add(term) };
 
+    /// <summary>Returns the result with one more effect.</summary>
     public JobResult AddEffect(Term effect) => this with { Effects = (Effects ?? []).Add(effect) };
 
     /// <summary>The result with a list of effects, even if that list stays empty.</summary>
     public JobResult ExpectEffects() => this with { Effects = Effects ?? [] };
 
+    /// <summary>Returns the result with one more statistical test.</summary>
     public JobResult Add(ResultTest test) => this with { Tests = (Tests ?? []).Add(test) };
 
+    /// <summary>Returns the result with one more table.</summary>
     public JobResult Add(ResultTable table) => this with { Tables = Tables.Add(table) };
 
     /// <summary>The result with this curve, unless the curve has no point.</summary>
     public JobResult Add(ResultCurve curve) =>
         curve.Points.Length == 0 ? this : this with { Curves = Curves.Add(curve) };
 
+    /// <summary>Returns the table with this name, or null.</summary>
     public ResultTable? FindTable(string name) => Tables.FirstOrDefault(table => table.Name == name);
 
+    /// <summary>Returns the curve with this name, or null.</summary>
     public ResultCurve? FindCurve(string name) => Curves.FirstOrDefault(curve => curve.Name == name);
 
     /// <summary>The result with an analysis-specific key. It replaces an earlier value of that key.</summary>
@@ -225,7 +241,14 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
         return this with { Model = model };
     }
 
-    /// <summary>One coefficient, with its 95 % interval and its two-sided p-value.</summary>
+    /// <summary>One coefficient, with its 95 % interval and its two-sided p-value. A number is null if it is
+    /// hidden or was not computed.</summary>
+    /// <param name="Name">The term's name, as R would write it.</param>
+    /// <param name="Estimate">The estimate, on the scale of the linear predictor.</param>
+    /// <param name="StandardError">The standard error of the estimate.</param>
+    /// <param name="Low">The lower end of the confidence interval.</param>
+    /// <param name="High">The upper end of the confidence interval.</param>
+    /// <param name="P">The p-value for the hypothesis that the coefficient is 0.</param>
     public sealed record Term(
         string Name,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] double? Estimate,
@@ -243,18 +266,23 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
         private static double? NullIfNaN(double? number) => number is double.NaN ? null : number;
     }
 
-    /// <param name="Code">FA-nnnn.</param>
+    /// <summary>A problem with a result.</summary>
+    /// <param name="Code">Its number in the error reference, as FA-nnnn.</param>
+    /// <param name="Text">What happened and what to do.</param>
     public sealed record Warning(string Code, string Text)
     {
         /// <summary>The columns or terms that the warning is about; null if it lists none.</summary>
         public ImmutableArray<string>? Columns { get; init; }
 
+        /// <inheritdoc/>
         public bool Equals(Warning? other) =>
             other is not null && (Code, Text) == (other.Code, other.Text)
             && (Columns ?? []).SequenceEqual(other.Columns ?? []);
 
+        /// <inheritdoc/>
         public override int GetHashCode() => HashCode.Combine(Code, Text);
 
+        /// <inheritdoc/>
         public override string ToString() => $"{Code}: {Text}";
     }
 }

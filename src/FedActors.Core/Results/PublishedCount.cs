@@ -18,12 +18,14 @@ public readonly record struct PublishedCount
     /// <summary>NaN if it is hidden.</summary>
     public double Value => _value ?? double.NaN;
 
+    /// <summary>Returns the <see cref="Value"/>.</summary>
     public static implicit operator double(PublishedCount count) => count.Value;
 
     /// <summary>For a count that needs no rounding: a noisy one, a rounded one, or the total that a job has used.
     /// </summary>
     public static PublishedCount Unrounded(double count) => double.IsFinite(count) ? new(count) : Hidden;
 
+    /// <summary>Formats the count with thousands separators.</summary>
     public override string ToString() => Invariant($"{Value:#,0}");
 
     internal sealed class NumberOrNull : JsonConverter<PublishedCount>

@@ -20,6 +20,7 @@ public sealed record SmallCounts(int Minimum)
             + $"{LargestHidden} are hidden (≤{LargestHidden})."
         : "";
 
+    /// <summary>Whether a group of this size is too small to describe. An empty group is not.</summary>
     public bool IsSmall(double patients) => patients > 0 && patients < Minimum;
 
     /// <summary>The one function that rounds a count of patients, rows or events.</summary>

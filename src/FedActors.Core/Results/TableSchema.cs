@@ -14,8 +14,10 @@ public sealed class TableSchema<TRow>(string name)
 {
     private readonly RowLayout<TRow> _layout = new(name);
 
+    /// <summary>The table's name in the result.</summary>
     public string Name => name;
 
+    /// <summary>Converts rows to a table, for <see cref="JobResult.Add(ResultTable)"/>.</summary>
     public ResultTable Write(params IEnumerable<TRow> rows)
     {
         var all = rows.ToList();

@@ -67,6 +67,7 @@ public abstract class AnalysisKind
 /// <typeparam name="TSettings">Holds only what a job file can say. Every node derives the rest itself.</typeparam>
 public abstract class AnalysisKind<TSettings> : AnalysisKind where TSettings : notnull
 {
+    /// <inheritdoc/>
     public sealed override Type SettingsType => typeof(TSettings);
 
     /// <summary>Whether a proof covers the sums of this analysis with differential privacy.</summary>
@@ -76,21 +77,26 @@ public abstract class AnalysisKind<TSettings> : AnalysisKind where TSettings : n
     /// <inheritdoc cref="SettingsJson.Read" path="/exception"/>
     public TSettings ReadSettings(JobContext job) => SettingsJson.Read<TSettings>(job.Settings.Own.GetRawText());
 
+    /// <inheritdoc/>
     public sealed override object ReadOwnSettings(JobContext job) => ReadSettings(job);
 
+    /// <inheritdoc/>
     public sealed override object ChooseDefaults(
         object? named, IReadOnlySet<string> givenKeys, object before, JobSettings job) =>
         ChooseDefaults(named, givenKeys, (TSettings)before, job);
 
+    /// <inheritdoc/>
     public sealed override JobContext AddDefaults(JobContext job, Func<string, bool> isGiven)
     {
         var named = job with { Settings = job.Settings with { Revision = Revision } };
         return AddDefaults(ReadSettings(job), named, isGiven);
     }
 
+    /// <inheritdoc/>
     public sealed override IEnumerable<UnusedSetting> ListIdleSettings(JobContext job) =>
         ListIdleSettings(ReadSettings(job), job);
 
+    /// <inheritdoc/>
     public sealed override IAnalysis Create(JobContext job)
     {
         if (job.HasNoise && !AllowsNoise)

@@ -9,7 +9,8 @@ namespace FedActors.Learning.Training;
 
 /// <summary>A part of a training that applies the weights of an exact fit. Sums have chosen these weights, so the
 /// <see cref="Tripwire"/> judges them before each answer.</summary>
-internal sealed class PostFitStage(TrainedRegression regression, Func<AnalysisState, TrainingPlan> jobIn, IAnalysis part)
+internal sealed class PostFitStage(
+    TrainedRegression regression, Func<AnalysisState, TrainingPlan> jobIn, IAnalysis part)
     : IAnalysis
 {
     public AnalysisLimits Limits => part.Limits;

@@ -109,7 +109,8 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
         yield return new AnalysisSequence(tests);
     }
 
-    private static IEnumerable<IAnalysis> ListExactEvaluations(TrainingPlan job, Func<AnalysisState, TrainingPlan> jobIn)
+    private static IEnumerable<IAnalysis> ListExactEvaluations(
+        TrainingPlan job, Func<AnalysisState, TrainingPlan> jobIn)
     {
         yield return new PatientTableStage(job, jobIn);
 

@@ -29,7 +29,7 @@ public sealed record Fault(FaultNumber Number, string What, string Where, string
 }
 
 /// <summary>Stops an operation because of errors that the user can fix. Contains all errors that were found.</summary>
-public class FaultException : Exception
+public class FaultException : FedActorsException
 {
     /// <param name="faults">At least one.</param>
     public FaultException(params IEnumerable<Fault> faults) : this(faults.ToArray()) { }
@@ -37,7 +37,11 @@ public class FaultException : Exception
     private FaultException(Fault[] faults) : base(string.Join<Fault>(Environment.NewLine, faults)) =>
         Faults = [.. faults];
 
+    /// <summary>All errors that were found, at least one.</summary>
     public ImmutableArray<Fault> Faults { get; }
+
+    /// <inheritdoc/>
+    public override string Code => Faults[0].Code;
 
     /// <summary>The exit code of the program: that of the first fault.</summary>
     public ExitCode ExitCode => Faults[0].ExitCode;

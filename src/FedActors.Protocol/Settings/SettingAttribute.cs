@@ -17,6 +17,7 @@ public sealed class SettingAttribute(string meaning) : Attribute
     /// <summary>The word for the default of a setting that <see cref="IsAutomatic"/>.</summary>
     public const string Auto = "auto";
 
+    /// <summary>What the setting means, in a sentence or two for the reference.</summary>
     public string Meaning { get; } = meaning;
 
     /// <summary>The key, if it differs from the property's name. By default <c>LocalSteps</c> has the key

@@ -20,17 +20,20 @@ public sealed partial class LibraryPackageTests : IDisposable
         await RestoreSampleAsync();
 
         var sample = await RunProgramAsync();
-        Assert.That(sample, Does.Match("round  8: .*4 hospitals.*without madrid"));
-        Assert.That(sample, Does.Match("round 11: .*5 hospitals").And.Match("round 14: .*without paris"));
-        Assert.That(sample, Does.Match(@"AUROC on \d+ held-out biopsies: 0\.9"));
+        Assert.That(sample, Does.Match("Aggregation 8: .*4 hospitals").And.Match("Aggregation 11: .*5 hospitals"));
+        Assert.That(sample, Does.Match("Aggregation 14: .*4 hospitals").And.Contain("Probability of malignancy"));
 
         var guide = await File.ReadAllTextAsync(Path.Combine(Checkout.Root, "docs", "research", "csharp.md"));
         var programs = CSharpBlock().Matches(guide).Select(block => block.Groups[1].Value).ToList();
-        Assert.That(programs, Has.Count.EqualTo(3));
-        Assert.That(await RunProgramAsync(programs[0]), Does.Contain("4 hospitals").And.Contain("AUROC 0."));
-        Assert.That(await RunProgramAsync(programs[1]), Does.Contain("high: 3,335 patients around 12.0"));
-        // NodeHostingTests runs such a host. This one has no node file.
-        Assert.That(await RunProgramAsync(programs[2], succeeds: false), Does.Match("FA-[0-9]{4}.*node.conf"));
+        Assert.That(programs, Has.Count.EqualTo(6));
+        var training = await RunProgramAsync(programs[0]);
+        Assert.That(training, Does.Contain("Pooled data: AUROC 0."));
+        Assert.That(training, Does.EndWith(await RunProgramAsync(programs[1])), "ONNX Runtime predicts the same");
+        Assert.That(await RunProgramAsync(programs[3]), Does.Contain("high: 3,335 patients around 12.0"));
+        Assert.That(await RunProgramAsync(programs[4]), Does.Match(@"Correct: [7-9]\d\d of 1000"));
+        // NewAnalysisTests runs such a client and such hosts. These two have no identity and no node file.
+        Assert.That(await RunProgramAsync(programs[2], succeeds: false), Does.Match("FA-[0-9]{4}.*identity"));
+        Assert.That(await RunProgramAsync(programs[5], succeeds: false), Does.Match("FA-[0-9]{4}.*node.conf"));
     }
 
     private static async Task<string> RunDotnetAsync(string folder, bool succeeds, params string[] arguments)
@@ -63,6 +66,8 @@ public sealed partial class LibraryPackageTests : IDisposable
             copy.Directory!.Create();
             File.Copy(Path.Combine(Checkout.Root, "samples", file), copy.FullName);
         }
+        await RunDotnetAsync(
+            Project, succeeds: true, "add", "package", "Microsoft.ML.OnnxRuntime", "-v", "1.32.0", "--no-restore");
         var cache = await RunDotnetAsync(Project, succeeds: true, "nuget", "locals", "global-packages", "--list");
         await RunDotnetAsync(
             Project, succeeds: true, "restore", "--packages", Path.Combine(_folder.FullName, "packages"),
