@@ -51,10 +51,11 @@ public sealed record PythonEnvironment(string Name, string Python, string Where)
             variables.TryAdd("PYTHONUSERBASE", $"{Read("HOME")}/.local");
         var folders = variables.GetValueOrDefault("PYTHONPATH", "").Split(Path.PathSeparator)
             .Append($"{variables.GetValueOrDefault("PYTHONUSERBASE")}/lib");
+        var hidesGpus = Environment.GetEnvironmentVariable("CUDA_VISIBLE_DEVICES") is "" or "-1";
         return new PythonEnvironment("default", Read(Variable) ?? "python3", Variable)
         {
             RequiresSandbox = false,
-            Gpus = Math.Min(1, GpuPool.FindOnThisMachine().Cards.Length),
+            Gpus = hidesGpus ? 0 : Math.Min(1, GpuPool.FindOnThisMachine().Cards.Length),
             SharesGpus = true,
             Reads = [.. folders.Where(folder => Path.IsPathRooted(folder) && Directory.Exists(folder))],
             Variables = variables.ToImmutableSortedDictionary(StringComparer.Ordinal),
