@@ -83,8 +83,8 @@ public sealed class AnalysisCatalog
         // An officer reads this fault. A stranger must not write sentences into it.
         var quoted = HospitalId.IsPlain(name) ? $"'{name}'" : "The job's analysis";
         throw SettingFault.Refuse(JobFaults.UnknownAnalysis, "analysis", $"{quoted} is not a known analysis.",
-            $"Write one of: {string.Join(", ", Kinds.Select(known => known.Name))}. For a custom analysis, the "
-                + "hospital's operator must call AddFedActorsAnalysis in the node's host, and restart the node.");
+            "If it is a custom analysis, the hospital's operator must call AddFedActorsAnalysis in the node's host and "
+                + $"restart the node. Known analyses: {string.Join(", ", Kinds.Select(known => known.Name))}.");
     }
 
     // The class decides, and not the name or anything else that an analysis says about itself.

@@ -16,12 +16,16 @@ internal sealed class ColumnNames(IEnumerable<string> columns)
     /// stays as it is, because it may be a variable. If it is not, the job's reader reports it.</summary>
     public string Resolve(string name) => Find(name) ?? Find(FromProperty(name)) ?? name;
 
-    /// <summary>Like <see cref="Resolve"/>, but an array yields the columns of its elements.</summary>
+    /// <summary>Like <see cref="Resolve"/>, but an array yields the columns of its elements, or else the
+    /// dictionary's pattern for them, such as <c>genes_*</c>.</summary>
     public IEnumerable<string> Expand(string name)
     {
         if (Find(Resolve(name)) is { } column)
             return [column];
         string[] spellings = [name, FromProperty(name)];
+        // A pattern comes first, because a dictionary can declare a few of its columns separately.
+        if (spellings.Select(array => Find($"{array}_*")).FirstOrDefault(found => found is not null) is { } pattern)
+            return [pattern];
         return spellings.Select(ListElements).FirstOrDefault(elements => elements.Count > 0) ?? [name];
     }
 
@@ -35,7 +39,11 @@ internal sealed class ColumnNames(IEnumerable<string> columns)
             .Where(array => other.ListElements(array).Count > ListElements(array).Count);
     }
 
-    private List<string> ListElements(string array)
+    public bool HasElementOf(string array) =>
+        _columns.Any(column => column.StartsWith($"{array}_", StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>Lists the consecutive element columns of an array, from index 0.</summary>
+    public List<string> ListElements(string array)
     {
         var elements = new List<string>();
         while (Find(FromElement(array, elements.Count)) is { } element)

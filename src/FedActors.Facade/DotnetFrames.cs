@@ -43,15 +43,18 @@ internal static class DotnetFrames
     /// </exception>
     public static DataFrame CreateFrame(IEnumerable<Member> members) => new([.. members.SelectMany(CreateColumns)]);
 
-    /// <summary>Like <see cref="CreateFrame"/>, but skips unsupported members, which no model can need. A model may
-    /// come from hospitals that spell a column like the property, so the frame has both spellings.</summary>
-    public static DataFrame CreateFrameForPrediction(IEnumerable<Member> members)
+    /// <summary>Like <see cref="CreateFrame"/>, but skips the members that a model cannot need. A model may come from
+    /// hospitals that spell a column like the property, so the frame has both spellings.</summary>
+    /// <param name="inputs">The columns that the model reads.</param>
+    public static DataFrame CreateFrameForPrediction(IEnumerable<Member> members, ColumnNames inputs)
     {
         var supported = members.Where(member => member.IsSupported).ToList();
         var names = supported.Select(member => member.Column).ToHashSet(StringComparer.OrdinalIgnoreCase);
         var aliases = supported.Where(member => !names.Contains(member.Name))
             .Select(member => member with { Column = member.Name });
-        return CreateFrame([.. supported, .. aliases]);
+        return CreateFrame(supported.Concat(aliases)
+            .Where(member => !member.IsVector || inputs.HasElementOf(member.Column))
+            .Select(member => member with { ExpectedLength = inputs.ListElements(member.Column).Count }));
     }
 
     private static IEnumerable<FrameColumn> CreateColumns(Member member)
@@ -60,18 +63,18 @@ internal static class DotnetFrames
             throw new ArgumentException($"'{member.Name}' has the type {member.Type.Name}. Convert it to a number, a "
                 + "bool, an enum, a string or an array of numbers, or leave it out.");
         return member.IsVector
-            ? CreateElementColumns(member.Column, [.. member.Values.Cast<IList?>()])
+            ? CreateElementColumns(member.Column, [.. member.Values.Cast<IList?>()], member.ExpectedLength)
             : [CreateColumn(member.Column, member.Type, [.. member.Values])];
     }
 
-    private static IEnumerable<FrameColumn> CreateElementColumns(string name, IList?[] arrays)
+    private static IEnumerable<FrameColumn> CreateElementColumns(string name, IList?[] arrays, int expectedLength)
     {
         var lengths = arrays.OfType<IList>().Select(array => array.Count).Distinct().ToList();
         if (lengths.Count > 1)
             throw new ArgumentException(
                 $"The arrays in '{name}' must all have the same length, but range from {lengths.Min()} to "
                 + $"{lengths.Max()} elements. Use NaN for a missing element, or null for a missing array.");
-        return Enumerable.Range(0, lengths.SingleOrDefault()).Select(index => new FrameColumn(
+        return Enumerable.Range(0, lengths.SingleOrDefault(expectedLength)).Select(index => new FrameColumn(
             ColumnNames.FromElement(name, index), ToCells(arrays.Select(array => ReadNumber(array?[index])))));
     }
 
@@ -108,6 +111,9 @@ internal static class DotnetFrames
     public sealed record Member(string Name, string Column, Type Type, IEnumerable<object?> Values)
     {
         public Type Type { get; } = Nullable.GetUnderlyingType(Type) ?? Type;
+
+        /// <summary>The length of a vector that is null in every row.</summary>
+        public int ExpectedLength { get; init; }
 
         // A byte array is usually a file or a row version, and not a vector.
         public bool IsVector => Type.IsSZArray && Type != typeof(byte[]) && IsNumber(Type.GetElementType()!);

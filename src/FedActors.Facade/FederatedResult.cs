@@ -3,11 +3,11 @@ using System.Text;
 using FedActors.Client.Faults;
 using FedActors.Client.Results;
 using FedActors.Core.Results;
-using FedActors.Data.Queries;
 using FedActors.Learning.Export;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Reports.Comparisons;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;
@@ -84,14 +84,14 @@ public sealed class FederatedResult
     /// <param name="cancellationToken">Cancels the prediction.</param>
     /// <exception cref="FedActorsException">The result has no model, or the rows do not fit it.</exception>
     public PredictionList Predict<TRow>(IEnumerable<TRow> rows, CancellationToken cancellationToken = default) =>
-        Predict(DotnetFrames.CreateFrameForPrediction(DotnetFrames.ListMembers(rows)), cancellationToken);
+        PredictMembers(DotnetFrames.ListMembers(rows), cancellationToken);
 
     /// <summary>Applies the model to new patients, in this process.</summary>
     /// <param name="table">Has at least one row, and a column for each of the model's inputs.</param>
     /// <param name="cancellationToken">Cancels the prediction.</param>
     /// <exception cref="FedActorsException">The result has no model, or the rows do not fit it.</exception>
     public PredictionList Predict(DataTable table, CancellationToken cancellationToken = default) =>
-        Predict(DotnetFrames.CreateFrameForPrediction(DotnetFrames.ListMembers(table)), cancellationToken);
+        PredictMembers(DotnetFrames.ListMembers(table), cancellationToken);
 
     /// <summary>Checks offline that the hospitals of a federation signed this result and its model, as
     /// <c>fedactors result verify</c> does.</summary>
@@ -118,11 +118,12 @@ public sealed class FederatedResult
         });
     }
 
-    private PredictionList Predict(DataFrame frame, CancellationToken cancellationToken)
+    private PredictionList PredictMembers(IEnumerable<DotnetFrames.Member> members, CancellationToken cancellationToken)
     {
         var model = _model.Value;
+        var inputs = new ColumnNames(model.Design.Columns.Concat(model.Variables.Sources).Select(input => input.Name));
+        var frame = DotnetFrames.CreateFrameForPrediction(members, inputs);
         var predictor = new TablePredictor(model, frame.ToSource(), files: [], readsTarget: false, cancellationToken);
-        var inputs = new ColumnNames(model.Design.Columns.Select(column => column.Name));
         var longerArrays = inputs.ListLongerArrays(frame.Columns.Select(column => column.Name))
             .Select(array => $"The arrays in '{array}' have more elements than the model reads. Check their layout.");
         // The model repeats the warnings of its training, which this result already has.
@@ -133,7 +134,8 @@ public sealed class FederatedResult
     private IEnumerable<string> ListWarnings(RunSummary? summary)
     {
         if (_files.TryGetValue(ResultFolder.OutdatedMarkerFile, out var outdated))
-            yield return $"{StudyFaults.ResultOutdated.Code()}: {Encoding.UTF8.GetString(outdated).Trim()}";
+            yield return $"{StudyFaults.ResultOutdated.Code()}: The unsigned file {ResultFolder.OutdatedMarkerFile} "
+                + $"says: {UntrustedText.Safe(Encoding.UTF8.GetString(outdated).Trim())}";
         foreach (var warning in Details.Warnings)
             yield return $"{warning}";
         foreach (var warning in summary?.Warnings ?? [])

@@ -101,8 +101,10 @@ public sealed record SimulatedFederation
         var file = (source.Has("name") ? source : source.Rename(DefaultJobName)).Open(study: null, Analyses);
         if (file.HasQuery)
             observer.Note("Your rows replace job.data.query, so any WHERE in it has no effect.");
-        using var folder = new TemporaryFolder();
-        var options = new SimulationOptions(source.Path, DataDirectory: null, folder.Path, Overrides: [], Fresh: true)
+        // The privacy ledgers are written beside the output folder, and must be deleted with it.
+        using var scratch = new TemporaryFolder();
+        var folder = Path.Combine(scratch.Path, "out");
+        var options = new SimulationOptions(source.Path, DataDirectory: null, folder, Overrides: [], Fresh: true)
         {
             Frame = _patients,
             Catalog = Analyses,
@@ -114,7 +116,7 @@ public sealed record SimulatedFederation
         var missedOutages = Outages.Where(outage => outage.FirstRound > observer.Aggregations).Select(outage =>
             $"Nothing happened to {outage.Hospital} in aggregation {outage.FirstRound}, because the job needed only "
             + $"{observer.Aggregations}.");
-        return new FederatedResult(folder.Path, [.. observer.Notes, .. outcome.Notes, .. missedOutages]);
+        return new FederatedResult(folder, [.. observer.Notes, .. outcome.Notes, .. missedOutages]);
     }
 
     private SimulatedFederation With(Outage outage) => this with { Outages = Outages.Add(outage) };

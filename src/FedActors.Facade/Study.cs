@@ -39,6 +39,8 @@ public sealed class Study
 
     /// <summary>Waits until every hospital has approved the study's newest version. This can take days, so the method
     /// keeps waiting while the hub is offline.</summary>
+    /// <remarks>A hospital that lacks the analysis of one planned job can still approve the others. Its
+    /// <see cref="HospitalDecision.Reason"/> then says so.</remarks>
     /// <param name="progress">Receives all decisions at first, and again whenever one of them changes.</param>
     /// <param name="cancellationToken">Stops waiting. The proposal stays with the data officers.</param>
     /// <exception cref="FedActorsException">FA-8107: a hospital has refused or withdrawn. FA-8108: the study has ended.

@@ -1,4 +1,5 @@
 using FedActors.Client.JobFiles;
+using FedActors.Protocol.Faults;
 
 namespace FedActors;
 
@@ -44,6 +45,8 @@ public sealed record TrainingJob(string Target) : FederatedJob
     internal override JobSource ToSource(ColumnNames columns)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(Target);
+        if (Inputs is [])
+            throw new ArgumentException($"{nameof(Inputs)} is empty. List some columns, or leave it null for all.");
         var job = new HoconSection("job", Settings, nameof(TrainingJob));
         job.Add("name", Name);
         if (Model?.TimeColumn is { } time)
@@ -56,7 +59,7 @@ public sealed record TrainingJob(string Target) : FederatedJob
             // A section lets the settings say more about the target, such as the order of its classes.
             job.Add(job.HasSection("target") ? "target.column" : "target", columns.Resolve(Target));
         }
-        job.Add("inputs", Inputs?.SelectMany(columns.Expand));
+        job.Add("inputs", Inputs?.SelectMany(columns.Expand).Select(RejectPattern));
         job.Add("model.kind", Model?.Kind);
         job.Add("model.hidden", Model?.HiddenLayers?.Select(width => $"{width}"));
         job.Add("training.rounds", Rounds);
@@ -64,4 +67,11 @@ public sealed record TrainingJob(string Target) : FederatedJob
         job.Add("participation.minimum", MinimumHospitals);
         return new JobSource(job.ToHocon(), InlineName);
     }
+
+    private static string RejectPattern(string column) => column is not [.. var prefix, '_', '*']
+        ? column
+        : throw new FaultException(new Fault(JobFaults.JobNotForFederation,
+            $"The dictionary declares '{column}' as a pattern, so the array's length is unknown.",
+            $"{nameof(TrainingJob)}.{nameof(Inputs)}",
+            $"List the elements, as in Inputs = [.. Enumerable.Range(0, length).Select(k => $\"{prefix}_{{k}}\")]."));
 }

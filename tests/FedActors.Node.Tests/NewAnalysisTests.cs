@@ -74,6 +74,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
 
         await CheckSumAnalysisAsync();
         await CheckLibraryClientAsync();
+        await CheckDecoyAsync();
     }
 
     [Test]
@@ -225,15 +226,40 @@ public sealed class NewAnalysisTests : IAsyncDisposable
         Assert.That(refusal.Message, Does.StartWith("FA-8107").And.Contain("Not this year."));
     }
 
+    // The officer reads that the planned job will be declined, so it must not open the door for an unplanned one.
+    private async Task CheckDecoyAsync()
+    {
+        await File.WriteAllTextAsync(In("study.conf"), """
+            study {
+              name = decoy, purpose = "A test.", ends = 2999-12-31, people = [researcher-1]
+              hospitals = [berlin, madrid, paris], dataset = ward, columns = [x, y], jobs = [new.conf]
+              privacy { epsilon = 4, delta = 1e-5, unplanned-jobs = 1 }
+            }
+            """);
+        await SignAndSendAsync(AnalysisCatalog.BuiltIn.With(new CountsAbove(revision: 99)));
+        foreach (var officer in _officers.Values)
+            officer.Decisions.Approve("decoy");
+        await File.WriteAllTextAsync(In("unseen.conf"), CountsAbove.WriteJob("unseen"));
+
+        var run = RunAsync("unseen");
+
+        Assert.That(() => _officers["paris"].ReviewWithoutSnapshot("decoy").WaitingJobs.Count(),
+            Is.EqualTo(1).After(60_000, 50));
+        foreach (var officer in _officers.Values)
+            Assert.That(() => officer.Decisions.DecideJob("decoy", "unseen", isApproved: false, reason: "Unknown."),
+                Throws.Nothing.After(60_000, 50));
+        Assert.That((await run).Stage, Is.EqualTo(JobStage.Failed));
+    }
+
     private void CheckSavedResult(FederatedResult result, string fingerprint)
     {
         var folder = In("saved");
         result.Save(folder);
         Assert.That(FederatedResult.Load(folder).Verify(fingerprint), Does.Contain("verified"));
         Assert.That(() => result.Verify(new string('0', 64)), Throws.InstanceOf<FedActorsException>());
-        foreach (var file in (string[])["summary.json", "model.json"])
+        foreach (var file in (string[])["summary.json", "terms.csv", "model.json"])
         {
-            File.AppendAllText(Path.Combine(folder, file), " ");
+            File.WriteAllText(Path.Combine(folder, file), "forged");
             var failure = Assert.Catch<FedActorsException>(() => FederatedResult.Load(folder).Verify(fingerprint));
             Assert.That(failure.Message, Does.StartWith("FA-8212").And.Contain($"({file})"));
         }
@@ -309,10 +335,10 @@ public sealed class NewAnalysisTests : IAsyncDisposable
         await SignAndSendAsync();
     }
 
-    private async Task SignAndSendAsync()
+    private async Task SignAndSendAsync(AnalysisCatalog? analyses = null)
     {
         using var author = _federation.Office.Open(LocalFederation.Researcher);
-        var plan = StudyFile.Read(In("study.conf"), Extended);
+        var plan = StudyFile.Read(In("study.conf"), analyses ?? Extended);
         _study = SignedStudy.Sign(author.Roster.Federation, plan, author.Name, author.SiteKey);
         await SendAsync(new OperatorRequest.ProposeStudy(JsonSerializer.Serialize(_study, StudyJson.Options)));
         WaitForProposal(plan.Name);

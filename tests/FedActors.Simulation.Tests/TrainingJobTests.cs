@@ -69,6 +69,20 @@ public sealed class TrainingJobTests : IDisposable
     }
 
     [Test]
+    public void An_empty_list_of_inputs_does_not_stand_for_all_columns() =>
+        Assert.That(() => new TrainingJob("died") { Inputs = [] }.ToSource(Columns), Throws.ArgumentException);
+
+    [Test]
+    public void An_array_that_a_dictionary_declares_by_a_pattern_is_refused_because_its_length_is_unknown()
+    {
+        var job = new TrainingJob("died") { Inputs = [nameof(Row.LabValues)] };
+
+        var failure = Assert.Catch<FedActorsException>(() => job.ToSource(new(["lab_values_0", "lab_values_*"])));
+
+        Assert.That(failure.Message, Does.Contain("$\"lab_values_{k}\""));
+    }
+
+    [Test]
     public void Arrays_of_different_lengths_are_refused() => Assert.That(
         () => SimulatedFederation.FromRows([new { X = new float[2] }, new { X = new float[3] }]),
         Throws.ArgumentException.With.Message.Contain("same length"));
@@ -95,6 +109,7 @@ public sealed class TrainingJobTests : IDisposable
         Assert.That(result.Predict([patient]).Warnings, Is.Empty);
         Assert.That(result.Predict([patient with { MeanAge = 600 }]).Warnings, Is.Not.Empty);
         Assert.That(result.Predict([patient with { LabValues = new double[3] }]).Warnings, Has.One.Contain("more"));
+        Assert.That(result.Predict([patient with { LabValues = null! }]).Single(), Is.InRange(0, 1));
         Assert.That(() => result.Predict([new { MeanAge = 60 }]), Throws.InstanceOf<FedActorsException>());
         Assert.That(() => result.Verify(new string('0', 64)), Throws.Exception.With.Message.Contain("simulation"));
     }
@@ -121,15 +136,15 @@ public sealed class TrainingJobTests : IDisposable
         var federation = SimulatedFederation.FromRows(ListRows()).WithoutComparison();
         var model = await federation.RunAsync(new TrainingJob("died") { Inputs = ["mean_age"] });
         var table = await federation.RunAsync(FederatedJob.Parse("job { analysis = describe, inputs = [mean_age] }"));
-        var usersFile = Path.Combine(_folder.FullName, "model.json");
-        await File.WriteAllTextAsync(usersFile, "mine");
+        var usersFile = Path.Combine(_folder.FullName, "result.json");
+        await File.WriteAllTextAsync(usersFile, """{ "mine": 1 }""");
 
         Assert.That(() => model.Save(_folder.FullName), Throws.Exception.With.Property("Code").EqualTo("FA-3003"));
-        File.Move(usersFile, $"{usersFile}.mine");
+        File.Move(usersFile, Path.Combine(_folder.FullName, "model.mine"));
         model.Save(_folder.FullName);
         table.Save(_folder.FullName);
 
-        Assert.That(_folder.GetFiles("model*").Select(file => file.Name), Is.EqualTo(["model.json.mine"]));
+        Assert.That(_folder.GetFiles("model*").Select(file => file.Name), Is.EqualTo(["model.mine"]));
         var loaded = FederatedResult.Load(_folder.FullName);
         Assert.That(loaded.Metrics.Auroc, Is.Null);
         Assert.That(() => loaded.Predict(ListRows()), Throws.Exception.With.Property("Code").EqualTo("FA-4008"));

@@ -207,7 +207,8 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         var names = catalog.Kinds.Select(kind => kind.Name).ToList();
         var hint = SpellingSuggestion.FindClosest(name, names) is { } nearest ? $"Did you mean '{nearest}'? " : "";
         job.Report(JobFaults.UnknownAnalysis, $"There is no analysis '{UntrustedText.Safe(name)}'.", AnalysisKey,
-            $"{hint}Known analyses: {string.Join(", ", names)}.");
+            $"{hint}Known analyses: {string.Join(", ", names)}. A C# program can add its own with WithAnalysis or "
+                + "FederationClientOptions.Analyses.");
         return null;
     }
 

@@ -84,7 +84,7 @@ public sealed class ResultFolder(string path)
     public void WriteResult(JobResult result)
     {
         var tables = CsvTables.List(result).ToDictionary(CsvTables.GetFileName);
-        var previousFiles = ListResultFiles(withModel: result.WeightsSha256 is null);
+        var previousFiles = ListResultFiles(FindResult(), withModel: result.WeightsSha256 is null);
         foreach (var (name, table) in tables)
         {
             if (File.Exists(GetPath(name)) && !previousFiles.Contains(name) && !ContainsTableFile(table))
@@ -186,15 +186,19 @@ public sealed class ResultFolder(string path)
     {
         try
         {
-            JobResult.Parse(File.ReadAllBytes(GetPath("result.json")));
-            return ListAllFiles().ToDictionary(name => name, name => File.ReadAllBytes(GetPath(name)));
+            // A table is read even if its header has changed, so that a verification of these files notices that.
+            if (FindResult() is { } result)
+                return ListAllFiles(result).Union(CsvTables.List(result).Select(CsvTables.GetFileName))
+                    .Where(name => File.Exists(GetPath(name)))
+                    .ToDictionary(name => name, name => File.ReadAllBytes(GetPath(name)));
         }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or JsonException)
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw new FaultException(new Fault(DescribeFaults.ResultUnreadable,
-                "The folder has no result, or one of its files is damaged or cannot be read.", path,
-                "Specify a folder that contains result.json, and check that you may read it."));
+            // The advice below covers this case too.
         }
+        throw new FaultException(new Fault(DescribeFaults.ResultUnreadable,
+            "The folder has no result, or one of its files is damaged or cannot be read.", path,
+            "Specify a folder that contains result.json, and check that you may read it."));
     }
 
     /// <summary>Writes what <see cref="ReadFiles"/> has read. It replaces an earlier result, but no other file.
@@ -202,7 +206,7 @@ public sealed class ResultFolder(string path)
     /// <exception cref="FaultException">As for <see cref="WriteResult"/>.</exception>
     public void WriteFiles(IReadOnlyDictionary<string, byte[]> files)
     {
-        var previousFiles = ListAllFiles();
+        var previousFiles = FindResult() is { } previous ? ListAllFiles(previous) : [];
         if (files.Keys.Except(previousFiles).FirstOrDefault(name => File.Exists(GetPath(name))) is { } foreign)
             throw CreateForeignFileFault(foreign);
         // With the result written first, a second attempt recognises the files of an interrupted one.
@@ -215,7 +219,8 @@ public sealed class ResultFolder(string path)
     /// <summary>Deletes what <see cref="WriteResult"/> wrote.</summary>
     public void DeleteResult()
     {
-        foreach (var name in ListResultFiles(withModel: false).Append("result.json").Append(SignatureFile.Name))
+        var files = ListResultFiles(FindResult(), withModel: false);
+        foreach (var name in files.Append("result.json").Append(SignatureFile.Name))
             File.Delete(GetPath(name));
     }
 
@@ -294,38 +299,39 @@ public sealed class ResultFolder(string path)
     private FaultException CreateForeignFileFault(string name) => new(new Fault(ClientFaults.OutputHoldsAnotherJob,
         $"The folder contains '{name}', which does not belong to a result.", path, "Choose another output folder."));
 
-    // Every existing file of this folder's result, including its reports and signatures.
-    private List<string> ListAllFiles()
+    // Null if result.json is missing, is damaged, or comes from another program.
+    private JobResult? FindResult()
     {
-        if (!File.Exists(GetPath("result.json")))
-            return [];
-        string[] names =
-        [
-            "result.json", "report.html", "summary.json", "rounds.jsonl", SignatureFile.Name, OutdatedMarkerFile,
-            .. ListResultFiles(withModel: true),
-        ];
-        return [.. names.Distinct().Where(name => File.Exists(GetPath(name)))];
-    }
-
-    // The tables, figures and model files of the result in this folder.
-    private List<string> ListResultFiles(bool withModel)
-    {
-        if (!File.Exists(GetPath("result.json")))
-            return [];
         try
         {
-            var result = JobResult.Parse(File.ReadAllBytes(GetPath("result.json")));
-            var files = CsvTables.List(result).Where(ContainsTableFile).Select(CsvTables.GetFileName).ToList();
-            files.AddRange(Figures.List(result).Select(GetFileName));
-            if (withModel && (result.WeightsSha256 is not null || result.Predictor is not null))
-                files.AddRange(ModelFiles);
-            return files;
+            var file = GetPath("result.json");
+            return File.Exists(file) && JobResult.Parse(File.ReadAllBytes(file)) is { Job: not null } result
+                ? result
+                : null;
         }
         catch (JsonException)
         {
-            // The caller replaces the damaged file.
-            return [];
+            return null;
         }
+    }
+
+    // Every file that can belong to the result, including its reports and signatures.
+    private List<string> ListAllFiles(JobResult result) =>
+    [
+        "result.json", "report.html", "summary.json", "rounds.jsonl", SignatureFile.Name, OutdatedMarkerFile,
+        .. ListResultFiles(result, withModel: true),
+    ];
+
+    // The tables, figures and model files of the result.
+    private List<string> ListResultFiles(JobResult? result, bool withModel)
+    {
+        if (result is null)
+            return [];
+        var files = CsvTables.List(result).Where(ContainsTableFile).Select(CsvTables.GetFileName).ToList();
+        files.AddRange(Figures.List(result).Select(GetFileName));
+        if (withModel && (result.WeightsSha256 is not null || result.Predictor is not null))
+            files.AddRange(ModelFiles);
+        return files;
     }
 
     /// <exception cref="FaultException">FA-3001: the file could not be written.</exception>

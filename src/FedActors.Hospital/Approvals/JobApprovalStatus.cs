@@ -109,7 +109,9 @@ internal sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, Jo
         if (_job.Limits.ReadsHospital && !plan.ListsHospital())
             return "The job reads the column hospital, and is no planned run. So it needs a decision or an amendment.";
         // The officer learns of a custom analysis only through the jobs that the approval page shows.
-        if (_job is { HasNoise: true, Custom: { } custom } && ListPlanned(version).All(job => job.Custom != custom))
+        // A planned job of another revision does not count, because that page says that it will be declined.
+        if (_job is { HasNoise: true, Custom: { } custom }
+            && !ListPlanned(version).Any(job => job.Custom == custom && job.RevisionFault is null))
             return $"The analysis {custom.Name} is not part of FedActors, and no approved job uses it. So the job "
                 + "needs the data officer's approval.";
         if (_job.HasNoise)

@@ -17,12 +17,12 @@ public static class TableRules
         if (names.FindAll(name => table.Find(name) is null) is not [var missing, .. var others])
             return ColumnChecks.FindDateFault(names.Select(name => table.Find(name)!), "job.inputs");
 
-        var what = $"The job needs a column '{missing}', which the query does not return.";
-        var fix = "Add the column to the query.";
+        var what = $"The job needs a column '{missing}', which the data does not have.";
+        var fix = "Add the column to the query or the table.";
         if (others.Count > 0)
         {
             what += $" Also missing: {TruncatedList.Of([.. others.Select(other => $"'{other}'")])}.";
-            fix = "Add the columns to the query.";
+            fix = "Add the columns to the query or the table.";
         }
         var unused = table.Columns.Select(column => column.Name).Except(names, StringComparer.OrdinalIgnoreCase);
         if (SpellingSuggestion.FindClosest(missing, unused) is { } nearest)
