@@ -215,7 +215,7 @@ Task("Pictures").Does(() =>
 // The samples with images need PyTorch. Their READMEs give the commands.
 Task("Samples").IsDependentOn("Build").Does(() =>
 {
-    foreach (var (sample, folder) in new[] { ("breast-tumour", ""), ("stroke", "ist") })
+    foreach (var (sample, folder) in new[] { ("cancer-prognosis", ""), ("breast-tumour", ""), ("stroke", "ist") })
         if (folder.Length == 0 || data.Length > 0)
             DotNetRun(
                 "src/FedActors.Cli",

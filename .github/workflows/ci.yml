@@ -90,5 +90,5 @@ jobs:
         with:
           dotnet-version: 10.0.x
 
-      - run: dotnet run -c Release --project src/FedActors.Cli -- simulate samples/breast-tumour/job.conf
+      - run: dotnet run -c Release --project src/FedActors.Cli -- simulate samples/cancer-prognosis/job.conf
       - run: dotnet test -c Release

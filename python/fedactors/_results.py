@@ -19,6 +19,8 @@ from ._networks import restore_masks
 if TYPE_CHECKING:
     import pandas as pd
 
+_WARNING_IN_REPORT = re.compile(r'<p class="note"><strong>FA-\d{4}:</strong>.*?</p>', re.DOTALL)
+
 
 class JobWarning(UserWarning):
     """A warning of a result. Read it before you publish a figure."""
@@ -191,8 +193,12 @@ class Result(Model):
 
     @property
     def metrics(self) -> dict[str, Any]:
-        """The figures of a validation or a training, such as ``auroc``."""
-        return dict(self._require("metrics", self.json.get("metrics")))
+        """The metrics of a validation or a training, such as ``auroc``, as the report's headline shows them.
+
+        A simulated training is evaluated exactly on its test set. The hospitals' own evaluation, which may be rounded
+        or noisy, is then in ``json["metrics"]``.
+        """
+        return dict(self._require("metrics", self._answer.get("metrics")))
 
     @property
     def model_card(self) -> Path:
@@ -334,8 +340,8 @@ class Result(Model):
         return AdaptedModel(call("notebook", "adapt", request=request), self._shared)
 
     def summary(self) -> Summary:
-        """The tables as a paper prints them, with the warnings. In Jupyter, it also has the figures and the methods."""
-        lines = [self._answer["text"], *(f"Warning {warning}" for warning in self.warnings)]
+        """The tables as a paper prints them. In Jupyter, it also has the figures and the methods."""
+        lines = [self._answer["text"], *self._recall_warnings()]
         return Summary("\n\n".join(lines), self._repr_html_())
 
     def verify(self, fingerprint: str) -> dict[str, Any]:
@@ -350,15 +356,22 @@ class Result(Model):
         return self.summary().as_text()
 
     def _repr_html_(self) -> str:
+        reminders = [f"<p><strong>{html.escape(line)}</strong></p>" for line in self._recall_warnings()]
         if self.json["analysis"] == "train":  # only its report has its figures
-            return show_page(self.folder / "report.html")
+            report = (self.folder / "report.html").read_text(encoding="utf-8")
+            return "".join(reminders) + _embed(_WARNING_IN_REPORT.sub("", report))
         lead = self._answer["text"].partition("\n\n")[0].splitlines()
         parts = [f"<p>{'<br>'.join(map(html.escape, lead))}</p>"]
-        parts += [f"<p><strong>Warning</strong> {html.escape(warning)}</p>" for warning in self.warnings]
+        parts += reminders
         parts += [_show_table(table) for table in self._answer["printed"]]
         parts += [_show_figure(figure) for figure in self._answer["figures"] if Path(figure["file"]).exists()]
         parts.append(f"<details><summary>Methods</summary>{html.escape(self.methods)}</details>")
         return "\n".join(parts)
+
+    def _recall_warnings(self) -> list[str]:
+        """Python has already shown each warning, so a result only points to them."""
+        count = len(self.warnings)
+        return [f"This result has {count} warning{'s' if count > 1 else ''}. See its .warnings."] if count else []
 
     def _list_terms(self) -> pd.DataFrame:
         return self._require("coefficients", self.tables.get("terms")).set_index("name").rename_axis(None)
@@ -401,11 +414,11 @@ class Report:
         return f"<Report of {', '.join(self.results)} in {self.page}>"
 
     def _repr_html_(self) -> str:
-        return show_page(self.page)
+        return _embed(self.page.read_text(encoding="utf-8"))
 
 
-def show_page(file: PathLike) -> str:
-    page = html.escape(Path(file).read_text(encoding="utf-8"))
+def _embed(document: str) -> str:
+    page = html.escape(document)
     return f'<div><iframe sandbox title="Report" style="width:100%;height:40em;border:0" srcdoc="{page}"></iframe></div>'
 
 

@@ -9,32 +9,53 @@ import tempfile
 import warnings
 from abc import ABC, abstractmethod
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Mapping, Optional, Sequence, Union
+from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional, Sequence, Union
 
 import numpy as np
 
 from . import _frames, _networks
 from ._command import PathLike, call, locate
 from ._results import JobWarning, Model, Report, Result, _find_caller
+from .networks._inputs import Mask
 
 if TYPE_CHECKING:
     import pandas as pd
+    import torch
 
 Settings = Union[Mapping[str, Any], PathLike]
 """The keys of a job, a study or a dictionary, or the path of its file."""
 
 
+Section = Mapping[str, Any]
+"""A section of a job, such as ``{"rounds": 20}``. hocon/reference.conf lists the keys of each."""
+
+
 class Analyses(ABC):
-    """The calls that a simulation and a study share. Each takes further keys of a job as arguments, with ``_`` for
-    ``-``. ``epsilon=3`` turns on differential privacy, and is short for ``privacy={"epsilon": 3}``. Each call raises
-    ``JobError`` if the job is refused or fails, and gives a ``JobWarning`` for each warning."""
+    """The calls that a simulation and a study share.
+
+    Besides its named parameters, each call accepts any other key of a job, with ``_`` in place of ``-``. It raises
+    ``JobError`` if the job is refused or fails, and issues a ``JobWarning`` for each warning.
+    """
 
     _folder: str
 
-    def glm(self, formula: str, family: str = "gaussian", **keys: Any) -> Result:
-        """Fits a regression. The formula is that of R.
+    def glm(
+        self,
+        formula: str,
+        family: str = "gaussian",
+        *,
+        where: Optional[str] = None,
+        epsilon: Optional[float] = None,
+        privacy: Optional[Section] = None,
+        **keys: Any,
+    ) -> Result:
+        """Fits a generalised linear model.
 
+        :param formula: As in R, such as ``"died ~ arm * age"``.
         :param family: ``gaussian``, ``binomial``, ``poisson``, ``negative-binomial``, ``ordinal`` and others.
+        :param where: Selects patients, as in ``"age >= 65 & sex == 'F'"``.
+        :param epsilon: The privacy budget. Without it, the job has no differential privacy.
+        :param privacy: Further privacy settings, such as ``{"delta": 1e-7}``.
         """
         for key in ("offset", "exposure"):
             if np.ndim(keys.get(key)) > 0:
@@ -43,40 +64,160 @@ class Analyses(ABC):
                     f"The patients' values cannot be the argument {key}. Name their column in the formula. "
                     f"For a follow-up, write: {formula} + offset(log({column}))"
                 )
-        return self._ask({"analysis": "regression", "family": family, "formula": formula}, keys)
+        return self._ask(
+            "regression", keys, family=family, formula=formula, where=where, epsilon=epsilon, privacy=privacy
+        )
 
-    def coxph(self, formula: str, **keys: Any) -> Result:
-        """Fits a Cox model such as ``Surv(days, died) ~ arm``. It is always stratified by hospital."""
-        return self.glm(formula, "cox", **keys)
+    def coxph(
+        self,
+        formula: str,
+        *,
+        where: Optional[str] = None,
+        epsilon: Optional[float] = None,
+        privacy: Optional[Section] = None,
+        **keys: Any,
+    ) -> Result:
+        """Fits a Cox model, which is always stratified by hospital.
 
-    def survfit(self, formula: str, times: Optional[Sequence[float]] = None, **keys: Any) -> Result:
-        """Gives Kaplan-Meier curves at these times, and the log-rank test. Without times, the job chooses them."""
-        return self._ask({"analysis": "survival", "formula": formula, "times": times}, keys)
-
-    def table_one(self, inputs: Optional[Sequence[str]] = None, by: Optional[str] = None, **keys: Any) -> Result:
-        """Describes these columns, also for each value of ``by``. Default: all columns."""
-        return self._ask({"analysis": "describe", "inputs": inputs, "by": by}, keys)
-
-    def train(self, target: Any, model: Any = "logistic-regression", **keys: Any) -> Result:
-        """Trains a model that predicts ``target``, and tests it on held-out patients.
-
-        :param target: A column, a ``Mask``, or a formula such as ``"died ~ arm * age"``.
-        :param model: A kind such as ``softmax`` or ``cox``, the job's whole section ``model``, or a
-            ``torch.nn.Module``. A module needs ``inputs``, and takes ``loss``, ``augment`` and ``environment``: see
-            docs/research/pytorch.md. The module itself does not change.
+        :param formula: As in R, such as ``"Surv(days, died) ~ arm"``.
+        :param where: Selects patients, as in ``"age >= 65 & sex == 'F'"``.
+        :param epsilon: The privacy budget. Without it, the job has no differential privacy.
+        :param privacy: Further privacy settings, such as ``{"delta": 1e-7}``.
         """
-        section = {"kind": model} if isinstance(model, str) else model
-        key = "formula" if isinstance(target, str) and "~" in target else "target"
-        return self._ask({"analysis": "train", "model": section, key: target}, keys)
+        return self.glm(formula, "cox", where=where, epsilon=epsilon, privacy=privacy, **keys)
 
-    def validate(self, model: Any = None, **keys: Any) -> Result:
-        """Evaluates a model on all selected patients. Or give ``target`` and ``prediction`` to evaluate a score.
+    def survfit(
+        self,
+        formula: str,
+        times: Optional[Sequence[float]] = None,
+        *,
+        where: Optional[str] = None,
+        epsilon: Optional[float] = None,
+        privacy: Optional[Section] = None,
+        **keys: Any,
+    ) -> Result:
+        """Estimates Kaplan-Meier curves and runs the log-rank test.
 
-        :param model: A result, the job's whole section ``model``, or your own trained ``torch.nn.Module``. A module
-            needs ``target`` and ``inputs``, as in ``train``, and receives its table inputs unscaled.
+        :param formula: As in R, such as ``"Surv(days, died) ~ arm"``.
+        :param times: The times at which to estimate survival. By default, the job chooses them.
+        :param where: Selects patients, as in ``"age >= 65 & sex == 'F'"``.
+        :param epsilon: The privacy budget. Without it, the job has no differential privacy.
+        :param privacy: Further privacy settings, such as ``{"delta": 1e-7}``.
         """
-        source = {"from": model.folder} if isinstance(model, Model) else model
-        return self._ask({"analysis": "validate", "model": source}, keys)
+        return self._ask("survival", keys, formula=formula, times=times, where=where, epsilon=epsilon, privacy=privacy)
+
+    def table_one(
+        self,
+        inputs: Optional[Sequence[str]] = None,
+        by: Optional[str] = None,
+        *,
+        where: Optional[str] = None,
+        epsilon: Optional[float] = None,
+        privacy: Optional[Section] = None,
+        **keys: Any,
+    ) -> Result:
+        """Describes the patients, as the first table of a paper does.
+
+        :param inputs: The columns to describe. Default: all of them.
+        :param by: A column whose groups are described separately.
+        :param where: Selects patients, as in ``"age >= 65 & sex == 'F'"``.
+        :param epsilon: The privacy budget. Without it, the job has no differential privacy.
+        :param privacy: Further privacy settings, such as ``{"delta": 1e-7}``.
+        """
+        return self._ask("describe", keys, inputs=inputs, by=by, where=where, epsilon=epsilon, privacy=privacy)
+
+    def train(
+        self,
+        target: Union[str, Mask, Section, Sequence[str], None],
+        model: Union[str, Section, torch.nn.Module] = "logistic-regression",
+        *,
+        inputs: Optional[_networks.Inputs] = None,
+        where: Optional[str] = None,
+        epsilon: Optional[float] = None,
+        privacy: Optional[Section] = None,
+        training: Optional[Section] = None,
+        evaluation: Optional[Section] = None,
+        participation: Optional[Section] = None,
+        seed: Optional[int] = None,
+        loss: Optional[Callable[..., torch.Tensor]] = None,
+        augment: Optional[Callable[..., Any]] = None,
+        environment: Optional[str] = None,
+        compare: Optional[bool] = None,
+        **keys: Any,
+    ) -> Result:
+        """Trains a model and evaluates it on held-out patients.
+
+        :param target: A column, a ``Mask``, a formula such as ``"died ~ arm * age"``, or for a Cox model
+            ``{"time": "days", "event": "died"}``.
+        :param model: ``logistic-regression``, ``softmax``, ``linear-regression``, ``cox`` or ``mlp``, the job's whole
+            section ``model``, or a ``torch.nn.Module``, which is not modified. See docs/research/pytorch.md.
+        :param inputs: The columns and ``Image`` objects that the model reads. A module needs them, whereas a built-in
+            model defaults to all other columns.
+        :param where: Selects patients, as in ``"age >= 65 & sex == 'F'"``.
+        :param epsilon: The privacy budget. Without it, the job has no differential privacy.
+        :param privacy: Further privacy settings, such as ``{"delta": 1e-7}``.
+        :param training: The algorithm and its settings, such as ``{"algorithm": "fedavg", "rounds": 20}``.
+        :param evaluation: How the model is evaluated, such as ``{"threshold": 0.2}``.
+        :param participation: How many hospitals a round needs, such as ``{"minimum": 5}``.
+        :param seed: Fixes the initial weights and the order of batches, but never the privacy noise.
+        :param loss: A module's loss function. The default suits the target.
+        :param augment: A module's random data augmentation.
+        :param environment: The name of the hospitals' Python environment that runs a module.
+        :param compare: Whether a simulation also trains single-hospital and pooled models. Default: as given to
+            ``fa.simulation``. A real study never does.
+        """
+        is_formula = isinstance(target, str) and "~" in target
+        return self._comparing(compare)._ask(
+            "train",
+            keys,
+            **{"formula" if is_formula else "target": target},
+            model={"kind": model} if isinstance(model, str) else model,
+            inputs=inputs,
+            where=where,
+            epsilon=epsilon,
+            privacy=privacy,
+            training=training,
+            evaluation=evaluation,
+            participation=participation,
+            seed=seed,
+            loss=loss,
+            augment=augment,
+            environment=environment,
+        )
+
+    def validate(
+        self,
+        model: Union[Model, Section, torch.nn.Module, None] = None,
+        *,
+        target: Union[str, Mask, Section, Sequence[str], None] = None,
+        inputs: Optional[_networks.Inputs] = None,
+        prediction: Optional[str] = None,
+        where: Optional[str] = None,
+        epsilon: Optional[float] = None,
+        privacy: Optional[Section] = None,
+        **keys: Any,
+    ) -> Result:
+        """Evaluates a model, or an existing risk score, on all selected patients.
+
+        :param model: A result, the job's whole section ``model``, or your own trained ``torch.nn.Module``.
+        :param target: The true outcome, for a module or a score.
+        :param inputs: A module's inputs, as in ``train``. It receives table columns unscaled.
+        :param prediction: The column with the score, if you give no model.
+        :param where: Selects patients, as in ``"age >= 65 & sex == 'F'"``.
+        :param epsilon: The privacy budget. Without it, the job has no differential privacy.
+        :param privacy: Further privacy settings, such as ``{"delta": 1e-7}``.
+        """
+        return self._ask(
+            "validate",
+            keys,
+            model={"from": model.folder} if isinstance(model, Model) else model,
+            target=target,
+            inputs=inputs,
+            prediction=prediction,
+            where=where,
+            epsilon=epsilon,
+            privacy=privacy,
+        )
 
     def run(self, job: Settings) -> Result:
         """Runs any job. Its name follows from its content, so the same call costs nothing a second time."""
@@ -92,13 +233,18 @@ class Analyses(ABC):
     @abstractmethod
     def _run(self, job: Any) -> Result: ...
 
-    def _ask(self, fixed: Mapping[str, Any], keys: Mapping[str, Any]) -> Result:
-        if "analysis" in keys:
+    def _comparing(self, compare: Optional[bool]) -> Analyses:
+        if compare:
+            raise ValueError("Only a simulation can compare the model with single hospitals and pooled data.")
+        return self
+
+    def _ask(self, analysis: str, others: Mapping[str, Any], /, **named: Any) -> Result:
+        if "analysis" in others:
             raise TypeError("This call has its own analysis. Use run() for another.")
-        for key in keys:
-            if fixed.get(key) is not None:
-                raise TypeError(f"The key '{key}' is given twice.")
-        return self.run({**fixed, **keys})
+        given = {key: value for key, value in named.items() if value is not None}
+        for key in others.keys() & given.keys():
+            raise TypeError(f"The key '{key}' is given twice.")
+        return self.run({"analysis": analysis, **given, **others})
 
 
 class Simulation(Analyses):
@@ -111,6 +257,11 @@ class Simulation(Analyses):
         self._patient = patient
         self._shared = shared
         self._folder = shared["folder"]
+
+    def _comparing(self, compare: Optional[bool]) -> Analyses:
+        if compare is None:
+            return self
+        return Simulation(self._frame, self._hospital, self._patient, {**self._shared, "compare": compare})
 
     def _describe(self, job: Mapping[str, Any]) -> Any:
         frame = _frames.assign_roles(self._frame, self._hospital, self._patient)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import datetime
+import html
 import io
 import math
 import os
@@ -11,6 +12,7 @@ import re
 import sys
 import tempfile
 import unittest
+import warnings
 from pathlib import Path
 from unittest import mock
 
@@ -156,7 +158,7 @@ class SimulationTests(unittest.TestCase):
 
         exec("\n".join(re.findall(r"```python\n(.*?)```", page, re.DOTALL)), names)
 
-        self.assertRegex(printed.getvalue(), rf"AUROC +{names['auroc']:.3f} \(")
+        self.assertRegex(printed.getvalue(), rf"Federated model +[\d,]+ +{names['auroc']:.3f} ")
         tested = names["fit"].json["evaluation"]["patients"]
         self.assertRegex(printed.getvalue(), rf"Tested patients \(held out\) +about {tested:,}")
         self.assertTrue(names["fit"].model_card.exists())
@@ -223,6 +225,36 @@ class SimulationTests(unittest.TestCase):
             self.study.glm("sick ~ arm + I(arm == 'new')", family="binomial")
 
         self.assertEqual(caught.filename, __file__)
+
+    def test_a_cell_shows_the_figure_of_metrics_and_each_warning_once(self) -> None:
+        random = np.random.default_rng(1)
+        frame = pd.DataFrame({"hospital": np.arange(1500) % 3, "x": random.uniform(-2, 2, 1500).round(2), "same": 1})
+        frame["sick"] = frame.x + random.logistic(size=1500) > 0
+        study = fa.simulation(frame, out=self.folder)
+        for keys in {"epsilon": 3}, {"inputs": ["x", "same"]}:
+            with self.subTest(keys), contextlib.redirect_stderr(io.StringIO()) as progress:
+                with warnings.catch_warnings(record=True) as issued:
+                    warnings.simplefilter("always")
+                    fit = study.train("sick", **keys)
+
+                cell = html.unescape(html.unescape(fit._repr_html_()))
+                self.assertEqual([str(warning.message) for warning in issued], fit.warnings)
+                if "inputs" in keys:
+                    self.assertIn(f"has {len(fit.warnings)} warning", cell)
+                for warning in fit.json["warnings"]:
+                    self.assertNotIn(warning["text"], progress.getvalue() + cell + repr(fit))
+                self.assertIn(f"<span>AUROC</span><b>{fit.metrics['auroc']:.3f}</b>", cell)
+
+    def test_a_training_can_skip_the_comparison(self) -> None:
+        frame = self.frame.drop(columns="name")
+        self.enterContext(warnings.catch_warnings(action="ignore"))
+
+        one = fa.simulation(frame, "centre", compare=False, out=self.folder / "a").train("sick")
+        other = fa.simulation(frame, "centre", out=self.folder / "b").train("sick", compare=False)
+
+        for fit in one, other:
+            self.assertEqual(list(fit.tables["comparison"].model), ["federated"])
+            self.assertNotIn("compare", fit.job)
 
     def test_a_refusal_is_an_exception_with_its_faults(self) -> None:
         with self.assertRaisesRegex(fa.JobError, "Did you mean 'arm'") as refusal:

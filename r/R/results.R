@@ -9,7 +9,7 @@ make_result <- function(answer, job, study) {
   structure(class = "fa_result", list(
     name = json$job, folder = answer$folder, job = job, json = json, tables = lapply(answer$tables, decode_frame),
     methods = paste(json$methods, collapse = " "), warnings = warnings, text = answer$text, figures = answer$figures,
-    metrics = json[["metrics"]], model_card = answer[["modelCard"]], fit = answer[["fit"]],
+    metrics = answer[["metrics"]], model_card = answer[["modelCard"]], fit = answer[["fit"]],
     study = study, data = study[["data"]]))
 }
 

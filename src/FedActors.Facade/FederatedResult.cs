@@ -32,7 +32,7 @@ public sealed class FederatedResult
 
         // A signed result must not take its metrics from an unsigned file.
         var summary = _files.ContainsKey(SignatureFile.Name) ? null : results.Read()?.Summary;
-        var metrics = summary?.Federated is { N: > 0 } simulated ? simulated : Details.Metrics;
+        var metrics = summary is null ? Details.Metrics : summary.ChooseHeadline(Details);
         Metrics = new ModelMetrics(metrics ?? new EvaluatedMetrics());
         Comparison = summary is { IsCompared: true } ? new ModelComparison(summary) : null;
         Warnings = [.. ListWarnings(summary).Distinct()];

@@ -7,13 +7,13 @@ using FedActors.TestKit;
 
 namespace FedActors.Benchmarks.Tests;
 
-[Category("Slow")]
 [Platform(Include = "Linux")]
 public sealed class BenchmarkTests
 {
     [TestCase("noisyRatio", "training --model logistic-regression --dp")]
     [TestCase("clientsPerCpuSecond", "simulation --hospitals 20 --rounds 2 --model mlp")]
     [TestCase("floorCpuSeconds", "regression --rows 1000 --repeats 1")]
+    [Category("Slow")]
     public async Task A_benchmark_prints_its_figures_as_json(string figure, string command)
     {
         var (exit, output, error) = await RunAsync($"{command} --json");
@@ -35,6 +35,7 @@ public sealed class BenchmarkTests
 
     // A floor's hospital fails unless it opens each sum, and its model is right.
     [Test]
+    [Category("Slow")]
     public async Task The_lean_round_trains_the_right_model()
     {
         var seconds = await Programs.InFolderAsync(folder =>
@@ -45,6 +46,7 @@ public sealed class BenchmarkTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_secure_sum_is_measured_and_right()
     {
         var run = await RunAsync("secagg --hospitals 5 --parameters 2000 --dropout 0.2 --json");

@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Cli.Commands;
+using FedActors.Cli.Output;
 using FedActors.CommandLine;
 using FedActors.Core.Results;
-using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
 using FedActors.Simulation.Patients;
@@ -86,34 +86,43 @@ public sealed class CommandLineTests
         await Run("simulate", Job);
 
         var lines = Lines(_output);
-        Assert.That(lines[0], Is.EqualTo("breast-tumour: 60 rounds in 3.1 s."));
-        Assert.That(lines, Does.Contain("On 369 held-out biopsies (122 malignant cases, 247 others):"));
-        Assert.That(Row("AUROC"),
-            Is.EqualTo((string[])["AUROC", "Accuracy", "Malignant cases missed", "False positives"]));
-        Assert.That(Row("berlin alone"),
-            Is.EqualTo((string[])["berlin alone (40 biopsies)", "0.9890", "74.8 %", "93", "0"]));
-        Assert.That(Row("madrid alone"),
-            Is.EqualTo((string[])["madrid alone (40 biopsies)", "0.9859", "34.4 %", "0", "242"]));
-        Assert.That(Row("Mean of the above"),
-            Is.EqualTo((string[])["Mean of the above", "0.9889", "77.0 %", "28", "56.8"]));
-        Assert.That(Row("Mean of the hospitals'"),
-            Is.EqualTo((string[])["Mean of the hospitals' predictions", "0.9919", "96.5 %", "12", "1"]));
-        Assert.That(Row("Federated model"), Is.EqualTo((string[])["Federated model", "0.9918", "96.2 %", "8", "6"]));
-        Assert.That(Row("All data pooled"),
-            Is.EqualTo((string[])["All data pooled in one place", "0.9943", "97.0 %", "4", "7"]));
-        Assert.That(lines, Does.Contain(
-            "Took part: 3 of 5 hospitals in every round; berlin dropped out of 3 (no update before the deadline of "
-                + "60 s); madrid dropped out of 1 (the hospital was restarted)."));
-        Assert.That(lines, Does.Contain(
-            "Secure aggregation: on. The hub could read nothing. "
-            + "Hospitals could read only sums of at least 4 hospitals."));
-        Assert.That(lines, Does.Contain(
-            "Differential privacy: off. There is no limit on what the model may reveal about one patient."));
+        Assert.That(lines[0], Is.EqualTo("breast-tumour: 5 simulated hospitals, 60 training rounds in 3.1 s"));
+        Assert.That(lines[1], Is.EqualTo("Test set: 369 held-out biopsies (122 malignant cases, 247 others)"));
+        Assert.That(Row("Model"), Is.EqualTo((string[])["Model", "Patients", "AUROC", "95% CI", "Log loss"]));
+        Assert.That(Row("berlin alone"), Is.EqualTo((string[])["berlin alone", "40", "0.989", "0.279"]));
+        Assert.That(Row("Federated model"),
+            Is.EqualTo((string[])["Federated model", "200", "0.992", "0.985–0.996", "0.109"]));
+        Assert.That(Row("All data pooled"), Is.EqualTo((string[])["All data pooled", "200", "0.994", "0.101"]));
+        Assert.That(lines[^3], Does.StartWith("Judged by log loss, the federated model outperforms 3 of the 5"));
+        Assert.That(lines[^2], Does.StartWith("Privacy: no differential privacy"));
         Assert.That(lines[^1], Is.EqualTo($"Report: {Path.Combine("out/breast-tumour", "report.html")}"));
     }
 
     [Test]
-    public async Task The_comparison_reports_disabled_protection_clipping_and_spent_privacy()
+    public void The_comparison_fits_one_screen_and_highlights_the_federated_row([Values(5, 1000)] int hospitals)
+    {
+        var one = MadeUpRun.Summary.Alone.ByHospital[0] with { TrainedOn = 12_345, AurocInterval = new(0.1, 0.9) };
+        var alone = Enumerable.Range(0, hospitals).Select(k => one with { Hospital = $"{k}{new string('x', 60)}" });
+        var summary = MadeUpRun.Summary with { Alone = AloneSummary.Of([.. alone]), WithoutNoise = one };
+        var console = AnsiConsole.Create(new AnsiConsoleSettings
+        {
+            Out = new AnsiConsoleOutput(_output),
+            Ansi = AnsiSupport.Yes,
+            ColorSystem = ColorSystemSupport.Standard,
+        });
+        console.Profile.Width = 80;
+
+        ComparisonText.Print(console, MadeUpSimulation.Outcome with { Summary = summary });
+
+        // The command, the report's path and the next prompt need three more lines.
+        var lines = $"{_output}".TrimEnd().Split('\n');
+        Assert.That(lines, Has.Length.AtMost(21), $"{_output}");
+        Assert.That(lines.Count(line => line.Contains("0.100–0.900")), Is.EqualTo(hospitals == 5 ? 6 : 3));
+        Assert.That(lines.Single(line => line.Contains('\u001b')), Does.Contain("Federated model"));
+    }
+
+    [Test]
+    public async Task The_line_on_privacy_rounds_epsilon_up_and_admits_missing_masks()
     {
         var outcome = MadeUpSimulation.Outcome with
         {
@@ -121,26 +130,17 @@ public sealed class CommandLineTests
             {
                 SecureAggregation = new SecureAggregationSummary(false, 0, 64, 4, 0),
                 Privacy = new PrivacySummary("patient-distributed", 1.00001, 1e-5, 0.8, []),
-                Participation = new ParticipationSummary(5, 5, 0),
             },
-            Warning =
-                new Fault(TrainingFaults.TrainingRanAway, "Training ran away.", "job.training", "Check the inputs."),
         };
 
         await Run(["simulate", Job], (_, _) => outcome);
 
-        Assert.That(Lines(_output), Is.SupersetOf((string[])
-        [
-            "Took part: all 5 hospitals in every round.",
-            $"Warning {outcome.Warning}",
-            "Secure aggregation: left out in this simulation. Real nodes always mask their updates.",
-            "Differential privacy: patient-distributed, epsilon at most 1.001 at delta 1e-5 for one patient, "
-                + "added or removed.",
-        ]));
+        Assert.That(Lines(_output),
+            Does.Contain("Privacy: epsilon 1.001 and delta 1e-5 per patient; masking was not simulated."));
     }
 
-    [TestCase(true, 60, "was already finished, so nothing was trained")]
-    [TestCase(false, 12, "60 rounds, resumed after round 12.")]
+    [TestCase(true, 60, "was already finished")]
+    [TestCase(false, 12, "60 training rounds, resumed after round 12")]
     public async Task A_finished_or_resumed_run_says_so(bool alreadyFinished, int resumedAfterRound, string expected)
     {
         var outcome = MadeUpSimulation.Outcome with
@@ -289,7 +289,7 @@ public sealed class CommandLineTests
         Assert.That(_progress.ToString(), Does.StartWith("FA-4006").And.Contain("Run the same command again"));
     }
 
-    [TestCase("simulate --help", "fedactors simulate samples/breast-tumour/job.conf")]
+    [TestCase("simulate --help", "fedactors simulate samples/cancer-prognosis/job.conf")]
     [TestCase("simulate --help", "Example:")]
     [TestCase("simulate --help", "--json")]
     [TestCase("job --help", "fedactors job run")]

@@ -45,17 +45,17 @@ public sealed class SimulateTests
     [Test]
     public void The_main_job_has_all_three_layers_opens_without_a_warning_and_can_be_repeated()
     {
-        string[] command = ["simulate", "samples/breast-tumour/job.conf", "--no-comparison", "--fresh", "--out", Out()];
+        string[] command = ["simulate", "samples/cancer-prognosis/job.conf", "--fresh", "--out", Out()];
         Fedactors.RunHere(command);
 
         var (exit, output, error) = Fedactors.RunHere(command);
 
         Assert.That(exit, Is.Zero, error);
-        Assert.That(error, Does.Not.Contain("warning"));
-        Assert.That(output, Does.Contain("Secure aggregation: on").And.Contain("patient-distributed, epsilon at most 2")
-            .And.Contain("epsilon 2 of 10"));
+        Assert.That(error, Does.Not.Contain("warning").And.Not.Contain("note"));
+        Assert.That(output, Does.Contain("Privacy: epsilon 3 and delta 1e-6 per patient, with secure aggregation."));
+        Assert.That(output, Does.Match("Judged by log loss, the federated model outperforms .*20 single-hospital"));
         Assert.That(Summary().GetProperty("secureAggregation").GetProperty("toleratedDropouts").GetInt32(),
-            Is.EqualTo(1));
+            Is.EqualTo(2));
     }
 
     [Test]
@@ -98,11 +98,11 @@ public sealed class SimulateTests
             }
             """);
 
-        var (exit, output, error) = Fedactors.Run("simulate", job, "--no-comparison", "--out", Out());
+        var (exit, _, error) = Fedactors.Run("simulate", job, "--no-comparison", "--out", Out());
 
         Assert.That(exit, Is.Zero, error);
         Assert.That(error, Does.Contain(note).And.Not.Contain("akka://"));
-        Assert.That(output, Does.Contain("Secure aggregation: left out in this simulation."));
+        Assert.That(File.ReadAllText(Path.Combine(Out(), "report.html")), Does.Contain("left out the masks"));
         using var result = JsonDocument.Parse(File.ReadAllText(Path.Combine(Out(), "result.json")));
         foreach (var document in (JsonElement[])[Summary(), result.RootElement])
             Assert.That(document.GetProperty("secureAggregation").GetProperty("enabled").GetBoolean(), Is.False);

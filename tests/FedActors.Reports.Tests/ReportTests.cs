@@ -52,19 +52,19 @@ public sealed class ReportTests
     {
         var rows = Table(Page, "Model");
         Assert.That(rows[0], Is.EqualTo((string[])
-            ["Model", "Trained onbiopsies (malignant cases)", "Accuracy", "Malignant cases missedof 122",
+            ["Model", "Trained onbiopsies (malignant cases)", "Accuracy", "Log loss", "Malignant cases missedof 122",
                 "False positivesof 247", "AUROC"]));
         Assert.That(rows.Skip(1), Is.EqualTo((string[][])
         [
-            ["Federated model", "200 (90)", "96.2 %", "8", "6", "0.9920.985 to 0.996"],
-            ["All data pooled in one place", "200 (90)", "97.0 %", "4", "7", "0.994"],
-            ["Mean of the hospitals’ predictions", "", "96.5 %", "12", "1", "0.992"],
-            ["amsterdam alone", "40 (16)", "96.5 %", "9", "4", "0.990"],
-            ["berlin alone", "40 (2)", "74.8 %", "93", "0", "0.989"],
-            ["madrid alone", "40 (38)", "34.4 %", "0", "242", "0.986"],
-            ["milan alone", "40 (28)", "89.4 %", "1", "38", "0.993"],
-            ["paris alone", "40 (6)", "90.0 %", "37", "0", "0.987"],
-            ["Mean of these 5", "", "77.0 %", "28", "56.8", "0.989"],
+            ["Federated model", "200 (90)", "96.2 %", "0.1085", "8", "6", "0.9920.985 to 0.996"],
+            ["All data pooled", "200 (90)", "97.0 %", "0.1005", "4", "7", "0.994"],
+            ["Mean of the hospitals’ predictions", "", "96.5 %", "0.1165", "12", "1", "0.992"],
+            ["berlin alone", "40 (2)", "74.8 %", "0.2785", "93", "0", "0.989"],
+            ["paris alone", "40 (6)", "90.0 %", "0.1665", "37", "0", "0.987"],
+            ["amsterdam alone", "40 (16)", "96.5 %", "0.1105", "9", "4", "0.990"],
+            ["milan alone", "40 (28)", "89.4 %", "0.0945", "1", "38", "0.993"],
+            ["madrid alone", "40 (38)", "34.4 %", "0.0925", "0", "242", "0.986"],
+            ["Average of 5 hospitals alone", "", "77.0 %", "0.1485", "28", "56.8", "0.989"],
         ]));
     }
 
@@ -223,7 +223,7 @@ public sealed class ReportTests
             AloneSummary.Of([MadeUpRun.Summary.Alone.ByHospital[0] with { Auroc = double.NaN, Accuracy = double.NaN }]),
         };
         var page = Render(summary);
-        Assert.That(Table(page, "Model")[1], Is.EqualTo((string[])["Federated model", "200 (90)", "–", "0", "0", "–"]));
+        Assert.That(Table(page, "Model")[1], Is.EqualTo(["Federated model", "200 (90)", "–", "–", "0", "0", "–"]));
         Assert.That(page.Contains("NaN") || page.Contains('∞'), Is.False);
         Assert.That(PageText.Parse(page).Descendants().Count(element => element.Attribute("role")?.Value == "img"),
             Is.EqualTo(4));
@@ -272,10 +272,10 @@ public sealed class ReportTests
     public void Of_a_thousand_hospitals_the_table_shows_the_worst_the_mean_and_the_best()
     {
         ImmutableArray<ComparedMetrics> alone = [.. Enumerable.Range(1, 1000).Select(i =>
-            MadeUpRun.Summary.Alone.ByHospital[0] with { Hospital = $"site-{i}", Auroc = 0.5 + i / 2500.0 })];
+            MadeUpRun.Summary.Alone.ByHospital[0] with { Hospital = $"site-{i}", LogLoss = 1 - i / 2500.0 })];
         var page = Render(MadeUpRun.Summary with { Alone = AloneSummary.Of(alone) });
         Assert.That(Table(page, "Model").Skip(4).Select(row => row[0]), Is.EqualTo((string[])
-            ["Worst: site-1 alone", "Mean of 1,000 hospitals alone", "Best: site-1000 alone"]));
+            ["Worst hospital alone (site-1)", "Average of 1,000 hospitals alone", "Best hospital alone (site-1000)"]));
     }
 
     [Test]
@@ -284,10 +284,10 @@ public sealed class ReportTests
         var made = Enumerable.Range(1, 11).Select(i => new ComparedMetrics { Hospital = $"h{i}", Rmse = i, N = 369 });
         var failed = ComparedMetrics.CreateFailed(369, "FA-4060") with { Hospital = "h12" };
 
-        var rows = AloneSummary.Of([.. made, failed]).ListRows("Mean");
+        var rows = AloneSummary.Of([.. made, failed]).ListRows(maxHospitals: 5);
 
-        Assert.That(rows.Select(row => row.Label),
-            Is.EqualTo((string[])["Worst: h11 alone", "Mean of 11 of 12 hospitals alone", "Best: h1 alone"]));
+        Assert.That(rows.Select(row => row.Label), Is.EqualTo(
+            (string[])["Worst hospital alone (h11)", "Average of 11 hospitals alone", "Best hospital alone (h1)"]));
     }
 
     [TestCase(0.712, 0.804, "0.712 to 0.804", "71.2 % to 80.4 %")]
@@ -341,7 +341,7 @@ public sealed class ReportTests
             .Select(tick => (At: Number(tick.Attribute("x")!.Value), Value: Number(tick.Value))).ToList();
         var dots = table.Descendants("tbody").Descendants("circle")
             .Select(dot => Number(dot.Attribute("cx")!.Value)).ToList();
-        double[] aurocs = [.9918, .9943, .9919, .9897, .9890, .9859, .9932, .9865, .98886];
+        double[] aurocs = [.9918, .9943, .9919, .9890, .9865, .9897, .9932, .9859, .98886];
         Assert.That(dots, Has.Count.EqualTo(aurocs.Length));
         var (first, last) = (ticks[0], ticks[^1]);
         var perUnit = (last.At - first.At) / (last.Value - first.Value);

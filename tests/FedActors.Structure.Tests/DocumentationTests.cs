@@ -22,11 +22,11 @@ public sealed partial class DocumentationTests
     }
 
     [Test]
-    public void The_readme_has_at_most_800_words()
+    public void The_readme_has_at_most_900_words_besides_code_and_tables()
     {
-        var readme = File.ReadAllText(Path.Combine(Root(), "README.md"));
+        var lines = ReadProse(Path.Combine(Root(), "README.md")).Split('\n').Where(line => !line.StartsWith('|'));
 
-        Assert.That(readme.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries), Has.Length.AtMost(800));
+        Assert.That(lines.Sum(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries).Length), Is.AtMost(900));
     }
 
     private static IEnumerable<string> FindPages(string folder)

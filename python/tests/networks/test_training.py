@@ -73,7 +73,7 @@ class TrainingTests(SimulationCase):
 
         self.assert_compared(fit, "auroc", 0.9)
         self.assertIn("federated without differential privacy", fit.tables["comparison"].model.tolist())
-        self.assertIn("better alone than the private model", str(fit.summary()))
+        self.assertIn("the federated model outperforms", str(fit.summary()))
         self.assertIn("1 patient is left out", self.progress.getvalue())
         self.assertIn("FA-4109: h1: 'file' has the same image", " ".join(fit.warnings))
         self.cnn.load_state_dict(fit.state_dict())

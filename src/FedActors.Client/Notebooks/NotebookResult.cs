@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Client.Results;
 using FedActors.Core.Results;
@@ -6,6 +7,8 @@ using FedActors.Reports;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Papers;
 using FedActors.Reports.Plots;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Client.Notebooks;
 
@@ -17,6 +20,8 @@ public sealed record NotebookResult(JobResult Result, string Folder)
     /// <summary>Null unless a simulation has trained a model.</summary>
     public RunSummary? Summary { get; init; }
 
+    private EvaluatedMetrics? Headline => Summary is null ? Result.Metrics : Summary.ChooseHeadline(Result);
+
     /// <summary>The answer of <c>fedactors notebook run</c>.</summary>
     /// <param name="text">The result as the command line prints it.</param>
     public object ToDocument(string text) => new
@@ -24,6 +29,7 @@ public sealed record NotebookResult(JobResult Result, string Folder)
         Folder,
         Json = JsonNode.Parse(Result.ToBytes()),
         Text = text,
+        Metrics = JsonSerializer.SerializeToNode(Headline, MetricsJson.Compact),
         ModelCard = Result.Model is null ? null : Path.Combine(Folder, ResultFolder.ModelCard),
         Tables = ListTables(),
         Fit = Result.Formula is null || Result.Terms.IsEmpty ? null : new FitSummary(Result),

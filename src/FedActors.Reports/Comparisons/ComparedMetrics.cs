@@ -56,6 +56,8 @@ public sealed record ComparedMetrics : EvaluatedMetrics
     {
         var hasCases = predictions.Truth.Rows > 0;
         var builtInMetrics = hasCases ? new ComparedMetrics(Evaluator.Estimate(predictions, threshold)) : null;
+        if (builtInMetrics is { CIndex: not null })
+            builtInMetrics = builtInMetrics with { PartialLogLoss = Evaluator.ComputePartialLogLoss(predictions) };
         var all = Metrics.WithCustomMetrics(builtInMetrics, predictions.CustomMetricSums, minPatients: 1);
         if (all is null)
             return null;
@@ -70,12 +72,6 @@ public sealed record ComparedMetrics : EvaluatedMetrics
 /// <summary>The models that hospitals train alone or adapt, and the mean of those that could be made.</summary>
 public sealed record AloneSummary(ComparedMetrics Mean, ImmutableArray<ComparedMetrics> ByHospital)
 {
-    private const int MaxListLength = 10;
-
-    /// <summary>Whether a table shows only the worst hospital, the mean and the best hospital.</summary>
-    [JsonIgnore]
-    public bool HasMany => ByHospital.Length > MaxListLength;
-
     /// <summary>The number of hospitals that have no model, and so are not in the mean.</summary>
     [JsonIgnore]
     public int LeftOut => ByHospital.Count(metrics => metrics.Failed is not null);
@@ -90,28 +86,29 @@ public sealed record AloneSummary(ComparedMetrics Mean, ImmutableArray<ComparedM
         return new AloneSummary(mean, byHospital);
     }
 
-    /// <summary>Each hospital and the mean. Of many hospitals: the worst, the mean and the best.</summary>
-    /// <param name="defaultMeanLabel">The label of the mean, if it follows all hospitals and leaves none out.</param>
-    public ImmutableArray<AloneRow> ListRows(string defaultMeanLabel)
+    /// <summary>The hospitals from the worst score to the best, after those without a score.</summary>
+    public List<ComparedMetrics> Rank()
     {
-        var mean = new AloneRow(GetMeanLabel(defaultMeanLabel), Mean);
-        if (!HasMany)
-            return [.. ByHospital.Select(metrics => new AloneRow($"{metrics.Hospital} alone", metrics)), mean];
-        var ranked = ByHospital.Where(metrics => metrics.Main is not (null or double.NaN)).OrderBy(GetRankingScore)
-            .ToList();
-        if (ranked is not [var worst, .., var best])
-            return [mean];
-        return [new($"Worst: {worst.Hospital} alone", worst), mean, new($"Best: {best.Hospital} alone", best)];
+        if (Mean.Failed is not null)
+            return [.. ByHospital];
+        var score = ComparisonColumns.ChooseScore(Mean);
+        return [.. ByHospital.OrderBy(model => score.IsHigherBetter ? model.GetValue(score) : -model.GetValue(score))];
     }
 
-    private static double? GetRankingScore(ComparedMetrics model) =>
-        model.List()[0].IsHigherBetter ? model.Main : -model.Main;
-
-    private string GetMeanLabel(string defaultMeanLabel)
+    /// <summary>Each hospital and their average, or else only the worst, the average and the best.</summary>
+    /// <param name="maxHospitals">The most hospitals to list individually.</param>
+    public ImmutableArray<AloneRow> ListRows(int maxHospitals)
     {
-        if (LeftOut > 0)
-            return Invariant($"Mean of {ByHospital.Length - LeftOut:#,0} of {ByHospital.Length:#,0} hospitals alone");
-        return HasMany ? Invariant($"Mean of {ByHospital.Length:#,0} hospitals alone") : defaultMeanLabel;
+        var average = new AloneRow(Invariant($"Average of {ByHospital.Length - LeftOut:#,0} hospitals alone"), Mean);
+        if (ByHospital.Length <= maxHospitals)
+            return [.. Rank().Select(metrics => new AloneRow($"{metrics.Hospital} alone", metrics)), average];
+        if (Rank().FindAll(metrics => metrics.Failed is null) is not [var worst, .., var best])
+            return [average];
+        return
+        [
+            new($"Worst hospital alone ({worst.Hospital})", worst), average,
+            new($"Best hospital alone ({best.Hospital})", best),
+        ];
     }
 }
 

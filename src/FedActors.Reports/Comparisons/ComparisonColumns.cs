@@ -4,7 +4,7 @@ using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Reports.Comparisons;
 
-/// <summary>The columns of the table that compares models, for the console and the report.</summary>
+/// <summary>The columns of the table that compares models, in the report.</summary>
 public static class ComparisonColumns
 {
     /// <summary>
@@ -14,18 +14,32 @@ public static class ComparisonColumns
     public static ImmutableArray<(string Name, int? OutOf, Func<Metrics, string> Text)> Of(
         Metrics federated, CaseNouns words, HeldOutSummary test)
     {
+        var score = ChooseScore(federated);
         if (federated.Missed is null)
-            return [.. MetricsOf(federated).Select(ColumnOf), .. ListClassColumns(federated).Select(ColumnOf)];
+        {
+            var classColumns = ListClassColumns(federated).Select(ColumnOf);
+            return [.. MetricsOf(federated).Union([score]).Select(ColumnOf), .. classColumns];
+        }
         return
         [
-            .. federated.List().Take(federated.Own.Length + 2).Select(ColumnOf),
+            .. federated.List().Take(federated.Own.Length + 2).Union([score]).Select(ColumnOf),
             ($"{words.Plural} missed", test.Positives, metrics => ResultText.Count(metrics.Missed)),
             ("False positives", test.N - test.Positives, metrics => ResultText.Count(metrics.FalseAlarms)),
         ];
     }
 
-    /// <summary>The metrics of a model on held-out cases, the main one first. Only hospitals compute the partial
-    /// log loss.</summary>
+    /// <summary>The metric that ranks models. It is a proper scoring rule, which also rewards calibration, unless the
+    /// model has only a metric of its own, such as Dice.</summary>
+    public static Metric ChooseScore(Metrics figures) => figures switch
+    {
+        { LogLoss: not null } => Metric.LogLoss,
+        { Rmse: not null } => Metric.Rmse,
+        { PartialLogLoss: not null } => Metric.PartialLogLoss,
+        _ => figures.List()[0],
+    };
+
+    /// <summary>The metrics of a model on held-out cases, the main one first. The partial log loss is left out, because
+    /// it is only useful for ranking models.</summary>
     public static ImmutableArray<Metric> MetricsOf(Metrics figures) => figures.List().Remove(Metric.PartialLogLoss);
 
     /// <summary>The Dice of each class of a mask, and then the false findings. None for any other model.</summary>

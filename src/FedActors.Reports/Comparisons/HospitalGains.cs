@@ -3,43 +3,62 @@ using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Reports.Comparisons;
 
-/// <summary>What each hospital gains from a private linear model, for the console and the report.</summary>
+/// <summary>What each hospital gains from a private linear model, through local adaptation.</summary>
 public static class HospitalGains
 {
     /// <summary>The main metric of each hospital's local, federated and adapted model. Null unless the run has adapted
     /// the federated model.</summary>
-    /// <param name="maxHospitals">With more hospitals, the table has only their mean.</param>
-    public static TextTable? CreateTable(RunSummary run, int maxHospitals)
+    public static TextTable? CreateTable(RunSummary run)
     {
         if (run.Adapted is not { } adapted)
             return null;
         var metric = run.Federated.List()[0];
-        var federatedAt = run.Federated.ByHospital!.ToDictionary(metrics => metrics.Hospital!);
-        var rows = run.Alone.ByHospital.Zip(adapted.ByHospital, ReadRow).ToList();
+        var rows = ListRows(run, adapted);
         var mean = new Row("Mean", Average(rows.Select(row => row.Own)), Average(rows.Select(row => row.All)));
-        List<Row> shown = rows.Count > maxHospitals ? [mean] : [.. rows, mean];
 
         string[] models = ["Local", "Federated", "Adapted"];
         var hasOwnTests = mean.Own.All(double.IsFinite);
         var ownHeads = hasOwnTests ? models.Select(model => $"{model}, own") : [];
         var patients = hasOwnTests ? "its own test patients and on all" : "all test patients";
         return new TextTable("adapted", $"{MetricInfo.Of(metric).Name} of each hospital's models, on {patients}",
-            ["Hospital", .. ownHeads, .. models.Select(model => $"{model}, all")], [.. shown.Select(FormatRow)])
+            ["Hospital", .. ownHeads, .. models.Select(model => $"{model}, all")], [.. rows.Append(mean).Select(FormatRow)])
         {
             Note = string.Join(' ', ListNotes(run, adapted)),
         };
-
-        Row ReadRow(ComparedMetrics local, ComparedMetrics mixed) => new(local.Hospital!,
-            [Read(local.OwnPatients), Read(federatedAt.GetValueOrDefault(local.Hospital!)), Read(mixed.OwnPatients)],
-            [Read(local), Read(run.Federated), Read(mixed)]);
-
-        double Read(ComparedMetrics? metrics) => metrics?.GetValue(metric) ?? double.NaN;
 
         string[] FormatRow(Row row)
         {
             double[] values = hasOwnTests ? [.. row.Own, .. row.All] : row.All;
             return [row.Name, .. values.Select(value => ResultText.FormatMetricBriefly(metric, value))];
         }
+    }
+
+    /// <summary>The mean of the three models on each hospital's own test patients, in one sentence. Null unless the run
+    /// has adapted the federated model and the hospitals have test patients.</summary>
+    public static string? DescribeOwnPatients(RunSummary run)
+    {
+        if (run.Adapted is not { } adapted)
+            return null;
+        var means = Average(ListRows(run, adapted).Select(row => row.Own));
+        if (!means.All(double.IsFinite))
+            return null;
+        var metric = run.Federated.List()[0];
+        var texts = Array.ConvertAll(means, value => ResultText.FormatMetricBriefly(metric, value));
+        return $"On their own patients, the hospitals' mean {MetricInfo.Of(metric).Name} is {texts[0]} alone, "
+            + $"{texts[1]} with the federated model, and {texts[2]} after adapting it locally.";
+    }
+
+    private static List<Row> ListRows(RunSummary run, AloneSummary adapted)
+    {
+        var metric = run.Federated.List()[0];
+        var federatedAt = run.Federated.ByHospital!.ToDictionary(metrics => metrics.Hospital!);
+        return [.. run.Alone.ByHospital.Zip(adapted.ByHospital, ReadRow)];
+
+        Row ReadRow(ComparedMetrics local, ComparedMetrics mixed) => new(local.Hospital!,
+            [Read(local.OwnPatients), Read(federatedAt.GetValueOrDefault(local.Hospital!)), Read(mixed.OwnPatients)],
+            [Read(local), Read(run.Federated), Read(mixed)]);
+
+        double Read(ComparedMetrics? metrics) => metrics?.GetValue(metric) ?? double.NaN;
     }
 
     // Only hospitals with all three figures count, so that the three means can be compared.

@@ -3,6 +3,8 @@ using System.Text.Json.Serialization;
 using FedActors.Core.Results;
 using FedActors.Learning.Trainers;
 using FedActors.Reports.Wording;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Reports.Comparisons;
@@ -53,6 +55,9 @@ public sealed record RunSummary(
 
     /// <summary>The failure reason of the baseline models in a run that requested no comparison.</summary>
     public const string NoComparisonReason = "Only the federated model was trained.";
+
+    /// <summary>The names of <see cref="Pooled"/> and <see cref="WithoutNoise"/> in a table.</summary>
+    public const string PooledName = "All data pooled", WithoutNoiseName = "Federated, without privacy";
 
     [JsonPropertyOrder(-1)]
     public string Schema { get; init; } = CurrentSchema;
@@ -111,7 +116,16 @@ public sealed record RunSummary(
 
     /// <summary>The name of <see cref="Federated"/> in a table.</summary>
     [JsonIgnore]
-    public string FederatedName => WithoutNoise is null ? "Federated model" : "Federated model with DP";
+    public string FederatedName => Privacy.Mode == PrivacySummary.Off ? "Federated model" : "Federated, private";
+
+    /// <summary>Whether the simulation has evaluated the model on patients that it was not trained on.</summary>
+    [JsonIgnore]
+    public bool HasTestSet => Federated.Failed is null && Patients.HeldOut > 0;
+
+    /// <summary>The metrics that a program shows for the model. As in the report, the simulation's exact test set takes
+    /// precedence over the hospitals' evaluation, which may have noise. Null if nothing evaluated the model.</summary>
+    public EvaluatedMetrics? ChooseHeadline(JobResult result) =>
+        HasTestSet || result.Metrics is null && Federated.Failed is null ? Federated : result.Metrics;
 
     /// <summary>One sentence for each reason why models for the comparison are missing.</summary>
     public IEnumerable<string> ExplainMissingComparisons()

@@ -38,7 +38,7 @@ public abstract class ReportSection : ComponentBase
     /// <summary>The figures that lead the report. A simulation may have test patients that no hospital has.</summary>
     protected EvaluatedMetrics? Leading => UsesSimulation ? Summary!.Federated : Result.Metrics;
 
-    protected bool UsesSimulation => Summary is { Federated.Failed: null, Patients.HeldOut: > 0 };
+    protected bool UsesSimulation => Summary is { HasTestSet: true };
 
     /// <summary>The metrics that the report explains, the main one first.</summary>
     protected IReadOnlyList<Metric> Shown => field ??= (Leading ?? Summary?.Federated) is { Main: not null } figures

@@ -20,6 +20,10 @@ public sealed record ReportView(JobResult Result, DataDescription Story)
     /// <summary>What a simulation found in the tables of single hospitals, one sentence each.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];
 
+    /// <summary>The access level that a real study of this simulated job would need, in a sentence; else null.
+    /// </summary>
+    public string? Access { get; init; }
+
     /// <summary>Null unless a simulation has trained the model.</summary>
     public ComparisonView? Comparison { get; init; }
 }

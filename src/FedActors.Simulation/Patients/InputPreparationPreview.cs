@@ -4,7 +4,6 @@ using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Federation;
-using FedActors.Tables.Faults;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Patients;
@@ -17,9 +16,8 @@ internal static class InputPreparationPreview
 {
     /// <summary>Adds the first sums of a job, and returns their last state.</summary>
     /// <param name="job">Has no noise.</param>
-    /// <param name="notes">Receives a sentence for each input that the sums have changed.</param>
     /// <exception cref="FaultException">A sum ends the job.</exception>
-    public static AnalysisState Run(IAnalysis firstSums, OpenedJob job, List<string> notes)
+    public static AnalysisState Run(IAnalysis firstSums, OpenedJob job)
     {
         var withoutStart = job.Job with
         {
@@ -28,11 +26,7 @@ internal static class InputPreparationPreview
         };
         var run = AnalysisRun.Open(withoutStart.Compile(), _ => firstSums);
         var patients = job.Cohort.Hospitals.ToDictionary(records => records.Hospital, Open);
-        var state = InMemoryRun.Run(run, GlobalModel.None, patients, CancellationToken.None);
-        var warnings = run.Finish(state, rounds: [], members: []).Warnings;
-        notes.AddRange(warnings.Where(warning => warning.Code == AnalysisFaults.InputsChanged.Code())
-            .Select(warning => warning.Text));
-        return state;
+        return InMemoryRun.Run(run, GlobalModel.None, patients, CancellationToken.None);
     }
 
     private static IJobData Open(HospitalRecords own) => new ModelPatients(own.Train, own.Test, new TabularTrainer(own))

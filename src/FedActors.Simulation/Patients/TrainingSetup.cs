@@ -35,7 +35,7 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
     {
         if (!opened.Job.HasNoise)
             model = opened.File.WithFileInFaults(
-                () => model.DecideInputs(sums => InputPreparationPreview.Run(sums, opened, notes)));
+                () => model.DecideInputs(sums => InputPreparationPreview.Run(sums, opened)));
         var design = model.Facts.Design;
         var data = PrepareData(design);
 

@@ -110,8 +110,9 @@ internal sealed class Comparison : IDisposable
             return null;
         if (stored.TestSha256 != RunIdentity.HashEvaluation(_job, _threshold))
             return null;
-        foreach (var warning in stored.Warnings)
-            _observer.Note(warning);
+        var warnings = WarnOfGap(finished.Result, stored).Warnings.Select(warning => $"{warning}");
+        foreach (var note in stored.Warnings.Except(warnings))
+            _observer.Note(note);
         return CreateComparedRun(stored, finished);
     }
 
@@ -152,9 +153,7 @@ internal sealed class Comparison : IDisposable
             SetupSha256 = _identity.Setup,
             PlanSha256 = $"{_identity.Job.Hash}",
         };
-        var unreportedWarnings = result.Warnings.Where(item => !_roundLog.Told.Contains(item.Text))
-            .Select(item => $"{item}");
-        foreach (var note in unreportedWarnings.Concat(findings).Concat(remarks))
+        foreach (var note in findings.Concat(remarks))
             _observer.Note(note);
         var view = CreateView(summary, result, model, testPredictions);
         view = view with { Images = await CreateGalleryAsync(testPredictions, cancellationToken) };

@@ -43,7 +43,7 @@ public sealed record RunOutcome(JobResult Result, DataDescription Story, string 
     /// <summary>What the simulation found in the tables, unless the observer has heard it. One sentence each.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];
 
-    /// <summary>The job's usual access level, unless the observer has heard it; else null.</summary>
+    /// <summary>The job's usual access level; null for a training, whose report has it.</summary>
     public string? DefaultAccess { get; init; }
 
     public string Report => Path.Combine(OutDirectory, "report.html");

@@ -25,9 +25,6 @@ internal sealed class RoundLog(
     /// <summary>The rounds of training that an earlier run has committed.</summary>
     public int CommittedBefore { get; private set; }
 
-    /// <summary>The notes that the user has got before round 1.</summary>
-    public ImmutableArray<string> Told => notes;
-
     public void Follow(FederationProgress progress)
     {
         switch (progress)
@@ -67,8 +64,6 @@ internal sealed class RoundLog(
 
     private IEnumerable<string> ListRemarks()
     {
-        if (job.Opened.DescribeDefaultAccess() is { } access)
-            yield return access;
         // This sentence is not among the notes, because the report has a table of these patients.
         if (job.LeftOut.Length > 0)
             yield return job.LeftOut;

@@ -89,6 +89,7 @@ public sealed class SimulationRun
         var view = new ReportView(result, outcome.Story)
         {
             IsSimulation = true,
+            Access = $"{_job.Opened.Access}",
             Notes = [.. notes, .. _findings.List()],
         };
         var results = new ResultFolder(outcome.OutDirectory);

@@ -50,6 +50,10 @@ public abstract class Evaluator
         _ => throw new ArgumentException("This outcome has no predictions.", nameof(goal)),
     };
 
+    /// <summary>Minus the log partial likelihood of predicted log hazards, per row, in nats.</summary>
+    public static double ComputePartialLogLoss(Predictions rows) =>
+        SurvivalEvaluator.MeasureLoss(rows) / rows.Truth.Rows;
+
     /// <summary>The metrics of <see cref="Estimate"/>, without their intervals.</summary>
     /// <inheritdoc cref="Estimate"/>
     public static Metrics Score(Predictions rows, double threshold = 0.5) => Estimate(rows, threshold).ToPlain();

@@ -23,7 +23,7 @@ public sealed class TutorialTests
         Run($"ln -s '{Checkout.Root}/samples' .\n{ReadCode("quick-start", "sh")}");
 
         Assert.That(Path.Combine(_folder.FullName, "out", "strict", "report.html"), Does.Exist);
-        Assert.That(File.ReadLines(Path.Combine(_folder.FullName, "predictions.csv")).Count(), Is.EqualTo(570));
+        Assert.That(File.ReadLines(Path.Combine(_folder.FullName, "predictions.csv")).Count(), Is.EqualTo(4));
     }
 
     [Test]

@@ -201,15 +201,16 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
     {
         using var text = new StringWriter();
         var console = Terminal.ConsoleOn(text, plain: true, colours: false);
-        ResultTablePrinter.Print(console, result.Result, explains: true);
-        ResultTablePrinter.PrintTables(console, TrainingTables.ListTests(result.Result), explains: true);
+        // As in the report, the simulation's own test set comes first.
         if (result.Summary is { Federated.Failed: null } summary)
         {
-            console.WriteLine();
-            console.WriteLine("The simulation's own test. It has no noise, and hides no small count.");
             var nouns = CaseNouns.Choose(DataDescription.None, result.Result.ModelFacts, result.Result.Label);
-            ComparisonText.PrintTable(console, summary, nouns);
+            ComparisonText.PrintComparison(console, summary, nouns);
+            console.WriteLine();
+            console.WriteLine("Only a simulation has the exact figures above. Real hospitals would report this:");
         }
+        ResultTablePrinter.Print(console, result.Result, explains: true);
+        ResultTablePrinter.PrintTables(console, TrainingTables.ListTests(result.Result), explains: true);
         var lines = $"{text}".TrimEnd().Split('\n').Select(line => line.TrimEnd());
         return result.ToDocument(string.Join('\n', lines));
     }

@@ -46,7 +46,7 @@ internal static class SimulateCommand
             "simulate",
             "Runs a job on simulated hospitals. After a training, compares the federated model with a model of each "
                 + "hospital alone and a model of all data pooled.",
-            "fedactors simulate samples/breast-tumour/job.conf --rounds 20 --set job.training.learning-rate=0.3")
+            "fedactors simulate samples/cancer-prognosis/job.conf --set job.privacy.epsilon=1")
         {
             job, study, data, output, seed, rounds, set, fresh, noComparison, folds, repeat, sweep, leaveOneOut,
         };
@@ -74,9 +74,7 @@ internal static class SimulateCommand
             }
             if (!runs.IsSingleRun)
             {
-                var result = await runs.RunAsync(
-                    options, simulationOptions =>
-                        RunAsync(simulationOptions.OpenFile(), simulationOptions), terminal.ProgressText.WriteLine);
+                var result = await runs.RunAsync(options, RunAndWarnAsync, terminal.ProgressText.WriteLine);
                 terminal.Answer(isJson, SweepText.ToJson(result), () => SweepText.Print(terminal.Output, result));
                 return (int)result.ExitCode;
             }
@@ -85,6 +83,13 @@ internal static class SimulateCommand
 
             Task<RunOutcome> RunAsync(JobFile jobFile, SimulationOptions run) =>
                 RoundProgress.WatchAsync(terminal, observer => simulate(jobFile, run, observer, cancellationToken));
+
+            async Task<RunOutcome> RunAndWarnAsync(SimulationOptions run)
+            {
+                var outcome = await RunAsync(run.OpenFile(), run);
+                terminal.Warn(outcome.Result.Warnings);
+                return outcome;
+            }
         });
         return command;
     }
@@ -130,10 +135,6 @@ internal static class SimulateCommand
     private static void PrintOutcome(RunOutcome outcome, Terminal terminal, bool isJson)
     {
         terminal.Answer(isJson, ToDocument(outcome), () => Print(terminal.Output, outcome));
-
-        // A training has shown these with its rounds.
-        if (outcome.Comparison is not null)
-            return;
         if (outcome.DefaultAccess is { } access)
             terminal.Notes([access]);
         terminal.Notes(outcome.Notes);

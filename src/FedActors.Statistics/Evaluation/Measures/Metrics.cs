@@ -200,6 +200,7 @@ public record Metrics
             Rmse = all.Average(item => item.Rmse),
             RSquared = all.Average(item => item.RSquared),
             CIndex = all.Average(item => item.CIndex),
+            PartialLogLoss = all.Average(item => item.PartialLogLoss),
             N = all.First().N,
             Missed = all.Average(item => item.Missed),
             FalseAlarms = all.Average(item => item.FalseAlarms),

@@ -105,7 +105,7 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
     private int FindHazardBin(double score) => FindBin(score - (goal.Logits?.Mean ?? 0));
 
     // Minus the log partial likelihood.
-    private static double MeasureLoss(Predictions rows) =>
+    internal static double MeasureLoss(Predictions rows) =>
         RiskSets.Split(rows.Truth, rows.Truth.RiskOrder.ToArray())
             .Sum(stratum =>
                 stratum.ComputePartialLikelihood(Array.ConvertAll(stratum.Rows, row => rows.Values.Span[row])).Loss);
