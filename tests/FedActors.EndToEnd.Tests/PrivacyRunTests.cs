@@ -28,9 +28,7 @@ public sealed class PrivacyRunTests
             "--set", "job.privacy.delta=1e-5"];
         var (exit, output, error) = Fedactors.RunHere(command);
         Assert.That(exit, Is.Zero, error);
-        Assert.That(output,
-            Does.Contain("patient-local, epsilon at most 6").And.Contain("epsilon 6 of 10").And.Contain(
-                "added or removed"));
+        Assert.That(output, Does.Contain("Privacy: epsilon 6 and delta 1e-5 per patient"));
         var privacy = Summary().GetProperty("privacy");
         Assert.That(privacy.GetProperty("mode").GetString(), Is.EqualTo("patient-local"));
         Assert.That(privacy.GetProperty("epsilon").GetDouble(), Is.InRange(5.99, 6));

@@ -21,7 +21,8 @@ public sealed class ComparisonVerdictTests
 
     [Test]
     public void One_very_bad_hospital_does_not_make_federation_pay() => Assert.That(
-        ComparisonVerdict.Describe(CreateRun(0.7, pooled: 0.5, alone: [0.5, 0.6, 9])), Does.StartWith(DoesNotPay));
+        ComparisonVerdict.Describe(CreateRun(0.7, pooled: 0.5, alone: [0.5, 0.6, 9])),
+        Does.StartWith("Federation does not pay for most hospitals"));
 
     [Test]
     public void A_lucky_auroc_does_not_decide()

@@ -20,12 +20,14 @@ public static class ComparisonVerdict
 
         var beaten = alone.Count(hospital => federated > hospital);
         var average = alone.Average();
-        var pays = federated > average && 2 * beaten > alone.Count;
+        var pays = federated > average && 2 * beaten >= alone.Count;
         var name = MetricInfo.Of(score).Name;
         var ranking = $"by {(name is [_, >= 'a' and <= 'z', ..] and not "Dice" ? name.ToLowerInvariant() : name)}, the "
             + $"federated model outperforms {CountModels(beaten, alone.Count, pays)}";
         var pooling = DescribePooling(gain: federated - average, pooledGain: Rate(run.Pooled) - average);
-        List<string> sentences = [$"{(pays ? "Judged" : "Federation does not pay here: judged")} {ranking}{pooling}."];
+        var scope = federated > average ? "for most hospitals" : "here";
+        var lead = pays ? "Judged" : $"Federation does not pay {scope}: judged";
+        List<string> sentences = [$"{lead} {ranking}{pooling}."];
         if (!pays && run.WithoutNoise is { } exact && Rate(exact) > Math.Max(average, federated))
             sentences.Add("It does better without differential privacy, so try more patients, fewer parameters or a "
                 + "larger epsilon.");
