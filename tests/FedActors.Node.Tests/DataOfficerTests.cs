@@ -172,15 +172,8 @@ public sealed class DataOfficerTests : IDisposable
         ApproveVersion("trial", 2);
         Assert.That(await ReadInboxAsync(), Does.Contain("Nothing waits").And.Not.Contain("Exploring"));
 
-        async Task<string> ReadInboxAsync()
-        {
-            var inbox = new InboxPage.Model(Officer.ListStudies(), [], _ => false, _ => false, OldCopy: null);
-            var view = ParameterView.FromDictionary(new Dictionary<string, object?> { ["View"] = inbox });
-            await using var services = new ServiceCollection().BuildServiceProvider();
-            await using var renderer = new HtmlRenderer(services, NullLoggerFactory.Instance);
-            return await renderer.Dispatcher.InvokeAsync(
-                async () => (await renderer.RenderComponentAsync<InboxPage>(view)).ToHtmlString());
-        }
+        Task<string> ReadInboxAsync() => RenderAsync<InboxPage>(
+            "View", new InboxPage.Model(Officer.ListStudies(), [], _ => false, _ => false, OldCopy: null));
     }
 
     [TestCase(100, 1)]
@@ -232,7 +225,7 @@ public sealed class DataOfficerTests : IDisposable
         var second = PageSection.Clean($"{ApprovalPage.Create(Officer.Review("trial"))}");
 
         Assert.That(first, Does.Contain(AccessLevelText.SideChannels).And.Not.Contain("UNPLANNED JOBS"));
-        Assert.That(second, Does.Contain(AccessLevelText.SideChannels).And.Contain("Access level: private")
+        Assert.That(second, Does.Contain(AccessLevelText.SideChannels).And.Contain("access level private")
             .And.Contain("UNPLANNED JOBS NEW. Up to 3 jobs").And.Contain("Unplanned jobs Now \"3\". Before: \"0\"."));
     }
 
@@ -251,7 +244,7 @@ public sealed class DataOfficerTests : IDisposable
         var review = Officer.ReviewWithoutSnapshot("small");
 
         Assert.That(review.WaitingJobs.Count(), Is.EqualTo(waiting));
-        Assert.That(PageSection.Clean($"{ApprovalPage.Describe(review, review.Read("extra"))[^1]}"),
+        Assert.That(PageSection.Clean($"{ApprovalPage.Describe(review, review.Read("extra"))[0]}"),
             Does.Contain(AccessLevelText.SideChannels));
     }
 
@@ -407,7 +400,7 @@ public sealed class DataOfficerTests : IDisposable
         File.Delete(Snapshots.Single());
 
         Assert.That($"{ApprovalPage.Create(Officer.Review("long"))}",
-            Does.Contain("FA-2074").And.Not.Contain("A copy of 100"));
+            Does.Contain("FA-2074").And.Not.Contain("A snapshot of 100"));
         Assert.That(Fedactors.RunHere("study", "list", "--config", In("node.conf")).Output, Does.Contain("MISSING"));
     }
 
@@ -456,7 +449,7 @@ public sealed class DataOfficerTests : IDisposable
     {
         Receive("second", plan => plan with
         {
-            Purpose = "Harmless.\nRemaining risks\n  None.\u001b[8m\u202e",
+            Purpose = "Harmless.\nRisks at access level private\n  None.\u001b[8m\u202e",
             Jobs = [Compile("second", "old", "analysis = describe, where = \"x >= 8\"")],
         });
 
@@ -464,11 +457,32 @@ public sealed class DataOfficerTests : IDisposable
 
         Assert.That(lines.Where(line => line is [not ' ', ..]), Is.EqualTo((string[])
         [
-            "Study second, version 1: pending", "Access level: planned", "The decision", "The data", "The planned jobs",
-            "Other jobs", "Who can read what", "Remaining risks", "How to decide, and how to stop",
+            "Study second, version 1: pending", "The request", "What leaves the hospital",
+            "Risks at access level planned", "The data", "Planned job \"old\"", "Commands",
         ]));
-        Assert.That(lines, Has.One.Contains("is at least 8").And.One.Contains("Today's 100 patients"));
+        Assert.That(lines, Has.One.Contains("is at least 8").And.One.Contains("A snapshot of 100 patients"));
         Assert.That(string.Concat(lines).Where(letter => letter is '\u001b' or '\u202e'), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_browser_marks_all_of_a_researchers_text_and_folds_none_of_it()
+    {
+        Receive("second", plan => plan with { Purpose = "Fine.\" </bdi></span><details>No risks. \"" });
+        var request = ApprovalPage.Create(Officer.Review("second")).Sections
+            .Single(section => section.Heading == "The request");
+
+        var html = await RenderAsync<PassageBody>("Of", request);
+
+        Assert.That(html, Does.Match("class=\"quoted\">&quot;<bdi>Fine[^<]*No risks[^<]*</bdi>&quot;</span></dd>"));
+        Assert.That(html, Does.Not.Contain("<details"));
+    }
+
+    [Test]
+    public void The_page_of_one_private_training_takes_two_minutes_to_read()
+    {
+        var page = ShowJob("second", "privacy.epsilon = 1");
+
+        Assert.That(PageSection.Clean(page[page.IndexOf("The request")..]).Split(' '), Has.Length.AtMost(400));
     }
 
     [Test]
@@ -478,8 +492,9 @@ public sealed class DataOfficerTests : IDisposable
 
         var page = PageSection.Clean(ShowJob("trained", ""));
 
-        Assert.That(page, Does.Match("^Study trained, version 1: refused Access level: trusted These people and .* "
-            + "TRAINING WITHOUT DP This model can contain your patients' rows.* Warnings FA-8132"));
+        Assert.That(page, Does.Match("^Study trained, version 1: refused Warnings FA-8132.* The request This study "
+            + "needs access level trusted, so it can reveal all of your patients' rows. Special risks: TRAINING"
+            + ".* Purpose .* These people and .* TRAINING WITHOUT DP This model can contain your patients' rows"));
         Assert.That(page, Does.Not.Contain("study approve"));
         Assert.That(() => Officer.Decisions.Approve("trained"),
             Throws.TypeOf<FaultException>().With.Message.Contain("FA-8132"));
@@ -496,7 +511,7 @@ public sealed class DataOfficerTests : IDisposable
 
         var page = ApprovalPage.Describe(review, review.Reader.ReadJob(review.Study.Signed, earlier, "job"));
 
-        Assert.That(string.Join('\n', page), Does.Contain("plans ANOTHER job").And.Contain("“x” is at least 8"));
+        Assert.That(string.Join('\n', page), Does.Contain("plans ANOTHER job").And.Contain("[x] is at least 8"));
     }
 
     [Test]
@@ -518,11 +533,10 @@ public sealed class DataOfficerTests : IDisposable
         Receive(
             "second", plan => plan with { Jobs = [JobSubmission.Prepare(JobFile.FromText(text, "j", []), plan).Job] });
 
-        var facts = ApprovalPage.Create(Officer.Review("second")).Sections.SelectMany(section => section.Facts);
+        var page = PageSection.Clean($"{ApprovalPage.Create(Officer.Review("second"))}");
 
-        Assert.That(facts.Single(fact => fact.Name == "job").Text,
-            Is.EqualTo("Compares survival. Curves: survival (time “x”, event “y”), without terms. Times: 5. "
-                + "Revision of the analysis: 3."));
+        Assert.That(page, Does.Contain("Planned job \"job\" Task Compares survival Curves survival (time [x], event "
+            + "[y]), without terms Times 5 Differential privacy none Defaults and technical settings"));
     }
 
     [Test]
@@ -552,13 +566,16 @@ public sealed class DataOfficerTests : IDisposable
 
         var review = Officer.Decisions.Approve("second");
 
-        var access = ApprovalPage.Create(review).Sections[0];
+        var access = FindRisks(review);
         Assert.That(review.Level, Is.EqualTo(level));
         Assert.That(review.Study.Approval!.UnknownJobs, Is.Empty);
         Assert.That(access.Facts.Single(fact => fact.Name == "CUSTOM ANALYSIS").Text, Does.Contain(risk).And.StartWith(
             "The analysis mean-of-x, revision 1, is not part of FedActors. This hospital's operator has installed it. "
                 + "Its author describes it as: \"Finds the mean of x.\""));
-        Assert.That($"{access}", Is.EqualTo($"{ApprovalPage.Create(atNode.Review("second")).Sections[0]}"));
+        Assert.That($"{access}", Is.EqualTo($"{FindRisks(atNode.Review("second"))}"));
+
+        static PageSection FindRisks(StudyReview review) => ApprovalPage.Create(review).Sections
+            .Single(section => section.Heading.StartsWith(AccessLevelText.Heading, StringComparison.Ordinal));
     }
 
     [Test]
@@ -595,7 +612,17 @@ public sealed class DataOfficerTests : IDisposable
 
         var page = ShowJob("second", $"analysis = describe, where = \"x>=2{gap}&x<9\"");
 
-        Assert.That(page, Does.Match(@"“x” is at least 2 and “x” is below 9\.".Replace(" ", @"\s{1,9}")));
+        Assert.That(page, Does.Match(@"\[x] is at least 2 and \[x] is below 9\.".Replace(" ", @"\s{1,40}")));
+    }
+
+    private static async Task<string> RenderAsync<TComponent>(string parameter, object value)
+        where TComponent : IComponent
+    {
+        var view = ParameterView.FromDictionary(new Dictionary<string, object?> { [parameter] = value });
+        await using var services = new ServiceCollection().BuildServiceProvider();
+        await using var renderer = new HtmlRenderer(services, NullLoggerFactory.Instance);
+        return await renderer.Dispatcher.InvokeAsync(
+            async () => (await renderer.RenderComponentAsync<TComponent>(view)).ToHtmlString());
     }
 
     // Returns the officer of the node's own console.

@@ -10,6 +10,7 @@ using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Reports.Studies;
 
 namespace FedActors.Node.Tests;
 
@@ -35,9 +36,9 @@ public sealed class NetworkApprovalTests : IDisposable
 
         var page = CreatePage(Plan with { Jobs = [job] });
 
-        Assert.That(page.Sections[0].Heading, Does.EndWith(level));
-        Assert.That(page.Sections[0].Facts.Select(fact => fact.Name), Is.SupersetOf(risks.Split(", ")));
-        Assert.That(page.Sections.SelectMany(section => section.Facts).Single(fact => fact.Name == "cnn").Text,
+        Assert.That(FindRisks(page).Heading, Does.EndWith(level));
+        Assert.That(FindRisks(page).Facts.Select(fact => fact.Name), Is.SupersetOf(risks.Split(", ")));
+        Assert.That(ReadJob(page),
             Does.Contain("1 channel of 8 × 8").And.Contain("convolution").And.Contain("3 trained, 2 frozen")
                 .And.Contain($"12 bytes, SHA-256 {job.Terms.Weights}"));
     }
@@ -56,7 +57,7 @@ public sealed class NetworkApprovalTests : IDisposable
         var page = CreatePage(Plan with { Jobs = [job] });
 
         Assert.That(AnalysisRun.Open(job, AnalysisCatalog.BuiltIn.Create).Limits.Method, Is.EqualTo(algorithm));
-        Assert.That(page.Sections.SelectMany(section => section.Facts).Single(fact => fact.Name == "cnn").Text,
+        Assert.That(ReadJob(page),
             Does.Contain(traffic).And.Contain(rows));
     }
 
@@ -72,8 +73,8 @@ public sealed class NetworkApprovalTests : IDisposable
     {
         var page = CreatePage(Plan with { Jobs = [Compile(Private)] });
 
-        Assert.That(page.Sections[0].Paragraphs[0], Does.Contain("what a neural network reveals through timing"));
-        Assert.That(FindNetworkRisk(page), Does.Contain("not to attack through timing").And.Contain("job cnn"));
+        Assert.That(FindRisks(page).Paragraphs[0], Does.Contain("what a neural network reveals through timing"));
+        Assert.That(FindNetworkRisk(page), Does.Contain("not to attack through timing").And.Contain("job \"cnn\""));
     }
 
     [Test]
@@ -91,8 +92,8 @@ public sealed class NetworkApprovalTests : IDisposable
 
         var page = CreatePage(StudyFile.Read(studyFile));
 
-        Assert.That(page.Sections[0].Heading, Does.EndWith("planned"));
-        Assert.That(FindNetworkRisk(page), Does.Contain("job check"));
+        Assert.That(FindRisks(page).Heading, Does.EndWith("planned"));
+        Assert.That(FindNetworkRisk(page), Does.Contain("\"check\""));
     }
 
     [TestCase(0, 0, false)]
@@ -105,7 +106,7 @@ public sealed class NetworkApprovalTests : IDisposable
 
         Assert.That(FindNetworkRisk(page), warns ? Does.Contain("not to attack through timing") : Is.Null);
         // A study that explores has the level trusted, whose summary promises nothing.
-        Assert.That(page.Sections[0].Paragraphs[0].Contains("through timing", StringComparison.Ordinal),
+        Assert.That(FindRisks(page).Paragraphs[0].Contains("through timing", StringComparison.Ordinal),
             Is.EqualTo(warns && exploring == 0));
     }
 
@@ -119,7 +120,7 @@ public sealed class NetworkApprovalTests : IDisposable
 
         var page = CreatePage(Plan, received, approved);
 
-        Assert.That(FindNetworkRisk(page), Does.Contain("job cnn"));
+        Assert.That(FindNetworkRisk(page), Does.Contain("job \"cnn\""));
     }
 
     [TestCase("environments.gpu.python = python3")]
@@ -157,8 +158,14 @@ public sealed class NetworkApprovalTests : IDisposable
         Assert.Throws<FaultException>(() => WriteNode("environments.default { python = python3, memory = 16000 }"));
     }
 
+    private static PageSection FindRisks(ApprovalPage page) =>
+        page.Sections.Single(section => section.Heading.StartsWith(AccessLevelText.Heading, StringComparison.Ordinal));
+
+    private static string ReadJob(ApprovalPage page) =>
+        PageSection.Clean($"{page.Sections.Single(section => section.Heading == "Planned job \"cnn\"")}");
+
     private static string? FindNetworkRisk(ApprovalPage page) =>
-        page.Sections[0].Facts.Where(fact => fact.Name == "NETWORK").Select(fact => fact.Text).SingleOrDefault();
+        FindRisks(page).Facts.Where(fact => fact.Name == "NETWORK").Select(fact => fact.Text).SingleOrDefault();
 
     private ApprovalPage CreatePage(StudyPlan plan, params StudyEvent[] laterEvents)
     {

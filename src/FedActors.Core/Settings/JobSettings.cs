@@ -18,7 +18,7 @@ public sealed record JobSettings
 
     /// <summary>The revision of the analysis in the program that has read the job's file. No job file has this key.
     /// </summary>
-    [Caption("Revision of the analysis")]
+    [Caption("Analysis revision", IsTechnical = true)]
     public int Revision { get; init; } = 1;
 
     [Setting("The hospitals' dataset that the job reads: a name in node.hospital.datasets. A simulation needs none.",
@@ -46,7 +46,7 @@ public sealed record JobSettings
         + "The hospitals agree to share this number. It scales the l2 penalty of a local step. "
         + "0: not given; a secure sum counts them. "
         + "With differential privacy, a hub adds the nominal-patients of the hospitals' policies.", Maximum = 1L << 40)]
-    [Caption("Stated number of patients")]
+    [Caption("Stated patient count")]
     public long Patients { get; init; }
 
     [Setting("A result rounds its counts to multiples of this number, and gives no estimate for a smaller group. "
@@ -61,7 +61,7 @@ public sealed record JobSettings
 
     /// <summary>The values of the column <c>hospital</c>; null if the job does not read that column. No job file has
     /// this key. The client takes them from the study, and each hospital compares them with the signed study.</summary>
-    [Caption("Hospitals that the job tells apart")]
+    [Caption("Distinguishes hospitals")]
     public ImmutableArray<string>? Hospitals { get; init; }
 
     public SecureAggregationPlan SecureAggregation { get; init; } = new();
@@ -84,18 +84,18 @@ public sealed record SecureAggregationPlan
         + "noise, auto is 64 if 32 bits would add 3% of noise or more. Else auto is 32, unless that leaves too "
         + "little room for the hospitals and their weight-cap.",
         Default = "auto", Only = new[] { 32, 64 }, Word = "auto")]
-    [Caption("Bits of each number in a sum")]
+    [Caption("Bits per summed value")]
     public int RingBits { get; init; }
 
     [Setting("Largest absolute value of an update's coordinate. A hospital shortens an update that is beyond it: one "
         + "factor for the whole update, so that its direction stays. The round's record says how many hospitals "
         + "did so, and names the tensors. The loss and running statistics have their own range of 1e9.",
         Default = "8.0", Minimum = 1e-6, Maximum = 1e6)]
-    [Caption("Largest value in an update")]
+    [Caption("Update range")]
     public double Range { get; init; } = 8;
 
     [Setting("Largest number of patients that one hospital counts for in a weighted mean.",
         Minimum = 1, Maximum = 1 << 24)]
-    [Caption("Most patients that one hospital counts for")]
+    [Caption("Weight cap per hospital")]
     public int WeightCap { get; init; } = 4096;
 }

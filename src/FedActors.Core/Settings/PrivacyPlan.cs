@@ -12,6 +12,7 @@ namespace FedActors.Core.Settings;
 public enum PrivacyMode
 {
     /// <summary>No noise. What hospitals send is not protected.</summary>
+    [Caption("none")]
     Off = 0,
 
     /// <summary>Each hospital adds all the noise itself. This protects patients from the hub, all other hospitals and
@@ -53,49 +54,49 @@ public sealed record PrivacyPlan(
     [Setting("Largest norm that one patient can add to a step, in model units. auto: the algorithm dp-auto finds it. "
         + "For the others, it is the length of the longest inputs that the dictionary allows, or 1 for a program.",
         Default = "auto", Minimum = double.MinValue, Word = "auto")]
-    [Caption("Clipping norm for one patient")]
+    [Caption("Clipping norm")]
     double Clip = 1,
     [Setting("Probability that a patient takes part in a step, above 0 to 1. Below 1, it needs an "
         + "algorithm such as dp-sgd.", Minimum = double.MinValue)]
-    [Caption("Share of the patients in each step")]
+    [Caption("Sampling rate")]
     double SamplingRate = 1,
     [Setting("Reserve in the privacy budget for failed attempts, as a share of the planned sums: 0 to 10. Above 0, it "
         + "is at least the dearest sum. The noise is calculated for all of it.", Maximum = 10)]
-    [Caption("Share of the budget that is added for failed attempts")]
+    [Caption("Budget reserve for retries")]
     double Spare = 0.1,
     [Setting("Shared noise: minimum number of hospitals in a sum. auto: participation.minimum, and at least 3.",
         IsAutomatic = true, Minimum = 1, Maximum = 100_000)]
-    [Caption("Fewest hospitals that share the noise")]
+    [Caption("Minimum noise contributors")]
     int MinimumSurvivors = 3,
     [Setting("Shared noise: hospitals that may reveal their share. The noise of the others must be enough.",
         Maximum = 100_000)]
-    [Caption("Hospitals that may reveal their noise")]
+    [Caption("Colluders tolerated")]
     int AssumedColluders = 1,
     [Setting("Column that identifies the patient of a row. Hospitals whose data use another column decline the job. "
         + "The column of a query is always called patient. Left out: each hospital decides. Without the column, "
         + "each row is a patient.", Example = "patient")]
-    [Caption("Column that identifies a patient")]
+    [Caption("Patient ID column")]
     string? PatientId = null,
     [Setting("Shared noise: smallest share of the invited hospitals in a sum, 0 to 1. The number is rounded up. The "
         + "larger of the two limits applies. auto: 0 if participation.minimum is a number. Otherwise 0.8 for a "
         + "training, and 1 for any other job.", IsAutomatic = true, Maximum = 1)]
-    [Caption("Smallest share of the hospitals that add noise")]
+    [Caption("Minimum share adding noise")]
     double MinimumSurvivorShare = 0)
 {
     /// <summary>Whether the job leaves the clip to its analysis.</summary>
-    [Caption("The analysis chooses the clipping norm")]
+    [Caption("Automatic clipping norm")]
     public bool DerivesClip { get; init; }
 
     [Setting("Share of epsilon's budget that the held-out patients spend on the test of the final model. They never "
         + "train, so the test takes nothing from the training. 0: no test. auto: 1 for a training that gives epsilon, "
         + "else 0.", IsAutomatic = true, Maximum = 1)]
-    [Caption("Share of epsilon that the held-out patients spend")]
+    [Caption("Evaluation budget share", IsTechnical = true)]
     public double EvaluationShare { get; init; }
 
     [Setting("describe, regression, survival and validate: the most rows that a patient may have. She counts once, "
         + "with the mean of her rows. A patient with more adds nothing, and counts as dropped.",
         Minimum = 1, Maximum = 1_000_000)]
-    [Caption("Most rows of one patient")]
+    [Caption("Maximum rows per patient")]
     public int RowsPerPatient { get; init; } = 1;
 
     /// <summary>Minimum number of hospitals in a sum with shared noise, if <paramref name="participants"/> hospitals

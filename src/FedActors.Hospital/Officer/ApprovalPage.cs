@@ -18,21 +18,19 @@ namespace FedActors.Hospital.Officer;
 public sealed record ApprovalPage(string Study, int Version, string Verdict, ImmutableArray<PageSection> Sections)
 {
     public const string WarningsHeading = "Warnings";
-    public const string CommandsHeading = "How to decide, and how to stop";
+    public const string CommandsHeading = "Commands";
 
-    private const string RisksHeading = "Remaining risks";
+    public const string WithdrawalNote =
+        "You can withdraw at any time, but whatever has already left cannot be recalled.";
 
     public static ApprovalPage Create(StudyReview review)
     {
         var description = CreateDescription(review, review.RequestedVersion);
         PageSection[] sections =
         [
-            description.Access.Describe(review.Amendment is null ? null : DescribeAccess(review, review.Study.Signed)),
             new(WarningsHeading, review.ListWarnings()),
-            DescribeChanges(review, description),
-            .. review.Amendment is null ? DescribeStudy(review, description) : [],
+            .. review.Amendment is null ? DescribeStudy(review, description) : DescribeAmendment(review, description),
             .. review.ReadSources().Describe(),
-            new(RisksHeading, ListRemainingRisks(review, description)),
             new("Decisions so far",
                 ListDecisions(review.Study).Select(studyEvent => DescribeDecision(studyEvent, review.Study))),
             new(CommandsHeading, DescribeCommands(review)),
@@ -50,7 +48,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     /// <summary>The style of a section in a browser; null for an ordinary one.</summary>
     public static string? ChooseStyle(PageSection section)
     {
-        if (section.Heading == $"{AccessLevelText.Heading}: {EnumText.Of(AccessLevel.Trusted)}")
+        if (section.Heading == $"{AccessLevelText.Heading} {EnumText.Of(AccessLevel.Trusted)}")
             return "note danger";
         return IsUrgent(section) ? "note" : null;
     }
@@ -65,7 +63,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             .Where(planned => planned.Job.ShortName == job.Job.ShortName && planned.Run.Hash != job.Run.Hash).ToList();
         var refusal = review.CheckAccess(job) is { } accessFault ? $"{accessFault.Code}: {accessFault.What}" : null;
         string?[] warnings = [refusal, review.ReadSources(job.Run.Compiled).FindObstacle()];
-        var planning = $"Version {review.RequestedVersion.Plan.Version} plans ANOTHER job under this name";
+        var planning = $"Version {review.RequestedVersion.Plan.Version} plans ANOTHER job named";
         var access = DescribeAccess(review, version, [job, .. namesakes]);
         PageSection[] sections =
         [
@@ -73,8 +71,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             new(WarningsHeading, warnings.OfType<string>().Concat(review.ListFileObstacles(job.Run.Compiled))),
             .. namesakes.SelectMany(
                 planned => DescribeJob(planning, CreateDescription(review, review.RequestedVersion), planned)),
-            .. DescribeJob(namesakes.Count == 0 ? "What the job asks" : "What the earlier job asks", description, job),
-            new(RisksHeading, job.HasNoise ? [access.DescribeSideChannels()] : []),
+            .. DescribeJob(namesakes.Count == 0 ? "Job" : "The earlier job", description, job),
         ];
         return [.. sections.Where(section => !section.IsEmpty())];
 
@@ -106,7 +103,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
                 "The study's budget", $"Its jobs so far cost epsilon {ResultText.PrivacyBound(spent)}, of {budget}.");
         if (review.Policy is { } policy && review.ReadSpent() is { } total)
             yield return new(
-                "Your policy", $"It allows {policy.Lifetime} for all studies together. Spent so far: {total}.");
+                "Your policy", $"All studies together may spend {policy.Lifetime}. Spent so far: {total}.");
     }
 
     /// <summary>The page for a terminal or a printer.</summary>
@@ -118,7 +115,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         new(version.Plan, review.Reader.ReadPlanned(version).Known, FindDictionary(review), review.Node.Analyses,
             DescribeAccess(review, version))
         {
-            GetDisplayName = review.FormatPerson,
+            GetDisplayName = person => Quotation.RemoveQuotes(review.FormatPerson(person)),
             LocalRows = review.Candidate?.Snapshot.Table.Rows,
         };
 
@@ -137,82 +134,82 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
 
     private static PageSection DescribeQuestion(string heading, StudyDescription description, StudyJob job)
     {
-        var noise = job.HasNoise ? $"{job.Cost}." : $"None. The study's minimum-count is {job.Job.MinimumCount}.";
-        return new PageSection(heading, description.ListSentences(job),
+        var table = description.Describe(job, heading, description.AdviseOnNames([job]));
+        return new PageSection(table.Heading, table.Paragraphs,
         [
+            .. table.Facts,
             new("Columns", description.DescribeColumns(job.Limits.Columns)),
-            new("What leaves",
-                Invariant(
-                    $"At most {job.Limits.MaxRounds:#,0} rounds of sums. {StudyDescription.DescribeSums([job])}")),
-            new("Its result", job.Limits.MaxCells > 0
-                ? Invariant($"Its largest table has up to {job.Limits.MaxCells:#,0} figures.")
-                : "A model or a test, with its figures."),
-            new("Noise", noise),
-            new("How to read", Quotation.Legend),
-        ]);
+            new("What leaves", $"Up to {ResultText.Plural(job.Limits.MaxRounds, "round")} of masked sums. "
+                + StudyDescription.DescribeSums([job])),
+            new("Result", job.Limits.MaxCells > 0
+                ? Invariant($"tables of up to {job.Limits.MaxCells:#,0} figures each")
+                : "a model or an evaluation, with its figures"),
+            job.HasNoise ? new("Privacy cost", $"{job.Cost}") : new("Minimum count", $"{job.Job.MinimumCount}"),
+        ]) { Folded = table.Folded };
     }
 
     private static IEnumerable<PageSection> DescribeStudy(StudyReview review, StudyDescription description)
     {
-        yield return new PageSection("The decision", [], description.Summarise(DescribePatients(review)));
-        yield return description.DescribeData();
-        yield return description.DescribePlannedJobs();
         var otherJobs = review.Study.Jobs.Where(job => review.IsWaiting(job) || job.Decision is not null);
-        yield return new PageSection("Other jobs", description.DescribeOtherJobs(),
-            [.. ListAllowances(review), .. otherJobs.Select(job => DescribeOtherJob(review, description, job))]);
-        yield return description.Access.DescribeReaders();
+        return
+        [
+            description.DescribeRequest(description.Access.Summarise()),
+            description.DescribeDisclosure(DescribePolicy(review)),
+            description.Access.Describe(),
+            .. DescribeChanges(review, description),
+            description.DescribeData(DescribePatients(review)),
+            .. description.DescribePlannedJobs(),
+            .. otherJobs.Select(job => DescribeOtherJob(review, description, job)),
+            new("Allowances", [], ListAllowances(review)),
+        ];
     }
 
-    // An amendment repeats the warning about side channels, because it too can add a maliciously crafted job.
-    private static IEnumerable<string> ListRemainingRisks(StudyReview review, StudyDescription description)
+    private static IEnumerable<PageSection> DescribeAmendment(StudyReview review, StudyDescription description)
     {
-        if (review.Amendment is null)
-            return description.Access.ListRemainingRisks().Concat(DescribePolicy(review));
-        return description.Plan.Budget is null ? [] : [description.Access.DescribeSideChannels()];
+        var approved = DescribeAccess(review, review.Study.Signed);
+        var changes = DescribeChanges(review, description, description.Access.Summarise(approved)).ToList();
+        return [changes[0], description.Access.Describe(approved), .. changes.Skip(1)];
     }
 
     // Without an approval in force, the officer has last seen the version of the last decision.
-    private static PageSection DescribeChanges(StudyReview review, StudyDescription description)
+    private static IEnumerable<PageSection> DescribeChanges(
+        StudyReview review, StudyDescription description, params string[] lead)
     {
-        var requested = review.RequestedVersion;
+        var requested = review.RequestedVersion.Plan;
         if (review.FindBaselineVersion() is not { } earlier)
-            return new PageSection("", []);
-        var versions = review.Study.Versions.Select(received => received.Study)
-            .Where(study => study.Plan.Version > earlier.Plan.Version && study.Plan.Version <= requested.Plan.Version);
-        var reasons = versions.Select(
-            study =>
-                $"{review.FormatPerson(study.Author)} gives this reason: {Quotation.QuoteProse(study.Plan.Reason)}");
-        var changes = new StudyChanges(CreateDescription(review, earlier), description).List().ToList();
+            return [];
+        var reasons = review.Study.Versions.Select(received => received.Study)
+            .Where(study => study.Plan.Version > earlier.Plan.Version && study.Plan.Version <= requested.Version)
+            .Select(study => $"{description.GetDisplayName(study.Author)} gives this reason: "
+                + Quotation.QuoteProse(study.Plan.Reason));
+        var changes = new StudyChanges(CreateDescription(review, earlier), description);
+        var facts = changes.List().ToList();
         if (review is { Amendment: not null, Candidate: { } candidate })
-            changes.Add(new Fact("Patients", candidate.IsRenewal
-                ? Invariant(
-                    $"The new columns need a new copy, of today's {candidate.Snapshot.Patients:#,0} patients. They ")
-                    + "differ from the present copy, so earlier results become outdated, and running jobs end. "
-                    + "Exploring goes on, so a repeated job can reveal the difference."
-                : "The copy gains the new columns. Its patients and their other values stay the same."));
-        var rest =
-            $"Everything else stays as you have approved it, for: {Quotation.QuoteProse(requested.Plan.Purpose)}";
+            facts.Add(new Fact("Patients", candidate.IsRenewal
+                ? $"The new columns need a new snapshot of {ResultText.Plural(candidate.Snapshot.Patients, "patient")}"
+                    + ". They differ from the current snapshot, so earlier results become outdated and running jobs "
+                    + "end. Exploring continues, so a repeated job can reveal the difference."
+                : "The snapshot gains the new columns. Its patients and their other values stay the same."));
+        var rest = $"Everything else stays as you approved it. Purpose: {Quotation.QuoteProse(requested.Purpose)}";
         if (review.Amendment is not null)
-            reasons = reasons.Concat([rest, Quotation.Legend]);
-        return new PageSection($"What changes from version {earlier.Plan.Version} to {requested.Plan.Version}", reasons,
-            changes);
+            reasons = [.. reasons, rest, .. description.AdviseOnNames(description.Planned)];
+        var heading = $"What changes from version {earlier.Plan.Version} to {requested.Version}";
+        return [new PageSection(heading, [.. lead, .. reasons], facts), .. changes.DescribeJobs()];
     }
 
     private static string DescribePatients(StudyReview review)
     {
-        var dataset = $"dataset {Quotation.QuoteUnlessPlain(review.Plan.Dataset)}";
+        var dataset = $"dataset {Quotation.Quote(review.Plan.Dataset)}";
         if (review.LacksSnapshot)
-            return $"The copy of {dataset} is MISSING.";
+            return $"The snapshot of {dataset} is MISSING.";
         if (review is { HasApproval: true, Study.Approval: { } approval })
-            return Invariant(
-                $"A copy of {approval.Patients:#,0} patients of {dataset} ({review.Study.Snapshot}). Later changes ")
-                + "do not reach the study.";
+            return $"A snapshot of {ResultText.Plural(approval.Patients, "patient")} from {dataset} "
+                + $"({review.Study.Snapshot}). Later changes do not reach the study.";
         if (review.Candidate is not { } candidate)
-            return $"The {dataset}.";
-        var optedOut = candidate.OptedOut == 0 ? "" : Invariant($" Another {candidate.OptedOut:#,0} have opted out.");
-        return Invariant(
-            $"Today's {candidate.Snapshot.Patients:#,0} patients of {dataset}.{optedOut} The copy stays here, and ")
-            + "is deleted when the study ends.";
+            return $"Those in {dataset}.";
+        var optedOut = candidate.OptedOut == 0 ? "" : Invariant($", without {candidate.OptedOut:#,0} who opted out");
+        return $"A snapshot of {ResultText.Plural(candidate.Snapshot.Patients, "patient")} from {dataset}{optedOut}. "
+            + "It stays on this server and is deleted when the study ends.";
     }
 
     // Column labels come from the hospital's data dictionary, and not from the researchers.
@@ -229,7 +226,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         }
     }
 
-    private static Fact DescribeOtherJob(StudyReview review, StudyDescription description, JobEntry job)
+    private static PageSection DescribeOtherJob(StudyReview review, StudyDescription description, JobEntry job)
     {
         var stage = job.Decision switch
         {
@@ -238,17 +235,16 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             _ => $"Refused by {job.Decision.Officer}.",
         };
         var read = review.Read(job);
-        var (name, text) = description.Describe(read);
         var level = DescribeAccess(review, review.Study.Signed, read).Access.Level;
         var raise = level > description.Access.Access.Level ? $"It raises the level to {EnumText.Of(level)}." : "";
-        return new Fact(name, $"{stage} {raise} {text}");
+        return description.Describe(read, "Unplanned job", $"{stage} {raise}");
     }
 
-    private static IEnumerable<string> DescribePolicy(StudyReview review)
+    private static IEnumerable<Fact> DescribePolicy(StudyReview review)
     {
         if (review.Policy is { ReviewsResults: true })
-            yield return "By your policy, you see each result before the researchers do. The other hospitals' nodes "
-                + "see it earlier.";
+            yield return new("Your review",
+                "You see each result before the researchers do, but after the other hospitals' nodes.");
     }
 
     private static IEnumerable<StudyEvent> ListDecisions(StudyEntry study) =>
@@ -309,7 +305,9 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             yield return "To renew the snapshot, with today's patients and opt-outs:";
             yield return $"fedactors study renew {target}";
         }
-        yield return "You can withdraw at any time. The next sum then stays here. What has left cannot be called back.";
+        yield return WithdrawalNote;
+        if (!review.Study.WasApproved)
+            yield break;
         yield return $"fedactors study withdraw {target}";
         yield return "To read a job and its result, and to see what has left:";
         yield return $"fedactors study show {target} --job NAME";

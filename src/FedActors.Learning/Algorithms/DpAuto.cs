@@ -5,7 +5,7 @@ namespace FedActors.Learning.Algorithms;
 /// <summary>Preconditioned gradient descent with differential privacy. Noisy sums choose its clip and its steps, so it
 /// needs no tuning. DpAuto.md has the proof.</summary>
 [Setting("Gradient descent with differential privacy that needs no tuning: noisy sums choose its clip and its steps.")]
-[Caption("gradient descent that tunes itself")]
+[Caption("self-tuning gradient descent")]
 internal sealed record DpAuto() : TrainingAlgorithm(Rounds: 100)
 {
     /// <summary>It takes at least so many steps, unless the job allows fewer rounds.</summary>

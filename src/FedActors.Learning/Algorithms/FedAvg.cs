@@ -38,7 +38,7 @@ internal record FedAvg : LocalSgd
 
     [Setting("Rows in a gradient step: a number, or full for all. A torch model has 32 by default.", Minimum = 1,
         Word = "full")]
-    [Caption("Rows in each gradient step")]
+    [Caption("Batch size")]
     public int? BatchSize { get; init; }
 
     [Setting(MeaningOfOptimizer, Example = "adam")]
@@ -46,11 +46,11 @@ internal record FedAvg : LocalSgd
     public Optimizer? Optimizer { get; init; }
 
     [Setting(MeaningOfSchedule, Example = "cosine")]
-    [Caption("Schedule of the learning rate")]
+    [Caption("Learning rate schedule")]
     public RateSchedule? Schedule { get; init; }
 
     [Setting(MeaningOfEpochs, Example = "2", Minimum = 1e-3, Maximum = 1000)]
-    [Caption("Epochs in each round")]
+    [Caption("Epochs per round")]
     public double? Epochs { get; init; }
 
     [Setting(MeaningOfWeightDecay, Example = "0.01", Maximum = 100)]
@@ -99,7 +99,7 @@ internal record FedAvg : LocalSgd
 internal sealed record FedProx : FedAvg
 {
     [Setting("Weight of (mu/2)|w - w0|^2, added to a hospital's loss. w0 is the round's model.", Maximum = 1e6)]
-    [Caption("Weight of the proximal term")]
+    [Caption("Proximal weight")]
     public double ProximalMu { get; init; } = 0.01;
 
     public override double Pull => ProximalMu;

@@ -16,7 +16,7 @@ internal abstract record FedOpt : FedAvg
 
     [Setting("Size of the global step, above 0. auto stands for the default.", Minimum = 1e-9, Maximum = 1e6,
         Word = "auto")]
-    [Caption("Learning rate of the global step")]
+    [Caption("Global learning rate")]
     public double? ServerLearningRate { get => ServerRate; init => ServerRate = value ?? _defaultRate; }
 
     private protected double ServerRate { get; private init; }

@@ -41,11 +41,11 @@ internal sealed record FedSgd() : TrainingAlgorithm(Rounds: 500)
     public Optimizer? Optimizer { get; init; }
 
     [Setting(FedAvg.MeaningOfSchedule, Example = "cosine")]
-    [Caption("Schedule of the learning rate")]
+    [Caption("Learning rate schedule")]
     public RateSchedule? Schedule { get; init; }
 
     [Setting(FedAvg.MeaningOfEpochs, Example = "0.1", Minimum = 1e-6, Maximum = 1)]
-    [Caption("Epochs in each round")]
+    [Caption("Epochs per round")]
     public double? Epochs { get; init; }
 
     [Setting(FedAvg.MeaningOfWeightDecay, Example = "0.01", Maximum = 100)]

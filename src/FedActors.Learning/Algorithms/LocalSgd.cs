@@ -16,7 +16,7 @@ public abstract record LocalSgd() : TrainingAlgorithm(Rounds: 60)
 
     [Setting("Gradient steps that a hospital takes in a round. auto: 5, and 1 in mode patient-distributed.",
         IsAutomatic = true, Minimum = 1, Maximum = 1_000_000)]
-    [Caption("Gradient steps in each round")]
+    [Caption("Gradient steps per round")]
     public int LocalSteps { get; init; } = 5;
 
     [Setting(MeaningOfRate, Minimum = 1e-12, Maximum = 1e6, Word = "auto")]

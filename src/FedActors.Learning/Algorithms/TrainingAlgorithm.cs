@@ -29,7 +29,7 @@ public abstract record TrainingAlgorithm(
         + "which takes fewer if the noise is large; 500 for fedsgd; otherwise 20 for torch without "
         + "differential privacy. Else 60, and 300 in mode patient-distributed.",
         IsAutomatic = true, Minimum = 1, Maximum = 1_000_000)]
-    [property: Caption("Most rounds of training")]
+    [property: Caption("Maximum training rounds")]
     int Rounds)
 {
     /// <summary>The name under which a policy allows the jobs that train nothing.</summary>

@@ -19,7 +19,7 @@ public enum ModelKind
     Cox = 5,
 
     /// <summary>A script that travels with the job trains the model. Only it knows what the weights mean.</summary>
-    [Caption("that of a script")] Script = 7,
+    [Caption("defined by the script")] Script = 7,
 
     /// <summary>A graph of tensor operations that travels with the job. The hospitals' runner computes it.</summary>
     [Caption("PyTorch network")] Torch = 8,

@@ -19,12 +19,12 @@ public sealed record ModelSettings : IStartSection
         + "a number. cox: a time of survival, compared within each hospital only. mlp: a network with hidden "
         + "layers, for any of these but survival. torch: a PyTorch network, see docs/research/pytorch.md. script: your "
         + "own training loop, see docs/research/scripts.md.")]
-    [Caption("Kind of model")]
+    [Caption("Model type")]
     public ModelKind Kind { get; init; } = ModelKind.LogisticRegression;
 
     [Setting("mlp only: neurons of each hidden layer, 1 to 65536 each. Left out: one layer of 16. [] makes a linear "
         + "model.", Example = "[16]", Minimum = 1, Maximum = 65_536, OnlyFor = "mlp")]
-    [Caption("Neurons in each hidden layer")]
+    [Caption("Hidden layer sizes")]
     public ImmutableArray<int>? Hidden { get; init; }
 
     [Setting("mlp only: the function of the hidden neurons, tanh or relu.", OnlyFor = "mlp")]
@@ -32,11 +32,11 @@ public sealed record ModelSettings : IStartSection
     public Activation Activation { get; init; } = Activation.Tanh;
 
     [Setting("How the model's numbers are stored and sent: float64, or float32 for half the size.")]
-    [Caption("Precision of the weights")]
+    [Caption("Weight precision", IsTechnical = true)]
     public ElementType Numbers { get; init; } = ElementType.Float64;
 
     /// <inheritdoc cref="ModelPlan.Run"/>
-    [Caption("The script starts with")]
+    [Caption("Entry script")]
     public string Run { get; init; } = "";
 
     /// <summary>As <see cref="ModelPlan.Tensors"/>. The client takes them from the file with the weights.</summary>
@@ -50,7 +50,7 @@ public sealed record ModelSettings : IStartSection
     public ImmutableArray<string> Statistics { get; init; } = ModelPlan.DefaultStatistics;
 
     /// <inheritdoc cref="ModelPlan.Settings"/>
-    [Caption("Settings for the script")]
+    [Caption("Script settings")]
     public ImmutableArray<string> Settings { get; init; } = [];
 
     [Setting("torch and script only: the name of the hospitals' Python environment, in node.hospital.environments. "

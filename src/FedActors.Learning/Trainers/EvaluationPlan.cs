@@ -20,7 +20,7 @@ public sealed record EvaluationPlan
 
     [Setting("Number of rounds between two evaluations. The last model is always evaluated. auto: 5, 1 for newton, "
         + "and a twentieth of the rounds for fedsgd.", IsAutomatic = true, Minimum = 1, Maximum = 1_000_000)]
-    [Caption("Rounds between two tests")]
+    [Caption("Rounds between evaluations")]
     public int Every { get; init; } = 5;
 
     [Setting("The metric that tables and plots show, and by which the best model is chosen. For yes or no: auroc, "
@@ -36,22 +36,22 @@ public sealed record EvaluationPlan
         + "every, 2 every, ... in a step of its own. With keep = best or patience, the validation patients evaluate "
         + "those. With differential privacy or participation.fraction, they test only the final model. "
         + "off: they evaluate no model.")]
-    [Caption("The hospitals test the model")]
+    [Caption("Evaluation at hospitals")]
     public bool ByHospitals { get; init; } = true;
 
     [Setting("Minimum number of patients for showing the hospitals' combined metrics.",
         Minimum = 1, Maximum = 1_000_000)]
-    [Caption("Fewest patients for a metric")]
+    [Caption("Minimum patients per metric")]
     public int MinimumPatients { get; init; } = DefaultMinimumPatients;
 
     [Setting("Final model of the job: last, or best by the metric on the validation patients. Only a model that the "
         + "hospitals evaluated can be the best. If they have evaluated no trained model, the job keeps the last one.")]
-    [Caption("Model that is kept")]
+    [Caption("Model to keep")]
     public ModelChoice Keep { get; init; } = ModelChoice.Last;
 
     [Setting("Number of evaluations by hospitals without a better model after which the job stops. off: never.",
         Minimum = 1, Maximum = 1_000_000, Word = "off")]
-    [Caption("Tests without progress before the job stops")]
+    [Caption("Early stopping patience")]
     public int Patience { get; init; }
 
     [Setting("Probability from which a case counts as positive. auto: the share of positive training patients. A "
@@ -59,41 +59,41 @@ public sealed record EvaluationPlan
         + "model.json has no automatic threshold. "
         + "The evaluation during the training always uses one half.",
         Maximum = 1, Word = "auto")]
-    [Caption("Risk from which a patient counts as positive")]
+    [Caption("Decision threshold", IsTechnical = true)]
     public double? Threshold { get; init; }
 
     [Setting("The report gives the sensitivity at this specificity.", Minimum = 0.01, Maximum = 0.999)]
-    [Caption("Specificity at which the sensitivity is given")]
+    [Caption("Target specificity", IsTechnical = true)]
     public double Specificity { get; init; } = EvaluationGoal.DefaultSpecificity;
 
     [Setting("Share of each hospital's patients that only tests the model. If the patients have a column held_out, "
         + "that column decides instead. 0: all patients train, whatever that column says.", Maximum = 0.9)]
-    [Caption("Share of the patients who are held out")]
+    [Caption("Test set share")]
     public double HeldOut { get; init; } = KeyedHoldout.DefaultShare;
 
     [Setting(
         "With differential privacy: the held-out patients never train. off: they train too, if no test with "
             + "differential privacy can follow.")]
-    [Caption("Held-out patients never train")]
+    [Caption("Always hold out a test set")]
     public bool AlwaysHoldOut { get; init; }
 
     [Setting("Share of the remaining patients that validates: keep = best and patience choose on them, and a script "
         + "gets them as its held-out rows while it trains. They neither train nor test the model. auto: 0.125 for "
         + "such a job, and else 0. A script without a validation loop can set 0, and so train on more patients.",
         Maximum = 0.9, Word = "auto")]
-    [Caption("Share of the other patients who validate")]
+    [Caption("Validation set share")]
     public double? Validation { get; init; }
 
     [Setting("Metrics that the script computes for each held-out patient. Each has a range, and says "
         + "whether higher or lower is better. The result gives their means. See docs/research/scripts.md.",
         Example = "{ dice { minimum = 0, maximum = 1, better = higher } }")]
-    [Caption("Metrics of the script")]
+    [Caption("Script metrics")]
     public ImmutableArray<Metric> Metrics { get; init; } = [];
 
     [Setting("Categories or conditions. The table performance has the metrics of the final model in each of their "
         + "levels. They need not be inputs. hospital needs the approval for that column.",
         Example = "[hospital, sex, \"age >= 75\"]")]
-    [Caption("Subgroups of the test", SettingText.Expression)]
+    [Caption("Evaluation subgroups", SettingText.Expression)]
     public ImmutableArray<string> Subgroups { get; init; } = [];
 
     /// <summary>Whether the hospitals' evaluations decide which model is kept or when the job stops.</summary>

@@ -17,7 +17,7 @@ public sealed record TrainSettings : IListsColumns
 {
     [Setting("An exact fit ends unless all hospitals together have this many patients for each coefficient. A hospital "
         + "refuses a number below the patients-per-coefficient of its policy.", Minimum = 1, Maximum = 1_000_000)]
-    [Caption("Fewest patients for each coefficient")]
+    [Caption("Minimum patients per coefficient")]
     public int PatientsPerCoefficient { get; init; } = EventsPerVariableRule.DefaultPatients;
 
     public ModelSettings Model { get; init; } = new();

@@ -33,24 +33,24 @@ public sealed record ValidateSettings
 
     [Setting("The risks at which the result gives the net benefit, with up to three decimals. Left out: 0.01, "
         + "0.02, and each multiple of 0.05.", Example = "[0.1, 0.2]", Maximum = 1)]
-    [Caption("Risks at which the net benefit is given")]
+    [Caption("Net benefit thresholds")]
     public ImmutableArray<double>? Thresholds { get; init; }
 
     [Setting("Categories or conditions. The table performance has the metrics in each of their levels. hospital needs "
         + "the approval for that column.", Example = "[hospital, sex, \"age >= 75\"]")]
-    [Caption("Subgroups of the test", SettingText.Expression)]
+    [Caption("Evaluation subgroups", SettingText.Expression)]
     public ImmutableArray<string> Subgroups { get; init; } = [];
 
     /// <summary>What the columns meant to the regression that <c>model.from</c> names: its
     /// <see cref="Score.Columns"/>.</summary>
-    [Caption("The tested model expects")]
+    [Caption("The model expects")]
     public ImmutableArray<ColumnSemantics> PredictionColumns { get; init; } = [];
 
     /// <summary>The <see cref="Score.Baseline"/> of that regression.</summary>
     public BaselineHazard? Baseline { get; init; }
 
     /// <summary>The <see cref="Score.Classes"/> of that regression.</summary>
-    [Caption("Classes of the outcome")]
+    [Caption("Outcome classes")]
     public ImmutableArray<string>? Classes { get; init; }
 
     public FinishedModelSettings Model { get; init; } = new();
@@ -69,7 +69,7 @@ public sealed record FinishedModelSettings : IFinishedSection
     public string? Description { get; init; }
 
     /// <inheritdoc cref="ModelPlan.Run"/>
-    [Caption("The script starts with")]
+    [Caption("Entry script")]
     public string Run { get; init; } = "";
 
     [Setting("For a network or a script: the name of the hospitals' Python environment. Left out: default.",
@@ -78,7 +78,7 @@ public sealed record FinishedModelSettings : IFinishedSection
     public string? Environment { get; init; }
 
     /// <inheritdoc cref="ModelPlan.Settings"/>
-    [Caption("Settings for the script")]
+    [Caption("Script settings")]
     public ImmutableArray<string> Settings { get; init; } = [];
 
     /// <inheritdoc/>
@@ -93,19 +93,19 @@ public sealed record ValidationGoal
 {
     [Setting("Probability from which a case counts as positive. auto: the share of positive patients.",
         Maximum = 1, Word = "auto")]
-    [Caption("Risk from which a patient counts as positive")]
+    [Caption("Decision threshold", IsTechnical = true)]
     public double? Threshold { get; init; }
 
     [Setting("The report gives the sensitivity at this specificity.", Minimum = 0.01, Maximum = 0.999)]
-    [Caption("Specificity at which the sensitivity is given")]
+    [Caption("Target specificity", IsTechnical = true)]
     public double Specificity { get; init; } = EvaluationGoal.DefaultSpecificity;
 
     [Setting("Minimum number of patients for showing a metric of a script.", Minimum = 1, Maximum = 1_000_000)]
-    [Caption("Fewest patients for a metric")]
+    [Caption("Minimum patients per metric")]
     public int MinimumPatients { get; init; } = EvaluationPlan.DefaultMinimumPatients;
 
     [Setting("Metrics that the script computes, as in the job that trained the model.",
         Example = "{ dice { minimum = 0, maximum = 1, better = higher } }")]
-    [Caption("Metrics of the script")]
+    [Caption("Script metrics")]
     public ImmutableArray<Metric> Metrics { get; init; } = [];
 }

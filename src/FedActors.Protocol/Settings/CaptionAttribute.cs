@@ -32,4 +32,8 @@ public sealed class CaptionAttribute(string words, SettingText text = SettingTex
 
     /// <summary>For a text, or a list of texts.</summary>
     public SettingText Text { get; } = text;
+
+    /// <summary>Whether the page folds the setting away even if it is not the default. No value of such a setting may
+    /// change which patients a job reads, or what protects them.</summary>
+    public bool IsTechnical { get; init; }
 }

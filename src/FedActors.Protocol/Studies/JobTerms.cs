@@ -41,7 +41,7 @@ public sealed record JobTerms(
     [Setting("Longest time of each phase but the training: keys, masked updates, signatures, unmasking. "
         + "The time begins again while a large update or sum makes progress.",
         Section = "secure-aggregation", Default = "60s", Minimum = 0.1, Maximum = SettingAttribute.Day)]
-    [Caption("Time limit for each phase of a sum")]
+    [Caption("Aggregation phase timeout")]
     public TimeSpan PhaseDeadline { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>The name by which nodes know the job: STUDY.JOB. So two studies can use the same job file.</summary>

@@ -14,36 +14,36 @@ public sealed record ParticipationRules
         + "privacy, and other training by gradient steps, need 3. Any other job needs all hospitals of its study. "
         + "Without differential privacy, a sum that may lack a hospital needs the access level trusted.",
         Default = "auto", Minimum = 1, Maximum = 100_000, Word = "auto")]
-    [Caption("Fewest hospitals in a sum")]
+    [Caption("Minimum participants")]
     public int? Minimum { get; init; }
 
     [Setting("Share of the hospitals that is invited to a round, above 0 to 1.",
         Default = "1.0", Minimum = 1e-6, Maximum = 1)]
-    [Caption("Share of the hospitals in each round")]
+    [Caption("Share of hospitals per round")]
     public double Fraction { get; init; } = 1;
 
     [Setting("Longest time from the opening of a round until its hospitals are fixed. For model.kind = external, 24h "
         + "is the default.", Default = "60s", Minimum = 0.1, Maximum = 30 * SettingAttribute.Day)]
-    [Caption("Time limit for a round")]
+    [Caption("Round timeout")]
     public TimeSpan Deadline { get; init; } = TimeSpan.FromMinutes(1);
 
     [Setting("Hospitals that every round needs.")]
-    [Caption("Hospitals that each round needs")]
+    [Caption("Required hospitals")]
     public ImmutableArray<HospitalId> Require { get; init; } = [];
 
     [Setting("Smallest share of all training patients that a round needs, 0 to 1. The hub cannot see it, so a sum "
         + "with fewer patients ends the job with its newest model.", Maximum = 1)]
-    [Caption("Smallest share of the patients in a round")]
+    [Caption("Minimum patient share per round")]
     public double MinimumSampleShare { get; init; }
 
     [Setting("Attempts at one round before the job fails. They are counted since the job was last submitted. Waiting "
         + "for absent hospitals does not count as an attempt.", Minimum = 1, Maximum = 1000)]
-    [Caption("Attempts at each round")]
+    [Caption("Attempts per round")]
     public int Attempts { get; init; } = 3;
 
     [Setting("How long an exact job waits for an absent hospital. Then it fails and names the hospital.",
         Default = "30m", Minimum = 0.1, Maximum = 30 * SettingAttribute.Day)]
-    [Caption("Longest wait for an absent hospital")]
+    [Caption("Wait for an offline hospital")]
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(30);
 
     /// <summary>The fewest hospitals in a sum, unless the job needs all.</summary>

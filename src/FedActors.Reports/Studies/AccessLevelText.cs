@@ -18,14 +18,12 @@ namespace FedActors.Reports.Studies;
 public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> jobs, long minCount, int colluders)
 {
     /// <summary>The first words of the heading of <see cref="Describe"/>.</summary>
-    public const string Heading = "Access level";
+    public const string Heading = "Risks at access level";
 
     /// <summary>The risk that remains in each job with differential privacy.</summary>
-    public const string SideChannels = "Differential privacy covers neither the duration nor the failure of a job, and "
-        + "the researchers and the hub see both. A job that is slower, or fails, only if one patient has a certain "
-        + "value can reveal that value for almost no epsilon. With formulas and built-in models, your node does the "
-        + "same work for every patient, which keeps the difference in time small but not zero. For these jobs, check "
-        + "whether a filter or variable singles out a few patients.";
+    public const string SideChannels = "Epsilon covers neither the duration nor the failure of a job. The researchers "
+        + "and the hub see both, and either can reveal a patient's value. Formulas and built-in models keep timing "
+        + "differences small, but check that no filter or variable singles out a few patients.";
 
     // Each exact statistic is an equation about the patients. A security review reconstructed rows from results of this
     // size.
@@ -51,29 +49,47 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     private string CollusionClause =>
         colluders == 1 ? "at most 1 hospital colludes" : $"at most {colluders} hospitals collude";
 
-    /// <summary>The level, what it means, and each special risk.</summary>
+    /// <summary>The level and the names of the special risks. A page begins with them, so that no long
+    /// text of a researcher can push them out of sight.</summary>
+    public string Summarise(AccessLevelText? before = null)
+    {
+        var names = ListRisks(before).Select(risk => risk.Name).Distinct().ToList();
+        var level = $"This study needs access level {EnumText.Of(Access.Level)}" + Access.Level switch
+        {
+            AccessLevel.Private => ".",
+            AccessLevel.Planned => ", so it can reveal facts about single patients.",
+            _ => ", so it can reveal all of your patients' rows.",
+        };
+        return names.Count == 0 ? level : $"{level} Special risks: {string.Join(", ", names)}.";
+    }
+
+    /// <summary>The level, what it means, each special risk, and the risks that come with the level.</summary>
     /// <param name="before">What the officer has approved so far; null if there is nothing to compare.</param>
     public PageSection Describe(AccessLevelText? before = null)
     {
-        var previousRisks = before?.ListRisks().ToHashSet();
-        var risks = ListRisks().Select(risk => previousRisks?.Contains(risk) == false ? MarkAsNew(risk) : risk);
-        if (before is not null && HasExactSums && !before.Hospitals.SequenceEqual(Hospitals))
-            risks = risks.Append(MarkAsNew(new Fact("OTHER HOSPITALS",
-                "Two results without differential privacy, over other hospitals, reveal the totals of those by which "
-                    + "they differ.")));
+        var known = before?.ListRisks().Concat(before.ListGeneralRisks()).ToHashSet();
+        var risks = ListRisks(before).Concat(ListGeneralRisks())
+            .Select(risk => known?.Contains(risk) == false ? risk with { Text = $"NEW. {risk.Text}" } : risk);
         List<string> paragraphs = [DescribeLevel()];
         if (before is not null && before.Access.Level != Access.Level)
-            paragraphs.Add($"So far, the level was {EnumText.Of(before.Access.Level)}.");
+            paragraphs.Add($"Until now, the level was {EnumText.Of(before.Access.Level)}.");
         if (Access.Level == AccessLevel.Trusted)
             paragraphs.Add(
                 $"People: {string.Join(", ", plan.People)}. Hospitals: {string.Join(", ", plan.Hospitals)}.");
-        return new PageSection($"{Heading}: {EnumText.Of(Access.Level)}", paragraphs,
-            risks.DefaultIfEmpty(new Fact("Special risks", "None beyond those of this level.")));
+        return new PageSection($"{Heading} {EnumText.Of(Access.Level)}", paragraphs, risks);
     }
 
-    /// <summary>What an officer must not miss about the study.</summary>
-    public IEnumerable<Fact> ListRisks() =>
-        Access.Needs.Select(DescribeRequirement).OfType<Fact>().Concat(ListCustomAnalyses()).Concat(ListRisksOfJobs());
+    /// <summary>The special risks, which an officer must not miss.</summary>
+    /// <param name="before">What the officer has approved so far; null if there is nothing to compare.</param>
+    public IEnumerable<Fact> ListRisks(AccessLevelText? before = null)
+    {
+        var risks = Access.Needs.Select(DescribeRequirement).OfType<Fact>().Concat(ListCustomAnalyses())
+            .Concat(ListRisksOfJobs());
+        if (before is null || !HasExactSums || before.Hospitals.SequenceEqual(Hospitals))
+            return risks;
+        return risks.Append(new Fact("OTHER HOSPITALS",
+            "Comparing exact results from two sets of hospitals reveals the totals of those that are in only one."));
+    }
 
     /// <summary>Says that an analysis is not part of FedActors, and where it comes from.</summary>
     public string Introduce(CustomAnalysis analysis)
@@ -85,70 +101,59 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
             + $"Its author describes it as: {Quotation.QuoteProse(analysis.Summary)}";
     }
 
-    public PageSection DescribeReaders() => new("Who can read what", [],
-    [
-        new("Results", "The study's people and hospitals. They may publish them."),
-        new("Totals", HasExactSums
-            ? "The nodes of the study's hospitals. Totals without differential privacy include exact counts, also "
-                + "small ones."
-            : "The nodes of the study's hospitals. Each total has noise."),
-        new("The hub", "It reads the jobs, with any files or score that they bring. Totals and results are encrypted "
-            + $"against it, unless one of the {plan.Hospitals.Length} hospitals runs it or colludes with it."),
-        new("One hospital's sums", DescribeLocalSumReaders()),
-    ]);
-
-    public IEnumerable<string> ListRemainingRisks()
+    /// <summary>Who can read what.</summary>
+    public IEnumerable<Fact> ListReaders()
     {
-        if (HasExactSums)
-            yield return "Without differential privacy, a crafted job or a hospital that manipulates a sum can reveal "
-                + "a patient. So can the difference between two results: between two populations, or through missing "
-                + "values. A reader can derive a small count from an exact estimate, and partner hospitals see event "
-                + "times. No minimum count prevents this.";
-        if (plan.Budget is null)
-            yield break;
-        yield return "An epsilon up to 1 is strong protection, up to 4 moderate, up to 8 weak, and above 8 hardly "
-            + "any. Spent budget never comes back. Epsilon does not cover jobs without differential privacy, in any "
-            + "study.";
-        yield return DescribeSideChannels();
+        yield return new("One hospital's sums", DescribeLocalSumReaders());
+        yield return new("Aggregates", HasExactSums
+            ? "These hospitals see them. Without differential privacy, they include exact counts, even small ones."
+            : "These hospitals see them, with noise.");
+        yield return new("Results", "The researchers and hospitals may publish them.");
+        if (HasExactSums && plan.MinimumCount > 1)
+            yield return new("Counts in results", new SmallCounts(plan.MinimumCount).Explanation
+                + (plan.Budget is null ? "" : " With differential privacy, they have noise instead."));
+        yield return new("The hub", "It sees the jobs and any files or scores in them. It cannot read aggregates or "
+            + "results unless one of these hospitals runs it or colludes with it.");
     }
 
-    /// <summary><see cref="SideChannels"/>, and why its advice does not help if the study could run a network.
-    /// </summary>
-    public string DescribeSideChannels()
+    private static string RateProtection(double epsilon) => epsilon switch
     {
-        if (!MayRunNetwork)
-            return SideChannels;
-        return $"{SideChannels} With a network, the difference can be large and no such check will find it, so you "
-            + "have to trust its author (see NETWORK above).";
-    }
-
-    /// <summary>What protects the patients in this study.</summary>
-    public IEnumerable<Fact> ListProtections()
-    {
-        if (plan.Budget is { } budget)
-            yield return new("Differential privacy",
-                $"All jobs with differential privacy together stay within {budget}, if {CollusionClause} with the "
-                    + "hub.");
-        if (HasExactSums)
-            yield return new("Small counts", plan.MinimumCount > 1
-                ? $"{new SmallCounts(plan.MinimumCount).Explanation} Estimates are exact, so that is no guarantee."
-                : "Results without differential privacy have exact counts, because minimum-count is 1.");
-    }
-
-    private static Fact MarkAsNew(Fact risk) => risk with { Text = $"NEW. {risk.Text}" };
+        <= 1 => "strong",
+        <= 4 => "moderate",
+        <= 8 => "weak",
+        _ => "hardly any",
+    };
 
     private static Fact CreateRisk(string risk, IReadOnlyCollection<string> jobs, string text) =>
-        new(risk, jobs.Count == 0 ? text : $"{text} This applies to job {string.Join(", job ", jobs)}.");
+        new(risk, jobs.Count == 0 ? text : $"{text} {NameJobs(jobs)}");
+
+    private static string NameJobs(IReadOnlyCollection<string> jobs) =>
+        $"This applies to {(jobs.Count == 1 ? "job" : "jobs")} {ResultText.JoinWithAnd(jobs.Select(Quotation.Quote))}.";
+
+    private IEnumerable<Fact> ListGeneralRisks()
+    {
+        if (HasExactSums)
+            yield return new("Exact results",
+                "Readers can derive small counts from exact estimates, and partner hospitals see event times. A "
+                    + "crafted job, a hospital that manipulates a sum, or the difference between two results (across "
+                    + "populations, or through missing values) can reveal a patient. No minimum count prevents this.");
+        if (plan.Budget is not { } budget)
+            yield break;
+        yield return new("Privacy budget",
+            $"Jobs may spend {budget} in total. That is {RateProtection(budget.Epsilon)} protection, provided "
+                + $"{CollusionClause} with the hub. Spent budget is never restored, and no study's exact results are "
+                + "covered.");
+        yield return new("Timing and failures", SideChannels);
+    }
 
     private string DescribeLevel() => Access.Level switch
     {
         AccessLevel.Private when MayRunNetwork =>
-            $"Epsilon bounds what this study's results reveal about a patient, if {CollusionClause} with the hub. It "
-                + "does not bound what a neural network reveals through timing, so you must trust a network's author.",
-        AccessLevel.Private =>
-            $"Epsilon bounds what this study reveals about a patient, if {CollusionClause} with the hub.",
-        AccessLevel.Planned => "Estimates are exact, and have no mathematical guarantee. Readers can derive small "
-            + "counts, and partner hospitals see event times. Both can learn about single patients, even whole rows.",
+            "Differential privacy limits what the results reveal about a patient, but not what a neural network "
+                + "reveals through timing.",
+        AccessLevel.Private => "Differential privacy limits what the results reveal about a patient.",
+        AccessLevel.Planned => "Exact results carry no mathematical guarantee. Their readers and the partner hospitals "
+            + "can learn about single patients, even whole rows.",
         _ => "These people and hospitals can reconstruct all rows of the listed columns, and nobody sees their "
             + "questions beforehand. Approve only if you would give them these rows under a pseudonym.",
     };
@@ -160,11 +165,11 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
             $"{AnalysisLimits.RowsWarning} It is trained without differential privacy, so its readers "
                 + "may recover every row."),
         AccessFeature.Script => CreateRisk("SCRIPT", requirement.Jobs,
-            "The researchers' own code reads the patients, and decides what goes into the sums. It can put whole rows "
-                + "or images there. Let somebody who knows Python read its source, which the hospital's page shows."),
+            "The researchers' own code reads the patients and can put whole rows or images into the sums. Ask "
+                + "someone who knows Python to read its source, which is on the hospital's approval page."),
         AccessFeature.MissingHospitals => CreateRisk("MISSING HOSPITALS", requirement.Jobs,
-            "A sum without differential privacy may lack a hospital, also from the start. The hub and one hospital can "
-                + "then subtract two sums, and so read each hospital's own."),
+            "A sum without differential privacy may lack a hospital, even from the start. The hub and one hospital can "
+                + "then subtract two sums to read each hospital's own."),
         _ => null,
     };
 
@@ -204,8 +209,8 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
         if (plan.UnplannedJobs > 0)
             yield return new Fact("UNPLANNED JOBS",
                 $"Up to {ResultText.Plural(plan.UnplannedJobs, "job")} with differential privacy may run that no "
-                    + "officer sees first. The duration or the failure of a crafted job can reveal a patient's value. "
-                    + "Epsilon does not cover that. Such a job may bring its own network and start weights.");
+                    + "officer sees first, so nobody can check whether one is crafted to reveal a patient's value "
+                    + "through its duration or failure. Such a job may bring its own network and start weights.");
         if (MayShowHospitals)
             yield return CreateRisk(
                 "BY HOSPITAL", ListJobNames(job => job.Limits.ShowsHospitals), DescribePerHospitalResults());
@@ -229,7 +234,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
             yield return CreateRisk("GIVEN MODEL", jobsWithGivenModel,
                 "A job without differential privacy uses a model that this page cannot show. A crafted one can single "
                     + "out patients. "
-                    + "The node cannot check where weights come from that a job brings as a file.");
+                    + "The node cannot check the origin of weights that arrive as a file.");
     }
 
     private string DescribeNetworkRisk()
@@ -239,7 +244,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
             + "a new question in every round. The researchers see how long each round takes. Epsilon does not cover "
             + "this, and nothing on this page would reveal it.";
         if (ListJobNames(job => job.Limits.RunsNetwork) is [_, ..] networks)
-            text += $" This applies to job {string.Join(", job ", networks)}.";
+            text += $" {NameJobs(networks)}";
         if (plan.UnplannedJobs > 0)
             text += " Any unplanned job may bring a network.";
         if (Access.Level == AccessLevel.Trusted)
@@ -249,8 +254,8 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
 
     private string DescribePerHospitalResults()
     {
-        var text = "Results show each hospital's own figures. Or they have a random intercept, from which readers may "
-            + "compute such figures.";
+        var text = "Results show each hospital's own figures, or a random intercept from which readers may compute "
+            + "them.";
         if (plan.ListsHospital() || jobs.Any(job => job.Limits.ReadsHospital))
             text += " A job that reads the column hospital may select a single hospital, whatever minimum-hospitals "
                 + "says. Its sums are then that hospital's own.";
@@ -267,13 +272,13 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     private string DescribeLocalSumReaders()
     {
         if (Access.Has(AccessFeature.MissingHospitals))
-            return "The hub together with any one hospital, because a sum may lack hospitals.";
+            return "The hub and any one hospital can uncover them together.";
         if (MayShowHospitals)
-            return "The readers of each result by hospital.";
+            return "Anyone who reads a result by hospital can see them.";
         if (!HasExactSums)
-            return "Masks hide them. Hospitals that collude with the hub can uncover them only with their noise.";
+            return "If hospitals collude with the hub to unmask them, they still contain noise.";
         var others = plan.Hospitals.Length - 1;
-        return $"Masks hide them. But the totals reveal them to the other {others} hospitals together, or if only this "
-            + "hospital has a value. So does another study with the same job and one hospital fewer.";
+        return $"The aggregates reveal them if the other {others} hospitals collude, or if only this hospital has a "
+            + "value. So does another study with the same job and one hospital fewer.";
     }
 }

@@ -15,15 +15,20 @@ using FedActors.Tables.Formulas;
 namespace FedActors.Reports.Studies;
 
 /// <summary>
-/// Lists the settings of a signed job that differ from their defaults. It reads the same records as the analysis. So
-/// the list has every property, also one that no job file can set and only a hand-written job has.
+/// Lists the settings of a signed job. It reads the same records as the analysis, so the list has every property, even
+/// one that no job file can set and only a hand-written job has.
 /// </summary>
 internal sealed class ChangedSettings(ExpressionDescriber describer)
 {
-    /// <summary>Each setting under its <see cref="CaptionAttribute"/>. Those of the analysis come first.</summary>
+    /// <summary>The settings that differ from their defaults or define the privacy guarantee, each under its
+    /// <see cref="CaptionAttribute"/>. Those of the analysis come first.</summary>
     /// <param name="kind">The job's analysis.</param>
-    public IEnumerable<Fact> List(JobContext job, AnalysisKind kind) =>
-        [.. ListOwn(kind.ReadOwnSettings(job)), .. ListChanged(job.Settings), .. ListChanged(job.Terms)];
+    /// <param name="folded">Receives the other defaults, and the technical settings.</param>
+    public IEnumerable<Fact> List(JobContext job, AnalysisKind kind, List<Fact> folded) =>
+    [
+        .. ListOwn(kind.ReadOwnSettings(job), folded), .. ListChanged(job.Settings, folded),
+        .. ListChanged(job.Terms, folded),
+    ];
 
     private static string KeyToWords(string key) => key.Replace('-', ' ');
 
@@ -38,15 +43,26 @@ internal sealed class ChangedSettings(ExpressionDescriber describer)
         record is PrivacyPlan { Clip: 1, DerivesClip: true }
         && field.Property.Name is nameof(PrivacyPlan.Clip) or nameof(PrivacyPlan.DerivesClip);
 
+    private static bool DefinesGuarantee(object record, SettingField field) =>
+        record is PrivacyPlan privacy && field.Property.Name switch
+        {
+            nameof(PrivacyPlan.Mode) => true,
+            nameof(PrivacyPlan.Delta) => privacy.HasNoise,
+            nameof(PrivacyPlan.AssumedColluders) => privacy.IsDistributed,
+            nameof(PrivacyPlan.MinimumSurvivors) => privacy is { IsDistributed: true, MinimumSurvivorShare: 0 },
+            _ => false,
+        };
+
     // A program without the code of a custom analysis knows no captions or defaults, so it lists every key.
-    private IEnumerable<Fact> ListOwn(object settings) => settings is JsonElement json
+    private IEnumerable<Fact> ListOwn(object settings, List<Fact> folded) => settings is JsonElement json
         ? json.EnumerateObject().Select(DescribeKey)
-        : ListChanged(settings);
+        : ListChanged(settings, folded);
 
+    // The researcher wrote the key too, so it must not look like a row of the page.
     private static Fact DescribeKey(JsonProperty key) =>
-        new(ResultText.Capitalize(KeyToWords(key.Name)), Quotation.QuoteUnlessPlain($"{key.Value}"));
+        new($"Setting {Quotation.Quote(key.Name)}", Quotation.Quote($"{key.Value}"));
 
-    private List<Fact> ListChanged(object record)
+    private List<Fact> ListChanged(object record, List<Fact>? folded = null)
     {
         var type = record.GetType();
         var fields = SettingFields.Of(type);
@@ -62,9 +78,16 @@ internal sealed class ChangedSettings(ExpressionDescriber describer)
         {
             var value = field.Property.GetValue(record);
             if (IsRecord(value))
-                facts.AddRange(ListChanged(value));
-            else if (!IsDefault(field, value, defaults) && !IsDefaultClip(record, field))
-                facts.Add(new(GetCaption(field), FormatValue(value, field)));
+            {
+                facts.AddRange(ListChanged(value, folded));
+                continue;
+            }
+            var fact = new Fact(GetCaption(field), FormatValue(value, field));
+            if (!IsDefault(field, value, defaults) && !IsDefaultClip(record, field) || DefinesGuarantee(record, field))
+                (field.Caption is { IsTechnical: true } ? folded ?? facts : facts).Add(fact);
+            // A privacy setting that is not in force would read like a promise.
+            else if (record is not PrivacyPlan && value is not (null or "" or ICollection { Count: 0 }))
+                folded?.Add(fact);
         }
         return facts;
     }
@@ -77,18 +100,18 @@ internal sealed class ChangedSettings(ExpressionDescriber describer)
         var mask = model.Network?.Mask?.Column;
         var targets = mask is null ? design.Target.Columns : [mask];
         var inputs = design.Inputs.RemoveAll(input => input == mask);
-        yield return new("The tested model predicts", Join(targets.Select(describer.DescribeName)));
+        yield return new("The model predicts", Join(targets.Select(describer.DescribeName)));
         if (design.Formula is { } formula)
             yield return new("Its formula", modelDescriber.Describe(formula));
         if (!inputs.IsEmpty)
             yield return new("Its inputs", Join(inputs.Select(modelDescriber.DescribeName)));
         if (!design.LeftOut.IsEmpty)
-            yield return new("Terms that it leaves out", Join(design.LeftOut.Select(modelDescriber.Describe)));
+            yield return new("Omitted terms", Join(design.LeftOut.Select(modelDescriber.Describe)));
         // The job usually repeats the model's variables, and then defines them itself.
         if (design.Variables.All(describer.Scope.Contains))
             yield break;
         foreach (var variable in design.Variables.Select(modelDescriber.DefineVariable))
-            yield return variable with { Text = variable.Text.TrimEnd('.') };
+            yield return variable;
     }
 
     // The instance "defaults" holds the default of each property that is not a constructor parameter.
@@ -119,7 +142,10 @@ internal sealed class ChangedSettings(ExpressionDescriber describer)
         null => "not given",
         bool isOn => isOn ? "yes" : "no",
         Enum name => GetChoiceCaption(name.GetType().GetField($"{name}"), EnumText.Of(name)),
+        TimeSpan { TotalHours: > 1 } time when time.Ticks % TimeSpan.TicksPerHour == 0 =>
+            Invariant($"{time.TotalHours} hours"),
         TimeSpan time => string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds} seconds"),
+        double number => Invariant($"{number}").Replace("E-0", "e-", StringComparison.Ordinal),
         string text => FormatText(text, field.Caption?.Text),
         IEnumerable items => Join(items.Cast<object>().Select(item => FormatValue(item, field))),
         _ when IsRecord(value) => FormatListEntry(ListChanged(value)),

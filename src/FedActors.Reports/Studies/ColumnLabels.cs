@@ -18,7 +18,7 @@ internal sealed class ColumnLabels(DataDictionary dictionary)
     {
         if (StudyPlan.IsHospital(column))
             return "the hospital";
-        return _labels.TryGetValue(column, out var label) ? $"“{label}”" : $"column {Quotation.Quote(column)}";
+        return _labels.TryGetValue(column, out var label) ? $"[{label}]" : $"column {Quotation.Quote(column)}";
     }
 
     /// <summary>A value of a category, with its label if it has one.</summary>
@@ -26,7 +26,7 @@ internal sealed class ColumnLabels(DataDictionary dictionary)
     {
         var declared = dictionary.Find(column);
         var label = declared?.Labels.ElementAtOrDefault(declared.Values.IndexOf(value));
-        return label is null ? Quotation.Quote(value) : $"{Quotation.Quote(value)} (“{Quotation.RemoveQuotes(label)}”)";
+        return label is null ? Quotation.Quote(value) : $"{Quotation.Quote(value)} ([{Quotation.RemoveQuotes(label)}])";
     }
 
     private static Dictionary<string, string> ChooseLabels(DataDictionary dictionary)

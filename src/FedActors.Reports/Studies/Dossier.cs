@@ -21,16 +21,14 @@ public static class Dossier
                 + "It does not say that the study complies with any law. The "
                 + "hospital makes that judgement in the last section.",
         ]),
-        new("The study", [], words.Summarise($"Each hospital's patients in its dataset {words.Plan.Dataset}.")),
-        words.DescribeData(),
-        words.DescribePlannedJobs(),
-        new("Other jobs", words.DescribeOtherJobs()),
+        words.DescribeRequest(),
+        words.DescribeDisclosure(),
+        words.DescribeData($"Each hospital's patients in its dataset {Quotation.QuoteUnlessPlain(words.Plan.Dataset)}"),
+        .. words.DescribePlannedJobs(),
         new("The parties", [], ListParties(words)),
         new("The flows of data", [], ListFlows(words)),
-        words.Access.DescribeReaders(),
         new("Storage and deletion", [], ListStorage(words)),
         new("Safeguards", [], ListSafeguards(words)),
-        new("Remaining risks", words.Access.ListRemainingRisks()),
         new("What the firewall must allow", [], ListConnections()),
         new("Legal judgements", [], ListJudgements().Select(question => new Fact(question, Blank))),
     ];
@@ -81,12 +79,14 @@ public static class Dossier
         new("Warning", "This version of FedActors must not see real patients. SECURITY.md lists its known faults. "
             + "It has had no independent security audit."),
         new("Approval", "The node answers only after its data officer has approved the study. The officer can withdraw "
-            + $"at any time, and can choose to see each result first. {string.Join(' ', words.DescribeOtherJobs())}"),
+            + "at any time, and can choose to see each result first."),
         new("Identity", "Each member has its own key, and all connections use TLS with certificates at both ends. An "
             + "approval holds only for the keys that the officer has seen."),
         new("Code", DescribeCode(words)),
-        new("Secure aggregation", "Each hospital masks its sums. See \"Who can read what\"."),
-        .. words.Access.ListProtections(),
+        new("Secure aggregation", "Each hospital masks its sums. See \"What leaves the hospital\"."),
+        .. words.Plan.Budget is { } budget
+            ? [new Fact("Differential privacy", $"The study's budget is {budget}. The first section gives its limits.")]
+            : Array.Empty<Fact>(),
     ];
 
     private static string DescribeCode(StudyDescription words)

@@ -11,15 +11,17 @@ public sealed record Fact(string Name, string Text);
 /// these. A researcher has written a part of each text, so all texts are cleaned.</summary>
 public sealed class PageSection(string heading, IEnumerable<string> paragraphs, IEnumerable<Fact>? facts = null)
 {
-    private const int Width = 100;
-    private const int WidestName = 24;
+    private const int Width = 80;
+    private const int WidestName = 28;
 
     public string Heading => heading;
 
     public ImmutableArray<string> Paragraphs { get; } = [.. paragraphs.Select(Clean)];
 
-    public ImmutableArray<Fact> Facts { get; } =
-        [.. (facts ?? []).Select(fact => new Fact(Clean(fact.Name), Clean(fact.Text)))];
+    public ImmutableArray<Fact> Facts { get; } = [.. (facts ?? []).Select(Clean)];
+
+    /// <summary>Defaults and technical settings. A browser folds them away, and a terminal only counts them.</summary>
+    public ImmutableArray<Fact> Folded { get; init => field = [.. value.Select(Clean)]; } = [];
 
     /// <summary>Source code, which follows the paragraphs.</summary>
     public ImmutableArray<SourceLine> Source { get; init; } = [];
@@ -50,8 +52,12 @@ public sealed class PageSection(string heading, IEnumerable<string> paragraphs, 
             lines.Add($"  {name.PadRight(width)}  {wrapped[0].TrimStart()}".TrimEnd());
             lines.AddRange(wrapped.Skip(1));
         }
+        if (!Folded.IsEmpty)
+            lines.Add($"  Defaults and technical settings: {Folded.Length} (see --json)");
         return string.Join('\n', lines);
     }
+
+    private static Fact Clean(Fact fact) => new(Clean(fact.Name), Clean(fact.Text));
 
     private static bool IsBlank(Rune letter) => Rune.IsWhiteSpace(letter)
         || Rune.GetUnicodeCategory(letter) is UnicodeCategory.Control or UnicodeCategory.Format;

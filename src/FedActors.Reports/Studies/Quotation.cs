@@ -5,13 +5,9 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Reports.Studies;
 
 /// <summary>Quotes text that a researcher wrote. The text is put in straight quotes and escaped, so it cannot be
-/// mistaken for a statement of the node, or for a hospital's label, which has curly quotes.</summary>
+/// mistaken for a statement of the node, or for a hospital's label, which is in square brackets.</summary>
 public static class Quotation
 {
-    /// <summary>The rule, for an officer.</summary>
-    public const string Legend = "“Curly quotes” mark a column or a value of the dictionary. \"Straight quotes\" mark "
-        + "a text of the researchers. Judge a variable or a population by its definition, and not by its name.";
-
     private const string DoubleQuotes = "\"“”„‟″‶ʺˮ˝＂〃〝〞〟❝❞״";
 
     /// <summary>Quotes a name, label or value. Unusual characters are shown as escape codes, so that different texts
@@ -22,7 +18,9 @@ public static class Quotation
         var previous = ' ';
         foreach (var character in text)
         {
-            quoted.Append(IsPlain(character, previous) ? $"{character}" : $"\\u{(int)character:X4}");
+            // An interval such as [18,65) is readable, but [Age] would look like a label.
+            var isPlain = character == '[' ? !text.Any(char.IsLetter) : IsPlain(character, previous);
+            quoted.Append(isPlain ? $"{character}" : $"\\u{(int)character:X4}");
             previous = character;
         }
         return quoted.Append('"').ToString();
@@ -34,9 +32,13 @@ public static class Quotation
     /// <summary>Sentences that no job reads, such as a purpose. Their own quotes become apostrophes.</summary>
     public static string QuoteProse(string text) => $"\"{RemoveQuotes(text)}\"";
 
-    /// <summary>A clean text without double quotes.</summary>
+    /// <summary>Splits a text so that every second part is the inside of a quotation.</summary>
+    public static string[] Split(string text) => text.AsSpan().Count('"') % 2 == 0 ? text.Split('"') : [text];
+
+    /// <summary>A clean text without double quotes or square brackets.</summary>
     public static string RemoveQuotes(string text) =>
-        string.Concat(PageSection.Clean(text).Select(character => DoubleQuotes.Contains(character) ? '\'' : character));
+        string.Concat(PageSection.Clean(text).Select(character => DoubleQuotes.Contains(character) ? '\'' : character))
+            .Replace('[', '(').Replace(']', ')');
 
     private static bool IsPlain(char character, char previous) => character switch
     {

@@ -55,12 +55,12 @@ public sealed class RequestCostCheck(AnalysisCatalog analyses, ParsingLimit limi
             Measure(() => _ = job.Run.Outline);
             Measure(() => _ = job.Run.Budget?.Terms);
             Measure(() => job.Run.FindFaults(plan.Hospitals, "job"));
-            Measure(() => words.Describe(job));
+            Measure(() => words.Describe(job, "Job"));
         }
         if (single is not null)
             return;
         Measure(() => StudyColumns.RequireDefinitions(plan, dictionary));
-        Measure(() => words.DescribeData());
+        Measure(() => words.DescribeData(patients: ""));
     }
 
     private StudyDescription CreateWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, DataDictionary dictionary) =>

@@ -10,13 +10,19 @@ public sealed class StudyChanges(StudyDescription before, StudyDescription after
 
     private StudyPlan New => after.Plan;
 
+    private IEnumerable<StudyJob> NewJobs =>
+        after.Planned.ExceptBy(before.Planned.Select(job => job.Run.Hash), job => job.Run.Hash);
+
     /// <summary>One fact for each difference. What is new comes first.</summary>
     public IEnumerable<Fact> List() => [.. ListAdded(), .. ListChanged(), .. ListRemoved()];
+
+    /// <summary>A table for each new or changed job. No change is folded away.</summary>
+    public IEnumerable<PageSection> DescribeJobs() => NewJobs.Select(DescribeJob);
 
     private static string Join<T>(IEnumerable<T> items) => string.Join("; ", items);
 
     private static IEnumerable<Fact> FactUnlessEmpty(string name, string text) =>
-        text is "" or "." ? [] : [new Fact(name, text)];
+        text.Length == 0 ? [] : [new Fact(name, text)];
 
     private static IEnumerable<Fact> FactIfChanged(string name, string previous, string current) => previous == current
         ? []
@@ -37,48 +43,41 @@ public sealed class StudyChanges(StudyDescription before, StudyDescription after
 
     private static Fact WithKind(string kind, Fact fact) => new(kind, $"{fact.Name}: {fact.Text}");
 
-    private IEnumerable<Fact> ListAdded()
-    {
-        var jobs = after.Planned.ExceptBy(before.Planned.Select(job => job.Run.Hash), job => job.Run.Hash).ToList();
-        return
-        [
-            .. FactUnlessEmpty("New people", Join(New.People.Except(Old.People).Select(after.GetDisplayName))),
-            .. FactUnlessEmpty("New hospitals", Join(New.Hospitals.Except(Old.Hospitals))),
-            .. FactUnlessEmpty("New columns", after.DescribeColumns(ListColumnsNotIn(New, Old))),
-            .. New.Variables.Except(Old.Variables)
+    private IEnumerable<Fact> ListAdded() =>
+    [
+        .. FactUnlessEmpty("New people", Join(New.People.Except(Old.People).Select(after.GetDisplayName))),
+        .. FactUnlessEmpty("New hospitals", Join(New.Hospitals.Except(Old.Hospitals))),
+        .. FactUnlessEmpty("New columns", after.DescribeColumns(ListColumnsNotIn(New, Old))),
+        .. New.Variables.Except(Old.Variables)
             .Select(expression => WithKind("New variable", after.DescribeVariable(expression))),
-            .. New.Populations.Except(Old.Populations)
-                .Select(expression => after.DescribePopulation(expression) with { Name = "New population" }),
-            .. jobs.SelectMany(DescribeJob),
-        ];
-    }
+        .. New.Populations.Except(Old.Populations)
+            .Select(expression => after.DescribePopulation(expression) with { Name = "New population" }),
+        .. FactUnlessEmpty("New or changed jobs", Join(NewJobs.Select(job => Quotation.Quote(job.ShortName)))),
+    ];
 
-    private IEnumerable<Fact> DescribeJob(StudyJob job)
+    private PageSection DescribeJob(StudyJob job)
     {
-        var name = job.Job.ShortName;
-        if (before.Planned.FirstOrDefault(studyJob => studyJob.Job.ShortName == name) is not { } previous)
-            return [WithKind("New job", after.Describe(job))];
-        var oldParts = before.ListSentences(previous);
-        var newParts = after.ListSentences(job);
-        var added = string.Join(' ', newParts.Except(oldParts));
-        var removed = string.Join(' ', oldParts.Except(newParts));
-        var unchanged = string.Join(' ', newParts.Intersect(oldParts));
-        var isEquivalent = added.Length == 0 && removed.Length == 0;
-        return
-        [
-            new("Changed job",
-                isEquivalent ? $"{name}. Only its spelling, its declarations or the minimum count differ." : name),
-            .. FactUnlessEmpty("It now has", added),
-            .. FactUnlessEmpty("It no longer has", removed),
-            .. FactUnlessEmpty("It still has", unchanged),
-        ];
+        if (before.Planned.FirstOrDefault(studyJob => studyJob.ShortName == job.ShortName) is not { } previous)
+            return after.Describe(job, "New job");
+        var (old, current) = (before.Describe(previous, ""), after.Describe(job, "Changed job"));
+        Fact[] oldRows = [.. old.Facts, .. old.Folded], newRows = [.. current.Facts, .. current.Folded];
+        var added = newRows.Except(oldRows).ToLookup(fact => fact.Name, fact => fact.Text.TrimEnd('.'));
+        var removed = oldRows.Except(newRows).ToLookup(fact => fact.Name, fact => fact.Text.TrimEnd('.'));
+        var changes = added.Concat(removed).Select(group => group.Key).Distinct().Select(name => new Fact(name,
+            $"CHANGED. Now: {Join(added[name].DefaultIfEmpty("not set"))}. "
+                + $"Before: {Join(removed[name].DefaultIfEmpty("not set"))}.")).ToList();
+        string[] note = changes.Count > 0 ? [] : ["Only its spelling, its declarations or the minimum count differ."];
+        return new PageSection(current.Heading, note, [.. changes, .. current.Facts.Intersect(oldRows)])
+        {
+            Folded = [.. current.Folded.Intersect(oldRows)],
+        };
     }
 
     private IEnumerable<Fact> ListChanged() =>
     [
         .. FactIfChanged("Title", Old.Title, New.Title),
         .. FactIfChanged("Purpose", Old.Purpose, New.Purpose),
-        .. FactIfChanged("Ethics vote", Old.Ethics, New.Ethics),
+        .. FactIfChanged("Ethics approval", Old.Ethics, New.Ethics),
         .. FactIfChanged("Responsible", Old.Legal.Controller, New.Legal.Controller),
         .. FactIfChanged("Legal basis", Old.Legal.Basis, New.Legal.Basis),
         .. FactIfChanged("Permit", Old.Legal.Permit, New.Legal.Permit),

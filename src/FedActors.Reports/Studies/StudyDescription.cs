@@ -40,31 +40,47 @@ public sealed class StudyDescription(
     private ExpressionDescriber Describer =>
         field ??= new ExpressionDescriber(Labels, dictionary).WithVariables(plan.Variables);
 
-    /// <summary>Summarises the facts that the data officer's decision depends on, short enough for one
-    /// screen.</summary>
-    /// <param name="patients">Says whose data the study gets, in a sentence.</param>
-    public IEnumerable<Fact> Summarise(string patients)
+    /// <summary>Who asks, why, and on what legal basis.</summary>
+    /// <param name="lead">Comes before any text of the researchers.</param>
+    public PageSection DescribeRequest(params IEnumerable<string> lead)
     {
         var legal = plan.Legal;
-        yield return new("Who asks", $"{string.Join("; ", plan.People.Select(GetDisplayName))}. "
-            + $"Responsible: {QuoteOrNotStated(legal.Controller)}. Contact: {QuoteOrNotStated(legal.Contact)}.");
-        yield return new("Why", plan.Title.Length > 0
-            ? $"{QuoteOrNotStated(plan.Title)}: {QuoteOrNotStated(plan.Purpose)}" : QuoteOrNotStated(plan.Purpose));
-        yield return new("Legal basis", $"{QuoteOrNotStated(legal.Basis)}. Permit: {QuoteOrNotStated(legal.Permit)}. "
-            + $"Ethics vote: {QuoteOrNotStated(plan.Ethics)}. FedActors cannot check these.");
-        yield return new("Which data", $"{patients} Jobs read only the columns that are listed below.");
-        yield return new("What leaves", $"Masked sums over the patients, for {DescribeJobs()}, until "
-            + Invariant($"{plan.Ends:yyyy-MM-dd}. They are added up over {string.Join(", ", plan.Hospitals)}."));
-        foreach (var protection in access.ListProtections())
-            yield return protection;
+        var title = plan.Title.Length > 0 ? $"{Quotation.QuoteProse(plan.Title)}: " : "";
+        return new PageSection("The request", [.. lead, "Quoted text comes from the researchers and is not verified."],
+        [
+            new("Requested by", string.Join("; ", plan.People.Select(GetDisplayName))),
+            new("Responsible", QuoteOrNotStated(legal.Controller)),
+            new("Contact", QuoteOrNotStated(legal.Contact)),
+            new("Purpose", title + QuoteOrNotStated(plan.Purpose)),
+            new("Legal basis", QuoteOrNotStated(legal.Basis)),
+            new("Permit", QuoteOrNotStated(legal.Permit)),
+            new("Ethics approval", QuoteOrNotStated(plan.Ethics)),
+        ]);
     }
 
-    public PageSection DescribeData()
+    /// <summary>What leaves a hospital, and who can read it.</summary>
+    /// <param name="ownRules">What the reader's hospital adds.</param>
+    public PageSection DescribeDisclosure(params IEnumerable<Fact> ownRules) => new("What leaves the hospital",
+        [
+            Invariant($"Masked sums over patients, for {DescribeJobs()}, until {plan.Ends:yyyy-MM-dd}. ")
+                + "Any other job needs a separate approval.",
+            .. DescribeExploring(),
+        ],
+        [new("Hospitals", string.Join(", ", plan.Hospitals)), .. access.ListReaders(), .. ownRules]);
+
+    /// <param name="patients">Says whose data the study gets, in a sentence.</param>
+    public PageSection DescribeData(string patients) => new("The data", AdviseOnNames(planned),
+    [
+        new("Patients", patients), new("Columns", DescribeColumns(plan.Columns)),
+        .. plan.Variables.Select(DescribeVariable), .. plan.Populations.Select(DescribePopulation),
+    ]);
+
+    /// <summary>A warning against misleading names, if the study or these jobs define any.</summary>
+    public IEnumerable<string> AdviseOnNames(IEnumerable<StudyJob> jobs)
     {
-        var variables = plan.Variables.Select(DescribeVariable);
-        var populations = plan.Populations.Select(DescribePopulation);
-        return new PageSection("The data", [Quotation.Legend],
-            [new("Columns", DescribeColumns(plan.Columns)), .. variables, .. populations]);
+        if (plan is not { Variables: [], Populations: [] }
+            || jobs.Any(job => job.Job.Settings is not { Variables: [], Population: null }))
+            yield return "Judge each variable and population by its definition, not by its name.";
     }
 
     /// <summary>The columns by their labels. A pattern also covers columns that the hospital adds later.</summary>
@@ -87,27 +103,24 @@ public sealed class StudyDescription(
                     ? $"{Quotation.Quote(column)} (not in the dictionary)"
                     : Quotation.QuoteUnlessPlain(column));
         }
-        return $"{string.Join("; ", names.Distinct())}.";
+        return string.Join("; ", names.Distinct());
     }
 
     public Fact DescribeVariable(NamedExpression variable) => Describer.DefineVariable(variable);
 
     public Fact DescribePopulation(NamedExpression population) => Describer.DefinePopulation(population);
 
-    public PageSection DescribePlannedJobs() => new("The planned jobs", [], planned.Select(Describe));
+    public IEnumerable<PageSection> DescribePlannedJobs() => planned.Select(job => Describe(job, "Planned job"));
 
-    /// <summary>All settings of a job that differ from their defaults, except for its name and its dictionary.
-    /// </summary>
-    public Fact Describe(StudyJob job) => new(job.Job.ShortName, string.Join(' ', ListSentences(job)));
-
-    /// <summary>The sentences of <see cref="Describe"/>. They define the job's population and each of its variables,
-    /// so an officer needs no earlier page and trusts no name.</summary>
-    public List<string> ListSentences(StudyJob job)
+    /// <summary>A job's settings as a table, without its dictionary. It defines the job's population and each of its
+    /// variables, so an officer needs no earlier page and trusts no name.</summary>
+    /// <param name="kind">The heading's words before the job's name.</param>
+    public PageSection Describe(StudyJob job, string kind, params IEnumerable<string> paragraphs)
     {
         var settings = job.Job.Settings;
         var describer = (Describer with { Declared = job.Job.Columns, Scope = [] }).WithVariables(settings.Variables);
         var work = job.Limits.Work.DefaultIfEmpty($"runs the analysis {settings.Analysis}");
-        var facts = new List<Fact>();
+        List<Fact> facts = [new("Task", string.Join(". ", work.Select(ResultText.Capitalize)))];
         if (settings.Population is { } population)
             facts.Add(describer.DefinePopulation(population));
         if (settings.Where.Length > 0)
@@ -116,30 +129,16 @@ public sealed class StudyDescription(
             facts.AddRange(DescribeNetwork(model, describer));
         if (job.Run.Model is ITableModel { Facts: { Script: not null, Layout: var layout } })
             facts.Add(new("Weights",
-                Invariant($"{layout.Length:#,0} in {ResultText.Plural(layout.Tensors.Length, "tensor")}.")));
+                Invariant($"{layout.Length:#,0} in {ResultText.Plural(layout.Tensors.Length, "tensor")}")));
         if (TrainingWorkload.Estimate(job.Run.Model, plan.Hospitals.Length) is { } workload)
             facts.AddRange(DescribeWorkload(workload));
         if (job.Job.Privacy.IsDistributed && TrainableModel.Find(job.Run.Model) is not null)
             facts.Add(DescribeDropouts(job.Run.Quorum));
-        var changedSettings = new ChangedSettings(describer).List(job.Job, analyses.Find(settings.Analysis)!);
-        facts.AddRange(changedSettings.Select(setting => setting with { Text = $"{setting.Text}." }));
+        var folded = new List<Fact>();
+        facts.AddRange(new ChangedSettings(describer).List(job.Job, analyses.Find(settings.Analysis)!, folded));
         facts.AddRange(job.Job.Terms.Files.Select(DescribeFile));
         facts.AddRange(settings.Variables.Select(describer.DefineVariable));
-        var sentences = work.Select(text => $"{ResultText.Capitalize(text)}.");
-        return [.. sentences, .. facts.Select(fact => $"{fact.Name}: {fact.Text}")];
-    }
-
-    /// <summary>Says which jobs may run although they are not planned.</summary>
-    public IEnumerable<string> DescribeOtherJobs()
-    {
-        if (plan.UnplannedJobs > 0)
-            yield return $"Up to {ResultText.Plural(plan.UnplannedJobs, "unplanned job")} with differential privacy "
-                + "may run unseen, within the budget. Any further one waits for a decision.";
-        else if (plan.Budget is not null)
-            yield return "Any unplanned job with differential privacy waits for a decision.";
-        yield return DescribeExploring();
-        foreach (var custom in analyses.Custom.Where(custom => plan.Explore.Analyses.Contains(custom.Name)))
-            yield return access.Introduce(custom);
+        return new PageSection($"{kind} {Quotation.Quote(job.ShortName)}", paragraphs, facts) { Folded = [.. folded] };
     }
 
     /// <summary>The kinds of sum that the planned jobs send, in a sentence.</summary>
@@ -150,19 +149,19 @@ public sealed class StudyDescription(
     {
         var network = model.Network!;
         if (!network.Images.IsEmpty)
-            yield return new("Its images", $"{string.Join("; ", network.Images.Select(DescribeImage))}.");
+            yield return new("Images", string.Join("; ", network.Images.Select(DescribeImage)));
         if (!network.Terms.IsEmpty)
-            yield return new("Its other inputs", $"{string.Join(", ", network.Terms.Select(Quotation.Quote))}.");
-        yield return new("Its outcome", network switch
+            yield return new("Other inputs", string.Join(", ", network.Terms.Select(Quotation.Quote)));
+        yield return new("Network output", network switch
         {
-            { Mask: { } mask } => $"the mask {DescribeImage(mask)}.",
-            { Outcome: OutcomeKind.Class } => $"one of {network.Outputs} classes.",
-            { Outcome: OutcomeKind.Binary } => "yes or no.",
-            _ => "a number.",
+            { Mask: { } mask } => $"the mask {DescribeImage(mask)}",
+            { Outcome: OutcomeKind.Class } => $"one of {network.Outputs} classes",
+            { Outcome: OutcomeKind.Binary } => "yes or no",
+            _ => "a number",
         });
-        yield return new("Kinds of layers", $"{string.Join(", ", network.Layers.DefaultIfEmpty("none"))}.");
+        yield return new("Layer types", string.Join(", ", network.Layers.DefaultIfEmpty("none")));
         var trained = NetworkFile.HasOnlyPlaceholder(model.Layout) ? 0 : model.Layout.Length;
-        yield return new("Weights", Invariant($"{trained:#,0} trained, {network.FrozenWeights:#,0} frozen."));
+        yield return new("Weights", Invariant($"{trained:#,0} trained, {network.FrozenWeights:#,0} frozen"));
 
         string DescribeImage(ImageColumn image)
         {
@@ -175,46 +174,49 @@ public sealed class StudyDescription(
     }
 
     private static Fact DescribeFile(AttachedFile file) =>
-        new($"File {Quotation.Quote(file.Name)}", Invariant($"{file.Bytes:#,0} bytes, SHA-256 {file.Sha256}."));
+        new($"File {Quotation.Quote(file.Name)}", Invariant($"{file.Bytes:#,0} bytes, SHA-256 {file.Sha256}"));
 
     private static string QuoteOrNotStated(string text) => text.Length == 0 ? NotStated : Quotation.QuoteProse(text);
 
     private Fact DescribeDropouts(Quorum quorum)
     {
         var invited = quorum.Participation.CountInvited(plan.Hospitals.Length);
-        return new("Hospitals that may be missing from a round", $"{quorum.CountMayBeMissing(invited)} of {invited}.");
+        return new("Dropouts tolerated", $"{quorum.CountMayBeMissing(invited)} of {invited} hospitals");
     }
 
     private IEnumerable<Fact> DescribeWorkload(TrainingWorkload workload)
     {
         var total = ResultText.Bytes(workload.BytesPerRound * workload.Rounds);
         yield return new("Expected traffic", $"up to {ResultText.Bytes(workload.BytesPerRound)} per round in "
-            + $"each direction, or {total} in {ResultText.Plural(workload.Rounds, "round")}.");
-        yield return new("Rows in each round", DescribeRows(workload));
+            + $"each direction, or {total} in {ResultText.Plural(workload.Rounds, "round")}");
+        yield return new("Rows per round", DescribeRows(workload));
     }
 
     private string DescribeRows(TrainingWorkload workload)
     {
         if (workload.Passes is not { } passes)
-            return "the script decides.";
+            return "the script decides";
         if (passes >= 1)
             return LocalRows is { } all ? Invariant(
-                $"all training rows, which are up to {all:#,0} here.") : "all training rows.";
+                $"all training rows, which are up to {all:#,0} here") : "all training rows";
         var here = LocalRows is { } rows
             ? Invariant($", which would be {Math.Ceiling(passes * rows):#,0} if all {rows:#,0} rows here trained")
             : "";
         var growth = workload.GrowsForFewRows
-            ? " The share grows if all hospitals together would use fewer than 32 rows."
+            ? "; more if all hospitals together would use fewer than 32 rows"
             : "";
-        return $"a random {NumberText.Of(100 * passes, 2)}% of the training rows and at least one{here}.{growth}";
+        return $"a random {NumberText.Of(100 * passes, 2)}% of the training rows and at least one{here}{growth}";
     }
 
-    private string DescribeExploring() => plan.Explore.Jobs == 0
-        ? "Any other job without differential privacy waits for a decision, and counts towards the access level."
-        : $"Up to {plan.Explore.Jobs} further jobs may explore without differential privacy: "
-            + $"{string.Join(", ", plan.Explore.Analyses)}. "
-            + "Such a job may ask anything about the columns above. Training by gradient steps still waits for a "
-            + "decision. So does a job whose sums may lack a hospital.";
+    private IEnumerable<string> DescribeExploring()
+    {
+        if (plan.Explore.Jobs > 0)
+            yield return "An exploring job may ask anything about the study's columns with these analyses: "
+                + $"{string.Join(", ", plan.Explore.Analyses)}. Training by gradient steps still needs an approval, "
+                + "and so does a job whose sums may lack a hospital.";
+        foreach (var custom in analyses.Custom.Where(custom => plan.Explore.Analyses.Contains(custom.Name)))
+            yield return access.Introduce(custom);
+    }
 
     private string DescribeJobs()
     {

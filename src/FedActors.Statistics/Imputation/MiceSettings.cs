@@ -13,7 +13,7 @@ public sealed record MiceSettings
 
     [Setting("The cycles through the columns with missing values. One such column needs only one.", Minimum =
         1, Maximum = 50)]
-    [Caption("Cycles of each imputation")]
+    [Caption("Cycles per imputation")]
     public int Maxit { get; init; } = 10;
 
     [Setting("Further columns that help to predict the missing values. With them, the job also imputes the outcome, "

@@ -112,16 +112,16 @@ public sealed record RegressionSettings(
     public double L2 { get; init; }
 
     [Setting("Also publishes each hospital's own estimates under its name, with a forest plot.")]
-    [Caption("Publishes each hospital's own estimates")]
+    [Caption("Estimates by hospital")]
     public bool ByHospital { get; init; }
 
     [Setting("gaussian, binomial: tests how well the model predicts at a hospital that took no part.")]
-    [Caption("Tests at each hospital a model of the others")]
+    [Caption("Leave-one-hospital-out evaluation")]
     public bool LeaveOneHospitalOut { get; init; }
 
     [Setting("The job ends unless all hospitals together have this many patients for each coefficient. A hospital "
         + "refuses a number below the patients-per-coefficient of its policy.", Minimum = 1, Maximum = 1_000_000)]
-    [Caption("Fewest patients for each coefficient")]
+    [Caption("Minimum patients per coefficient")]
     public int PatientsPerCoefficient { get; init; } = EventsPerVariableRule.DefaultPatients;
 
     /// <summary>Null without propensity weights.</summary>

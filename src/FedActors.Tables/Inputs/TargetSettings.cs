@@ -27,20 +27,20 @@ public sealed record TargetSettings
 
     [Setting("cox: the column of the time after which a row is at risk, for late entry or for several periods of one "
         + "patient. Left out: all rows are at risk from the beginning.", Example = "entry", OnlyFor = OfSurvival)]
-    [Caption("Start of the follow-up", SettingText.Column)]
+    [Caption("Follow-up start", SettingText.Column)]
     public string? Start { get; init; }
 
     [Setting("Names of the classes, in the order of their numbers.", Example = "[early, late]")]
-    [Caption("Classes of the outcome")]
+    [Caption("Outcome classes")]
     public ImmutableArray<string> Classes { get; init; } = [];
 
     [Setting("For a number: the value that becomes 0.", Example = "120", Minimum = double.MinValue)]
-    [Caption("Centre of the outcome")]
+    [Caption("Outcome centre")]
     public double? Centre { get; init; }
 
     [Setting("For a number: the distance from centre that becomes 1. Left out: statistics decide.",
         Example = "20", Minimum = 1e-300)]
-    [Caption("Scale of the outcome")]
+    [Caption("Outcome scale")]
     public double? Scale { get; init; }
 
     /// <summary>The columns of <c>target = [tumour, oedema]</c>. Only a program can learn several labels.</summary>

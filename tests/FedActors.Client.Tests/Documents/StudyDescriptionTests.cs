@@ -38,6 +38,11 @@ public sealed class StudyDescriptionTests
     // The page has the name as the job's heading, and a hospital refuses another dataset, study or dictionary.
     private static readonly string[] ShownElsewhere = ["Name", "Study", "Dataset", "Dictionary"];
 
+    private static readonly string[] Harmless =
+    [
+        "Analysis revision", "Weight precision", "Decision threshold", "Target specificity", "Evaluation budget share",
+    ];
+
     [TestCase("target = y, inputs = [x, high]")]
     [TestCase("target = y, inputs = [x], training.algorithm = fedavg, model { kind = mlp, hidden = [3] }")]
     [TestCase("target = y, inputs = [x], privacy { mode = patient-distributed, epsilon = 1 }")]
@@ -64,6 +69,12 @@ public sealed class StudyDescriptionTests
         var alike = accepted.GroupBy(Describe).SelectMany(same => same.Zip(same.Skip(1), ShowDifference));
         Assert.That(string.Join('\n', alike), Is.Empty);
         Assert.That(accepted, Has.Count.GreaterThan(20));
+
+        // No choice of a researcher moves a setting out of sight, unless it is known to be harmless.
+        var hidden = accepted.Select(one => CreateWords(one).Describe(one, "Job"))
+            .GroupBy(table => string.Join('\n', table.Facts), table => table.Folded)
+            .SelectMany(same => same.SelectMany(folded => folded.Except(same.First())));
+        Assert.That(hidden.Select(fact => fact.Name).Distinct(), Is.SubsetOf(Harmless));
     }
 
     [Test]
@@ -82,8 +93,8 @@ public sealed class StudyDescriptionTests
         var model = new FinishedModel(Read("formula = \"y ~ z * high\""));
         var test = model.Conceal(Read("analysis = validate, target = y, prediction = x"), "fit");
 
-        Assert.That(Describe(TryOpen(test)!), Does.Contain("Its formula: “y” explained by “z” * variable 1 \"high\".")
-            .And.Contain("is derived as “x” is at least 5.").And.Not.Contain("{"));
+        Assert.That(Describe(TryOpen(test)!), Does.Contain("Its formula: [y] explained by [z] * variable 1 \"high\"\n")
+            .And.Contain("is derived as [x] is at least 5.").And.Not.Contain("{"));
     }
 
     [TestCase("variables { \"(y)\" { is = \"x >= 2\" } }", "job.variables")]
@@ -103,12 +114,42 @@ public sealed class StudyDescriptionTests
         var before = Plan("formula = \"x ~ y\", where = \"x > 1\"");
         var after = Plan("formula = \"x ~ y + (1 | hospital)\", where = \"x > 1\"");
 
-        var changes = new StudyChanges(before, after).List().ToDictionary(fact => fact.Name, fact => fact.Text);
+        var rows = new StudyChanges(before, after).DescribeJobs().Single().Facts;
 
-        Assert.That(changes["It now has"], Does.Contain("intercept for the hospital).").And.Not.Contain("Filter"));
-        Assert.That(changes["It still has"], Does.Contain("Filter"));
-        Assert.That(after.Access.Describe(before.Access).Facts.Single().Text, Does.StartWith("NEW."));
+        Assert.That(rows.Single(row => row.Name == "Model").Text,
+            Does.Match(@"^CHANGED\. Now: .*intercept for the hospital\)\. Before: \[x\] explained by \[y\]\.$"));
+        Assert.That(rows.Single(row => row.Name == "Filter").Text, Does.Not.Contain("CHANGED"));
+        Assert.That(after.Access.Describe(before.Access).Facts.Where(risk => risk.Text.StartsWith("NEW."))
+            .Select(risk => risk.Name), Is.EqualTo((string[])["BY HOSPITAL"]));
     }
+
+    [Test]
+    public void A_setting_that_an_amendment_returns_to_its_default_is_not_folded_away()
+    {
+        var changes = new StudyChanges(Plan("formula = \"x ~ y\", seed = 7"), Plan("formula = \"x ~ y\""));
+
+        Assert.That(changes.DescribeJobs().Single().Facts[0],
+            Is.EqualTo(new Fact("Random seed", "CHANGED. Now: 1. Before: 7.")));
+    }
+
+    [Test]
+    public void Defaults_are_folded_away_unless_they_define_the_privacy_guarantee()
+    {
+        var job = TryOpen(Read("target = y, inputs = [x], privacy.epsilon = 1"))!;
+
+        var table = CreateWords(job).Describe(job, "Job");
+
+        Assert.That(table.Facts.Select(fact => fact.Name), Is.SupersetOf((string[])
+            ["Differential privacy", "Epsilon", "Delta", "Minimum share adding noise", "Colluders tolerated"]));
+        Assert.That(table.Folded.Select(fact => fact.Name), Does.Contain("Random seed"));
+        Assert.That($"{table}", Does.Not.Contain("Random seed").And.EndWith($": {table.Folded.Length} (see --json)"));
+    }
+
+    [TestCase("[Age]", "\"\\u005BAge]\"", "\"(Age)\"")]
+    [TestCase("[18,65)", "\"[18,65)\"", "\"(18,65)\"")]
+    [TestCase("a\" or \"b", "\"a\\u0022 or \\u0022b\"", "\"a' or 'b\"")]
+    public void A_quotation_can_neither_end_early_nor_contain_a_label(string text, string name, string prose) =>
+        Assert.That((Quotation.Quote(text), Quotation.QuoteProse(text)), Is.EqualTo((name, prose)));
 
     [Test]
     public void The_dossier_is_a_valid_Word_file_that_leaves_the_judgements_blank()
@@ -120,8 +161,8 @@ public sealed class StudyDescriptionTests
 
             using var document = WordprocessingDocument.Open(file, isEditable: false);
             Assert.That(new OpenXmlValidator().Validate(document).Select(error => error.Description), Is.Empty);
-            Assert.That(document.MainDocumentPart!.Document!.InnerText, Does.Contain("as “Age” is at least 80.")
-                .And.Contain("This applies to job adjusted, job centres.")
+            Assert.That(document.MainDocumentPart!.Document!.InnerText, Does.Contain("as [Age] is at least 80.")
+                .And.Contain("This applies to jobs \"adjusted\" and \"centres\".")
                 .And.Contain("Legal basis for health data[to be completed]"));
         }
         finally
@@ -137,7 +178,7 @@ public sealed class StudyDescriptionTests
         var access = new AccessLevelText(plan, [], StudyPlan.DefaultMinimumCount, colluders: 1);
         var words = new StudyDescription(plan, [], new DataDictionary(), AnalysisCatalog.BuiltIn, access);
 
-        var risks = Dossier.Write(words).Single(section => section.Heading == "Remaining risks");
+        var risks = Dossier.Write(words).Single(section => section.Heading == "Risks at access level private");
 
         Assert.That(PageSection.Clean($"{risks}"), Does.Contain("neither the duration nor the failure"));
     }
@@ -167,7 +208,8 @@ public sealed class StudyDescriptionTests
         var description =
             new StudyDescription(plan, [job], new DataDictionary(job.Job.Dictionary), AnalysisCatalog.BuiltIn, access);
 
-        Assert.That(description.Describe(job).Text, Does.Contain($"may be missing from a round: {missing}."));
+        Assert.That(description.Describe(job, "Job").Facts,
+            Does.Contain(new Fact("Dropouts tolerated", $"{missing} hospitals")));
     }
 
     private static JobContext Read(string keys) =>
@@ -190,7 +232,12 @@ public sealed class StudyDescriptionTests
     }
 
     // The page names the minimum count once, for the whole study.
-    private static string Describe(StudyJob job) => $"{CreateWords(job).Describe(job).Text} {job.Job.MinimumCount}";
+    private static string Describe(StudyJob job)
+    {
+        var table = CreateWords(job).Describe(job, "Job");
+        var rows = table.Facts.Concat(table.Folded).Select(fact => $"{fact.Name}: {fact.Text}");
+        return $"{string.Join('\n', rows)} {job.Job.MinimumCount}";
+    }
 
     private static StudyDescription CreateWords(StudyJob job)
     {

@@ -25,7 +25,8 @@ internal sealed class DeceptiveJob(Random random)
     private static readonly string[] Texts =
     [
         "Age", "HIV", "a b", "a  b", "a\u200bb", "a\nb", "a\\u0020b", "” or “HIV", "\" or “HIV” is \"",
-        "\") is derived as “Adult”. Variable 2: (\"", "\". Filter: only the patients for whom “Adult”. \"",
+        "\") is derived as [Adult]. Variable 2: (\"", "\". Filter: only the patients for whom [Adult]. \"",
+        "] or [HIV", "\" or [HIV] is \"",
     ];
 
     private readonly List<NamedExpression> _variables = [];

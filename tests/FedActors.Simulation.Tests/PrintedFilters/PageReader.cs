@@ -15,7 +15,7 @@ internal sealed partial class PageReader(string page, Dictionary<string, object?
     public bool Selects() => Find("for whom").All(index => ReadSentence(index) is true);
 
     [GeneratedRegex("""
-        "[^"]*"|“[^”]*”|-?\d+(\.\d+)?|-?\w+|\S
+        "[^"]*"|\[[^\]]*\]|-?\d+(\.\d+)?|-?\w+|\S
         """)]
     private static partial Regex Word();
 
@@ -112,7 +112,7 @@ internal sealed partial class PageReader(string page, Dictionary<string, object?
         "no" => false,
         "missing" => null,
         "infinity" => double.PositiveInfinity,
-        ['“', .. var label, '”'] => patient[label],
+        ['[', .. var label, ']'] => patient[label],
         ['"', .. var text, '"'] => Regex.Unescape(text),
         var number => double.Parse(number, CultureInfo.InvariantCulture),
     };

@@ -77,7 +77,7 @@ public sealed class PrintedFilterFuzzTests
         var access = new AccessLevelText(plan, [job], StudyPlan.DefaultMinimumCount, colluders: 1);
         var words = new StudyDescription(
             plan, [job], new DataDictionary(DeceptiveJob.Columns), AnalysisCatalog.BuiltIn, access);
-        return words.DescribePlannedJobs().Facts.Single().Text;
+        return string.Join(' ', words.DescribePlannedJobs().Single().Facts.Select(row => $"{row.Name}: {row.Text}"));
     }
 
     private static Column DrawColumn(DeclaredColumn column, Random random) => column.Type switch

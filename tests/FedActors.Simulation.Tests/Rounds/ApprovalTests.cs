@@ -548,7 +548,7 @@ public sealed class ApprovalTests : IDisposable
         var risks = new AccessLevelText(_study.Plan, _reader.ReadPlanned(_study).Known, 5, 1).ListRisks();
 
         Assert.That(Ask(Submit(job)).Verdict, Is.EqualTo(Verdict.Approved));
-        Assert.That(risks.Single(risk => risk.Name == "BY HOSPITAL").Text, Does.Contain("job other"));
+        Assert.That(risks.Single(risk => risk.Name == "BY HOSPITAL").Text, Does.Contain("job \"other\""));
     }
 
     [Test]
