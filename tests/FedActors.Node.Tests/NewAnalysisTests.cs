@@ -60,7 +60,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
 
         Assert.That(job.Stage, Is.EqualTo(JobStage.Done), job.Reason);
         Assert.That(page, Does.Match(@"Runs the analysis counts-above\s+Threshold +8\n"));
-        Assert.That(page, Does.Contain("Risks at access level trusted").And.Contain("CUSTOM ANALYSIS"));
+        Assert.That(page, Does.Contain("Access level: trusted").And.Contain("CUSTOM ANALYSIS"));
         var result = (await new OpenStudy(_federation.Office, "trial").FetchResultAsync("new"))!;
         Assert.That(result.Revision, Is.EqualTo(2));
         // A fifth of the patients has x >= 8. The noise of a total has a deviation of about 4.
@@ -174,7 +174,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
         var job = await RunAsync("mean");
 
         Assert.That(job.Stage, Is.EqualTo(JobStage.Done), job.Reason);
-        Assert.That(page, Does.Contain("Risks at access level private").And.Contain("CUSTOM ANALYSIS"));
+        Assert.That(page, Does.Contain("Access level: private").And.Contain("CUSTOM ANALYSIS"));
         var stock = OpenStockOfficer("paris");
         var result = new ResultStore(ReadNode("paris").Data).Find("sums.mean")!;
         Assert.That(result.Methods, Has.One.Contain("mean-of-x, revision 1, is not part of FedActors"));

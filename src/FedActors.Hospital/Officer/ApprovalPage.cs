@@ -26,10 +26,14 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     public static ApprovalPage Create(StudyReview review)
     {
         var description = CreateDescription(review, review.RequestedVersion);
+        var approved = review.Amendment is null ? null : DescribeAccess(review, review.Study.Signed);
         PageSection[] sections =
         [
+            description.Access.Summarise(approved),
             new(WarningsHeading, review.ListWarnings()),
-            .. review.Amendment is null ? DescribeStudy(review, description) : DescribeAmendment(review, description),
+            .. approved is null
+                ? DescribeStudy(review, description)
+                : DescribeChanges(review, description, description.Access.Describe(approved)),
             .. review.ReadSources().Describe(),
             new("Decisions so far",
                 ListDecisions(review.Study).Select(studyEvent => DescribeDecision(studyEvent, review.Study))),
@@ -48,7 +52,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     /// <summary>The style of a section in a browser; null for an ordinary one.</summary>
     public static string? ChooseStyle(PageSection section)
     {
-        if (section.Heading == $"{AccessLevelText.Heading} {EnumText.Of(AccessLevel.Trusted)}")
+        if (section.Heading is "Access level: trusted" or $"{AccessLevelText.Heading} trusted")
             return "note danger";
         return IsUrgent(section) ? "note" : null;
     }
@@ -153,7 +157,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var otherJobs = review.Study.Jobs.Where(job => review.IsWaiting(job) || job.Decision is not null);
         return
         [
-            description.DescribeRequest(description.Access.Summarise()),
+            description.DescribeRequest(),
             description.DescribeDisclosure(DescribePolicy(review)),
             description.Access.Describe(),
             .. DescribeChanges(review, description),
@@ -164,20 +168,13 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         ];
     }
 
-    private static IEnumerable<PageSection> DescribeAmendment(StudyReview review, StudyDescription description)
-    {
-        var approved = DescribeAccess(review, review.Study.Signed);
-        var changes = DescribeChanges(review, description, description.Access.Summarise(approved)).ToList();
-        return [changes[0], description.Access.Describe(approved), .. changes.Skip(1)];
-    }
-
     // Without an approval in force, the officer has last seen the version of the last decision.
-    private static IEnumerable<PageSection> DescribeChanges(
-        StudyReview review, StudyDescription description, params string[] lead)
+    private static PageSection[] DescribeChanges(
+        StudyReview review, StudyDescription description, params PageSection[] risks)
     {
         var requested = review.RequestedVersion.Plan;
         if (review.FindBaselineVersion() is not { } earlier)
-            return [];
+            return risks;
         var reasons = review.Study.Versions.Select(received => received.Study)
             .Where(study => study.Plan.Version > earlier.Plan.Version && study.Plan.Version <= requested.Version)
             .Select(study => $"{description.GetDisplayName(study.Author)} gives this reason: "
@@ -194,7 +191,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         if (review.Amendment is not null)
             reasons = [.. reasons, rest, .. description.AdviseOnNames(description.Planned)];
         var heading = $"What changes from version {earlier.Plan.Version} to {requested.Version}";
-        return [new PageSection(heading, [.. lead, .. reasons], facts), .. changes.DescribeJobs()];
+        return [new PageSection(heading, reasons, facts), .. risks, .. changes.DescribeJobs()];
     }
 
     private static string DescribePatients(StudyReview review)

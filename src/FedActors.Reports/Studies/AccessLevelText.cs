@@ -21,8 +21,8 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     public const string Heading = "Risks at access level";
 
     /// <summary>The risk that remains in each job with differential privacy.</summary>
-    public const string SideChannels = "Epsilon covers neither the duration nor the failure of a job. The researchers "
-        + "and the hub see both, and either can reveal a patient's value. Formulas and built-in models keep timing "
+    public const string SideChannels = "Epsilon covers neither the duration nor the failure of a job, which can "
+        + "reveal a patient's value to the researchers and the hub. Formulas and built-in models keep timing "
         + "differences small, but check that no filter or variable singles out a few patients.";
 
     // Each exact statistic is an equation about the patients. A security review reconstructed rows from results of this
@@ -51,16 +51,17 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
 
     /// <summary>The level and the names of the special risks. A page begins with them, so that no long
     /// text of a researcher can push them out of sight.</summary>
-    public string Summarise(AccessLevelText? before = null)
+    public PageSection Summarise(AccessLevelText? before = null)
     {
-        var names = ListRisks(before).Select(risk => risk.Name).Distinct().ToList();
-        var level = $"This study needs access level {EnumText.Of(Access.Level)}" + Access.Level switch
+        var gist = Access.Level switch
         {
-            AccessLevel.Private => ".",
-            AccessLevel.Planned => ", so it can reveal facts about single patients.",
-            _ => ", so it can reveal all of your patients' rows.",
+            AccessLevel.Private => "Every job uses differential privacy.",
+            AccessLevel.Planned => "This study can reveal facts about single patients.",
+            _ => "This study can reveal all of your patients' rows.",
         };
-        return names.Count == 0 ? level : $"{level} Special risks: {string.Join(", ", names)}.";
+        var names = ListRisks(before).Select(risk => risk.Name).Distinct().DefaultIfEmpty("none");
+        return new PageSection(
+            $"Access level: {EnumText.Of(Access.Level)}", [$"{gist} Special risks: {string.Join(", ", names)}."]);
     }
 
     /// <summary>The level, what it means, each special risk, and the risks that come with the level.</summary>
@@ -141,8 +142,8 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
             yield break;
         yield return new("Privacy budget",
             $"Jobs may spend {budget} in total. That is {RateProtection(budget.Epsilon)} protection, provided "
-                + $"{CollusionClause} with the hub. Spent budget is never restored, and no study's exact results are "
-                + "covered.");
+                + $"{CollusionClause} with the hub. Spent budget is never restored. Epsilon does not cover exact "
+                + "results from any study.");
         yield return new("Timing and failures", SideChannels);
     }
 
@@ -276,7 +277,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
         if (MayShowHospitals)
             return "Anyone who reads a result by hospital can see them.";
         if (!HasExactSums)
-            return "If hospitals collude with the hub to unmask them, they still contain noise.";
+            return "They contain noise, even if the hub and other hospitals collude to unmask them.";
         var others = plan.Hospitals.Length - 1;
         return $"The aggregates reveal them if the other {others} hospitals collude, or if only this hospital has a "
             + "value. So does another study with the same job and one hospital fewer.";

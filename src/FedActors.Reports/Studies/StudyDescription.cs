@@ -41,14 +41,13 @@ public sealed class StudyDescription(
         field ??= new ExpressionDescriber(Labels, dictionary).WithVariables(plan.Variables);
 
     /// <summary>Who asks, why, and on what legal basis.</summary>
-    /// <param name="lead">Comes before any text of the researchers.</param>
-    public PageSection DescribeRequest(params IEnumerable<string> lead)
+    public PageSection DescribeRequest()
     {
         var legal = plan.Legal;
         var title = plan.Title.Length > 0 ? $"{Quotation.QuoteProse(plan.Title)}: " : "";
-        return new PageSection("The request", [.. lead, "Quoted text comes from the researchers and is not verified."],
+        return new PageSection("Who asks", ["Quoted text comes from the researchers and is not verified."],
         [
-            new("Requested by", string.Join("; ", plan.People.Select(GetDisplayName))),
+            new("Researchers", string.Join("; ", plan.People.Select(GetDisplayName))),
             new("Responsible", QuoteOrNotStated(legal.Controller)),
             new("Contact", QuoteOrNotStated(legal.Contact)),
             new("Purpose", title + QuoteOrNotStated(plan.Purpose)),
