@@ -57,6 +57,13 @@ def write_notices(parts, file):
     for part in parts:
         own = sorted({numbers.setdefault(text, len(numbers) + 1) for text in part.list_texts()})
         lines += [f"{part.name} {part.version}", f"    {part.holder}", f"    {part.licence or 'Its own licence'}: {own}"]
+    # The program embeds the demo's patients.
+    licence = (HERE.parent / "samples" / "cancer-prognosis" / "LICENSE.rotterdam.txt").read_text(encoding="utf-8").strip()
+    lines += [
+        "rotterdam.csv, the data set 'rotterdam' from the R package survival. 'fedactors demo' writes it out with its licence.",
+        "    Terry M. Therneau and contributors; Royston and Altman, BMC Medical Research Methodology 13:33 (2013)",
+        f"    LGPL-2.0-or-later: [{numbers.setdefault(licence, len(numbers) + 1)}]",
+    ]
     for text, number in numbers.items():
         lines += ["", f"======== Text {number} ========", "", text]
     file.write_text("\n".join(lines) + "\n", encoding="utf-8")

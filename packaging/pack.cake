@@ -24,7 +24,7 @@ Task("Archives").IsDependentOn("PartsList").DoesForEach(systems, system =>
     CopyFile($"{folder}/fedactors.cdx.json", $"{packages}/{name}.cdx.json");
     CopyFiles(["README.md", "LICENSE", "CHANGELOG.md", "SECURITY.md"], folder);
     CopyDirectory("packaging/prometheus", $"{folder}/packaging/prometheus");
-    foreach (var part in new[] { "docs", "hocon", "samples/breast-tumour", "samples/notebook" })
+    foreach (var part in new[] { "docs", "hocon", "samples/breast-tumour", "samples/cancer-prognosis", "samples/notebook" })
         CopyDirectory(part, $"{folder}/{part}");
     if (system.StartsWith("win"))
         CopyFileToDirectory("packaging/windows/install-service.ps1", folder);

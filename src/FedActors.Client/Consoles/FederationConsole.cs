@@ -7,6 +7,7 @@ using FedActors.Client.Verification;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
+using FedActors.Tables.Patients;
 using FedActors.Web.Components;
 using FedActors.Web.Server;
 using Microsoft.AspNetCore.Builder;
@@ -19,7 +20,7 @@ namespace FedActors.Client.Consoles;
 /// <summary>The federation's web console, served on the user's machine. Each page and form sends commands to the hub
 /// with the user's key. The hub enforces the user's role; the pages only hide actions that the hub would
 /// refuse.</summary>
-internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock) : IConsole
+internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock, DataDescription? data) : IConsole
 {
     public string Site => user.Federation;
 
@@ -119,6 +120,7 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock) : 
             MayExport = user.Allows<ExportJob>(),
             MayPause = user.Allows<PauseJob>(),
             MayAbort = user.Allows<AbortJob>(),
+            Hospitals = await ListHospitalsAsync(request),
         };
         if (status.IsDone && model.MayExport)
             model = model with { Result = await FetchResultAsync(request, status.Name) };
@@ -142,7 +144,7 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock) : 
         var result = decrypted.RequireResult();
         return request.ShowReport(ResultExport.FindOutdatedWarning(decrypted.Evidence, study) is { } outdated
             ? result.Warn(StudyFaults.ResultOutdated, outdated)
-            : result);
+            : result, data);
     }
 
     // The archive holds exactly what 'job export --out' writes.

@@ -1,4 +1,5 @@
 using FedActors.Runtime.Membership;
+using FedActors.Tables.Patients;
 using FedActors.Web.Server;
 
 namespace FedActors.Client.Consoles;
@@ -9,11 +10,13 @@ public sealed class RunningConsole(ConsoleUser user, ConsoleServer server, Login
     private static readonly TimeSpan Session = TimeSpan.FromHours(8);
 
     /// <param name="port">On loopback; 0 for a free one.</param>
-    public static async Task<RunningConsole> StartAsync(ConsoleUser user, int port, TimeProvider clock)
+    /// <param name="data">Describes the patients in reports. Only a demo knows them.</param>
+    public static async Task<RunningConsole> StartAsync(
+        ConsoleUser user, int port, TimeProvider clock, DataDescription? data = null)
     {
         var links = new LoginLinks(Directory.CreateTempSubdirectory("fedactors-console-").FullName, clock);
         var login = new OneTimeLinkLogin(port, links.Redeem, Session);
-        var server = await ConsoleServer.StartAsync(new FederationConsole(user, clock), login, clock);
+        var server = await ConsoleServer.StartAsync(new FederationConsole(user, clock, data), login, clock);
         links.Announce(server.Address);
         return new RunningConsole(user, server, links);
     }

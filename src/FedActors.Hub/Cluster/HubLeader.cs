@@ -31,6 +31,9 @@ public sealed class HubLeader(HubLeader.LeaderSettings settings)
 
         /// <inheritdoc cref="HubContext.KeptSumBytes"/>
         public long KeptSumBytes { get; init; } = HubContext.DefaultKeptSumBytes;
+
+        /// <inheritdoc cref="HubContext.RoundPause"/>
+        public TimeSpan RoundPause { get; init; }
     }
 
     private sealed record Claimed(StateDatabase Database, long Term) : INoSerializationVerificationNeeded;
@@ -119,6 +122,7 @@ public sealed class HubLeader(HubLeader.LeaderSettings settings)
         var context = new HubContext(hospitals, identity)
         {
             KeptSumBytes = settings.KeptSumBytes,
+            RoundPause = settings.RoundPause,
             HospitalsHaveDisks = true,
         };
         var services = new HubServices(hospitals, blobs, settings.Clock, context)

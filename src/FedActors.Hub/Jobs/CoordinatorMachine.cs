@@ -32,6 +32,8 @@ internal sealed class CoordinatorMachine : StateMachine
     public sealed record StartSupervisor(Peer.Child Child, RoundOffer Offer, bool IsMeasured)
         : Effect.StartChild(Child);
 
+    private sealed record PauseEnded;
+
     // A file holds a vector or a model. A vector can have 64 bits for each weight, and an optimiser has its state.
     private const long FileBytesForTables = 256 << 20;
     private const int FileBytesPerModelByte = 8;
@@ -49,7 +51,7 @@ internal sealed class CoordinatorMachine : StateMachine
     private string _name = "";
     private RunningJob? _job;
 
-    // The three steps. At most one is under way, and none while the blob store writes.
+    // The three steps. At most one is under way, and none while the blob store writes or the job rests.
     private KeyAgreementRelay? _opening;
     private Peer.Child? _supervisor;
     private ResultAgreement? _agreement;
@@ -124,6 +126,10 @@ internal sealed class CoordinatorMachine : StateMachine
                 break;
             case Signal.ChildStopped when sender == _supervisor:
                 Fail(FileFaults.JournalFailed, "The journal of the round cannot be read.");
+                break;
+            case PauseEnded when job.IsResting:
+                job.IsResting = false;
+                BeginNextStep(job);
                 break;
             case JobProtocol.LedgersSeen seen:
                 job.Witness = job.Witness.Remember(seen.Heads);
@@ -463,7 +469,11 @@ internal sealed class CoordinatorMachine : StateMachine
         });
         Effects.Info("Round {Round} is committed with {Hospitals} hospitals, in job {Job}",
             committed.Record.Id.Round, committed.Record.Included.Length, _name);
-        BeginNextStep(job);
+        job.IsResting = _hub.RoundPause > TimeSpan.Zero;
+        if (job.IsResting)
+            Effects.StartTimer(new PauseEnded(), _hub.RoundPause);
+        else
+            BeginNextStep(job);
     }
 
     private void RememberRefusals(ImmutableArray<Dropout> dropped)

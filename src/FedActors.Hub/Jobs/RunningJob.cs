@@ -41,6 +41,9 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
     /// <inheritdoc cref="JobProtocol.RoundReported.HasReviewer"/>
     public bool? HasReviewer { get; set; }
 
+    /// <summary>Whether the job waits for the end of <see cref="HubContext.RoundPause"/>.</summary>
+    public bool IsResting { get; set; }
+
     /// <summary>Whether the rounds are over, and the hub collects the result.</summary>
     public bool IsConcluding { get; set; } = start.WantsNewestModel;
 

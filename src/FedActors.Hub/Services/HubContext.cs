@@ -9,6 +9,9 @@ public sealed record HubContext(IHospitalView Hospitals, HubIdentity Identity)
     /// <summary>How long a job rests after its first failed attempt. Later pauses are longer.</summary>
     public TimeSpan FirstPause { get; init; } = TimeSpan.FromSeconds(1);
 
+    /// <summary>How long a job rests after each committed round.</summary>
+    public TimeSpan RoundPause { get; init; }
+
     /// <summary>The most bytes of large sums that a job keeps for hospitals that are behind.</summary>
     public long KeptSumBytes { get; init; } = DefaultKeptSumBytes;
 

@@ -104,6 +104,7 @@ public static class NodeFile
             StuckAfter = reader.Duration("stuck-after", TimeSpan.FromSeconds(1), TimeSpan.FromDays(30)),
             // The setting is in MiB.
             KeptSumBytes = reader.Integer("kept-sums", 0, 1 << 24) << 20,
+            RoundPause = reader.Duration("round-pause", TimeSpan.Zero, TimeSpan.FromSeconds(10)),
         };
         reader.Done();
         return hub;

@@ -90,6 +90,9 @@ public sealed record HubNodeOptions(
     /// <inheritdoc cref="HubContext.KeptSumBytes"/>
     public long KeptSumBytes { get; init; } = HubContext.DefaultKeptSumBytes;
 
+    /// <inheritdoc cref="HubContext.RoundPause"/>
+    public TimeSpan RoundPause { get; init; }
+
     // On Linux, only root may listen on ports below this one.
     private const int FirstUnprivilegedPort = 1024;
     private const int DefaultManagementPort = 7072;

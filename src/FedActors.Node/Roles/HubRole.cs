@@ -155,6 +155,7 @@ internal sealed class HubRole : INodeRole
         {
             Aggregator = () => _hub.Cluster is null ? null : FindAggregator(system),
             KeptSumBytes = _hub.KeptSumBytes,
+            RoundPause = _hub.RoundPause,
         };
         return system.ActorOf(HubLeader.Props(settings), "hub");
     }

@@ -19,6 +19,7 @@ namespace FedActors.Simulation.Rehearsals;
 /// Plays the people of a federation on this machine. It starts the nodes, proposes and approves a study, and then
 /// submits, watches and exports its jobs. An exact job waits for a killed node, so the rehearsal starts that node
 /// again. In a cluster, a killed node of the hub stays dead. Any other failure of a node ends the rehearsal.
+/// A demo also restarts its nodes, however often they are killed.
 /// </summary>
 public sealed class Rehearsal : IAsyncDisposable
 {
@@ -47,6 +48,7 @@ public sealed class Rehearsal : IAsyncDisposable
     private LocalCluster? _cluster;
     private bool _restartsNodes;
     private bool _showsWarnings = true;
+    private TimeSpan? _downtime;
 
     /// <param name="folder">An open <see cref="RehearsalFolder"/>.</param>
     /// <param name="port">The hub's port for hospitals; 0 for a free one.</param>
@@ -74,6 +76,9 @@ public sealed class Rehearsal : IAsyncDisposable
 
     /// <summary>The node that has last become the leader of the cluster; null if none has.</summary>
     public LocalNode? Leader { get; private set; }
+
+    /// <summary>Settings for each node of the hub, as KEY=VALUE.</summary>
+    public IReadOnlyList<string> HubOverrides { get; init; } = [];
 
     public NodeStarter StartNode { get; init; } = NodeProcess.Start;
 
@@ -120,6 +125,17 @@ public sealed class Rehearsal : IAsyncDisposable
             await RepeatIfHubIsAwayAsync(() => SubmitJobsAsync(researcher, cancellationToken), cancellationToken);
         }
     }
+
+    /// <summary>From now on, a killed node is started again after this time, however often it is killed.</summary>
+    public void RestartKilledNodes(TimeSpan downtime)
+    {
+        lock (_starting)
+            (_restartsNodes, _downtime) = (true, downtime);
+    }
+
+    /// <summary>Submits a failed job again. It continues from its last committed round.</summary>
+    public Task ResubmitAsync(HubEndpoint hub, CancellationToken cancellationToken) =>
+        SubmitJobsAsync(new Researcher(hub, _progress), cancellationToken);
 
     /// <summary>Waits for some work, unless a node fails first.</summary>
     /// <exception cref="FaultException">FA-8001: a node failed.</exception>
@@ -258,7 +274,7 @@ public sealed class Rehearsal : IAsyncDisposable
         var hubs = _cluster?.WriteHubs(Sites)
             ?? [new NodeLaunch(Hub, _federation.WriteNodeFile(Hub, $"hub.management.port = {_managementPort}"))];
         foreach (var launch in hubs)
-            Launch(launch, cancellationToken);
+            Launch(launch with { Overrides = launch.Overrides.AddRange(HubOverrides) }, cancellationToken);
         var silent = hubs.Select(hub => hub.Name).Where(name => !_federation.Nodes[name].IsListening);
         // Ask no port before our hub owns it. With --port, the hub of another federation could answer there.
         await WaitForAsync(() => Task.FromResult(silent.ToArray()), cancellationToken);
@@ -328,14 +344,21 @@ public sealed class Rehearsal : IAsyncDisposable
         }
         var fault = await ExplainEndAsync(node);
         var wasRemoved = IsCluster && NodeLog.AsksForRestart(node.Lines);
+        var isSeed = LocalCluster.Hubs.Contains(node.Name);
+        if (wasKilled && !isSeed && _downtime is { } downtime)
+        {
+            await RestartLaterAsync(launch, downtime, cancellationToken);
+            return;
+        }
         lock (_starting)
         {
-            var mayGoOn = _restartsNodes && !cancellationToken.IsCancellationRequested && restarts < MaxRestarts;
+            var mayGoOn = _restartsNodes && !cancellationToken.IsCancellationRequested
+                && (restarts < MaxRestarts || _downtime is not null);
             if (!mayGoOn || !(wasKilled || wasRemoved))
             {
                 _failure.TrySetResult(fault);
             }
-            else if (wasKilled && LocalCluster.Hubs.Contains(node.Name))
+            else if (wasKilled && isSeed)
             {
                 OfferRestart(launch, fault);
             }
@@ -346,6 +369,19 @@ public sealed class Rehearsal : IAsyncDisposable
                     : $"  Node {node.Name} has lost the cluster, and is started again. Its log says why.");
                 _ = WatchNodeAsync(_federation.Start(launch, StartNode), launch, restarts + 1, cancellationToken);
             }
+        }
+    }
+
+    private async Task RestartLaterAsync(NodeLaunch launch, TimeSpan downtime, CancellationToken cancellationToken)
+    {
+        // Ctrl+C ends the nodes too.
+        cancellationToken.ThrowIfCancellationRequested();
+        Say(Invariant($"{launch.Name} is down. The demo restarts it in {downtime.TotalSeconds} seconds."));
+        await Task.Delay(downtime, _progress.Clock, cancellationToken);
+        lock (_starting)
+        {
+            if (_restartsNodes)
+                _ = WatchNodeAsync(_federation.Start(launch, StartNode), launch, restarts: 1, cancellationToken);
         }
     }
 

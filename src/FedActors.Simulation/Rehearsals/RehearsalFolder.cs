@@ -15,7 +15,7 @@ public static class RehearsalFolder
     /// <summary>Holds the federation's roots and its list of members.</summary>
     public const string Office = "office";
 
-    /// <summary>Holds the job and the biopsies of the demo.</summary>
+    /// <summary>Holds the job and the patients of the demo.</summary>
     public const string Sample = "demo-job";
 
     private const string Marker = ".rehearsal";

@@ -2,6 +2,9 @@
 "use strict";
 
 const PAUSE_MS = 1500;
+const TIMEOUT_MS = 15000;
+const LIVE_STATES = "[data-live] .badge.busy, [data-live] .federation .state";
+const NO_ANSWER = "The node or program that serves it is not responding. If it has restarted, open a new login link.";
 
 // Each load has other form tokens, and the old ones stay valid.
 const withoutTokens = part => part.innerHTML.replace(/name="token" value="[^"]*"/g, "");
@@ -24,10 +27,13 @@ function replace(part, fresh) {
     listStops()[focused].focus({ preventScroll: true });
 }
 
+// Returns why the page cannot be updated, or nothing.
 async function refresh() {
-  const answer = await fetch(location.href, { redirect: "error" });
+  const answer = await fetch(location.href, { redirect: "manual", signal: AbortSignal.timeout(TIMEOUT_MS) });
+  if (answer.status === 503)
+    return "The hub is not responding. The page will recover when it is back.";
   if (!answer.ok)
-    throw new Error(answer.statusText);
+    return "Reload it to see why.";
   const page = new DOMParser().parseFromString(await answer.text(), "text/html");
   for (const part of document.querySelectorAll("[data-live]")) {
     const fresh = page.getElementById(part.id);
@@ -36,9 +42,20 @@ async function refresh() {
   }
 }
 
+// The next successful refresh restores the states that this overwrites.
+function showProblem(problem) {
+  const banner = document.getElementById("stale");
+  const text = problem ? `This page is out of date. ${problem}` : "";
+  banner.hidden = !problem;
+  if (banner.textContent !== text)
+    banner.textContent = text;
+  if (problem)
+    document.querySelectorAll(LIVE_STATES).forEach(state => { state.textContent = "unknown"; });
+}
+
 async function follow() {
   if (!document.hidden)
-    document.getElementById("stale").hidden = await refresh().then(() => true, () => false);
+    showProblem(await refresh().catch(() => NO_ANSWER));
   setTimeout(follow, PAUSE_MS);
 }
 

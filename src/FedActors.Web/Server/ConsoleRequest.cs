@@ -6,6 +6,8 @@ using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Reports;
 using FedActors.Reports.Layout;
+using FedActors.Reports.Sections;
+using FedActors.Tables.Patients;
 using FedActors.Web.Components;
 using Microsoft.AspNetCore.Antiforgery;
 using Microsoft.AspNetCore.Http;
@@ -64,9 +66,9 @@ public sealed partial class ConsoleRequest(HttpContext context)
         return SendHtml(PageRenderer.Render<Shell>(frame), status);
     }
 
-    public IResult ShowReport(JobResult result)
+    public IResult ShowReport(JobResult result, DataDescription? data = null)
     {
-        var report = PageRenderer.Render(result);
+        var report = PageRenderer.Render(new ReportView(result, data ?? DataDescription.None));
         context.Response.Headers.ContentSecurityPolicy = ReportPolicy;
         return SendHtml(report, StatusCodes.Status200OK);
     }

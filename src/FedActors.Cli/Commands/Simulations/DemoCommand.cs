@@ -4,8 +4,6 @@ using FedActors.Cli.Commands.Operators;
 using FedActors.Cli.Output;
 using FedActors.Client.Consoles;
 using FedActors.Core.Studies;
-using FedActors.Hospital.Officer;
-using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Patients;
@@ -14,11 +12,13 @@ using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli.Commands.Simulations;
 
-/// <summary><c>fedactors demo</c>: a rehearsal of the biopsies that leaves one approval to the visitor.</summary>
+/// <summary><c>fedactors demo</c>: a rehearsal that leaves one approval to the visitor, who may kill nodes.</summary>
 internal static class DemoCommand
 {
-    private const string Visited = "amsterdam";
+    private const string Visited = DemoGuide.Visited;
     private const string JobFile = "demo.conf";
+
+    private static readonly TimeSpan Downtime = TimeSpan.FromSeconds(6);
 
     public static Command Create(Terminal terminal, Option<bool> json)
     {
@@ -26,8 +26,8 @@ internal static class DemoCommand
             Path.Combine("out", "demo"));
         var cluster = RehearseCommand.CreateClusterOption();
         var command = new CommandWithExample("demo",
-            "Starts a federation of five hospitals on this machine, until Ctrl+C. You approve a study in your browser, "
-                + "watch the training, and see what has left your hospital.",
+            "Runs five simulated hospitals on this machine, until Ctrl+C. You approve a study in your browser, watch "
+                + "the training, and kill a hospital to see the job survive.",
             "fedactors demo") { output, cluster };
         command.SetAction(async (parsed, cancellationToken) =>
         {
@@ -57,37 +57,40 @@ internal static class DemoCommand
         await using var rehearsal = new Rehearsal(PlanStudy(job), path, port: 0, terminal.ToProgress())
         {
             IsCluster = isCluster,
+            HubOverrides = ["node.hub.round-pause=1s", "node.hub.patience=5s"],
         };
         await rehearsal.LeaveApprovalAsync(Visited, cancellationToken);
+        rehearsal.RestartKilledNodes(Downtime);
         var user = new ConsoleUser(await rehearsal.ConnectAsync(cancellationToken));
-        await using var console = await RunningConsole.StartAsync(user, port: 0, terminal.Clock);
-        var node = HospitalNode.Read(rehearsal.LocateNodeFile(Visited));
+        await using var console =
+            await RunningConsole.StartAsync(user, port: 0, terminal.Clock, job.Opened.Source.Story);
+        var guide = new DemoGuide(rehearsal, user, terminal.ToProgress());
         var serving = ConsoleCommand.ServeAsync(() =>
         {
-            var hospital = OfficerLoginLink.Issue(node, "visitor", terminal.Clock);
+            var hospital = guide.IssueOfficerLink();
             var federation = console.IssueLink();
             var document = new { Hospital = hospital, Federation = federation, Nodes = rehearsal.ListNodes() };
-            var text = Explain(hospital, federation);
+            var text = Explain(hospital, federation, rehearsal.Federation.Nodes["madrid"]);
             terminal.Answer(isJson, document, isCluster ? ExplainCluster(rehearsal, text) : text);
         }, cancellationToken);
-        await rehearsal.SuperviseAsync(serving);
+        await rehearsal.SuperviseAsync(Task.WhenAny(serving, guide.FollowAsync(cancellationToken)).Unwrap());
     }
 
     // The study asks for no more than its one job needs, as a careful researcher's would.
     private static RehearsedStudy PlanStudy(RehearsedJob job) =>
-        new("biopsies", "Can five hospitals together tell malignant breast tumours from benign ones?", [job])
+        new("prognosis", "Can five hospitals together predict five-year mortality after breast cancer surgery?", [job])
         {
             MaximumAccess = AccessLevel.Private,
             LifetimeEpsilon = 4,
             Keys = new JsonObject
             {
-                ["ethics"] = "Demo Ethics Committee, vote 17",
+                ["ethics"] = "Demo Ethics Committee, approval 17",
                 ["legal"] = new JsonObject
                 {
                     ["controller"] = "Demo University Hospital",
                     ["basis"] = "GDPR Articles 6(1)(e) and 9(2)(j)",
                     ["permit"] = "Demo Data Access Board, permit 42",
-                    ["contact"] = "biopsies@example.org",
+                    ["contact"] = "prognosis@example.org",
                 },
                 ["columns"] = HoconWriter.CreateList(job.Job.Dictionary.Select(column => column.Name)),
                 ["privacy"] = new JsonObject
@@ -98,20 +101,24 @@ internal static class DemoCommand
             },
         };
 
-    private static string Explain(Uri hospital, Uri federation) => $"""
+    private static string Explain(Uri? hospital, Uri federation, LocalNode victim) => $"""
 
-        Five hospitals and a hub run on this machine. A researcher wants to train a model on their biopsies.
-        Four hospitals have approved her study. You are the data officer of the fifth, {Visited}.
+        A researcher wants to predict five-year mortality in breast cancer. The patients
+        are real (Rotterdam tumour bank), but the five hospitals are simulated. Four have
+        approved the study, and you are the data officer of the fifth, {Visited}.
 
-        1. Open the researcher's console. It shows that her job waits for you:
+        1. Open the researcher's console, and click the job that is waiting for you:
            {federation}
-        2. Open your hospital's console in another tab. Read the study, and approve it:
-           {hospital}
-        3. In the researcher's console, click the job. Watch the training, and read the report.
-        4. In your console, see the result for your own patients, and "What left".
+        2. In another tab, open your hospital's console and approve the study:
+           {hospital?.ToString() ?? "Your hospital is down. Its link will appear when it is back."}
+        3. Watch the job, and try to break it. In another terminal, kill {victim.Name}:
+           {DemoGuide.WriteKillCommand(victim.Id)}
+        4. Read the report. Your own console lists everything that left your hospital.
 
-        A refusal or an abort ends the job for good. To try again, start the demo again.
-        Each link works once. Enter prints new ones. Ctrl+C ends the demo.
+        The hub pauses for a second between rounds so that you have time to watch.
+        Refusing the study or aborting the job is final until you restart the demo.
+        Each link works once. Press Enter for new ones, or Ctrl+C to end the demo.
+
         """;
 
     private static string ExplainCluster(Rehearsal rehearsal, string steps)
@@ -122,10 +129,10 @@ internal static class DemoCommand
             The hub has three nodes, and the hospitals are members of their cluster:
             {string.Join('\n', nodes)}
             {steps}
+            To try a failover, kill the hub's leader, {rehearsal.Leader!.Name}:
+               {DemoGuide.WriteKillCommand(rehearsal.Leader.Id)}
+            It stays down. After about 15 seconds, another node takes over the job.
 
-            Try a failover. While the job trains, or before you approve it, kill the leader {rehearsal.Leader!.Name}:
-               kill -9 {rehearsal.Leader.Id}
-            It stays dead. Another node leads after about 15 seconds, and finishes the job.
             """;
     }
 
@@ -133,7 +140,7 @@ internal static class DemoCommand
     private static string Unpack(string folder)
     {
         Directory.CreateDirectory(folder);
-        foreach (var name in (string[])[JobFile, "dictionary.conf", "biopsies.csv"])
+        foreach (var name in (string[])[JobFile, "dictionary.conf", "rotterdam.csv", "LICENSE.rotterdam.txt"])
         {
             using var source = typeof(DemoCommand).Assembly.GetManifestResourceStream(name)!;
             using var target = File.Create(Path.Combine(folder, name));
