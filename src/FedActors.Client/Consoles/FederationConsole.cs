@@ -84,11 +84,12 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock, Da
     {
         var studies = ListStudiesAsync(request);
         var jobs = ListJobsAsync(request);
-        var hospitals = ListHospitalsAsync(request);
         var members = user.AskAsync<MemberListing>(new ListMembers(), request.CancellationToken);
-        await Task.WhenAll(studies, jobs, hospitals, members);
+        await Task.WhenAll(studies, jobs, members);
+        // Listing the studies can wait for a hospital that has just died, so ask about connections afterwards.
+        var hospitals = await ListHospitalsAsync(request);
         return request.Show<OverviewPage>(
-            "Overview", new OverviewPage.Model(await studies, await jobs, await hospitals, await members));
+            "Overview", new OverviewPage.Model(await studies, await jobs, hospitals, await members));
     }
 
     // A hospital chooses the name of its dataset, so the name may hold any character.
@@ -120,12 +121,12 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock, Da
             MayExport = user.Allows<ExportJob>(),
             MayPause = user.Allows<PauseJob>(),
             MayAbort = user.Allows<AbortJob>(),
-            Hospitals = await ListHospitalsAsync(request),
         };
         if (status.IsDone && model.MayExport)
             model = model with { Result = await FetchResultAsync(request, status.Name) };
         if (model.MayExport)
             model = model with { Note = await DescribeResultAsync(request, status) };
+        model = model with { Hospitals = await ListHospitalsAsync(request) };
         return request.Show<JobPage>($"Job {grid.Job}", model);
     }
 

@@ -253,8 +253,9 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
 
     private void AnswerPeople()
     {
+        // Nobody waits for a hospital that has gone offline since it was asked.
         foreach (var person in _waiting.Where(
-            waitingPerson => waitingPerson.Awaited.Count == 0 || waitingPerson.Until <= scheduler.Now).ToArray())
+            waiting => !waiting.Awaited.Keys.Any(IsAttached) || waiting.Until <= scheduler.Now).ToArray())
         {
             _waiting.Remove(person);
             Effects.Send(person.Asker, person.WantsDatasets ? DescribeDatasets() : DescribeStudies());

@@ -89,7 +89,7 @@ public sealed class ConsoleTests : StudyFixture
 
         await Federation.StopAsync("hub");
 
-        await page.SeeAsync("This page is out of date.");
+        await page.SeeAsync("This page is out of date. The hub is not responding.");
         foreach (var item in menu)
         {
             await page.FollowAsync(item);

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.IO.Compression;
+using System.Text.RegularExpressions;
 using FedActors.Core.Results;
 using FedActors.Statistics.Evaluation;
 using Microsoft.Playwright;
@@ -11,7 +12,7 @@ namespace FedActors.EndToEnd.Tests.Consoles;
 public sealed class DemoTests
 {
     [Test]
-    public async Task A_visitor_approves_watches_the_training_reads_the_report_and_sees_what_left()
+    public async Task A_visitor_approves_kills_a_hospital_reads_the_report_and_sees_what_left()
     {
         await using var browser = await Chromium.StartAsync();
         var folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
@@ -22,7 +23,9 @@ public sealed class DemoTests
             var researcher = await browser.OpenAsync(links[0]);
             var officer = await browser.OpenAsync(links[1]);
             await ApproveAsync(browser, researcher, officer);
+            await KillHospitalAsync(demo, researcher);
             var result = await ReadResultAsync(browser, researcher, folder);
+            await demo.HearAsync("The job has finished, despite your attempts to break it.");
             await SeeOwnHospitalAsync(browser, officer, result);
         }
         finally
@@ -38,7 +41,7 @@ public sealed class DemoTests
     {
         await researcher.SeeAsync("The data officer of amsterdam");
         await browser.InspectAsync(researcher, "demo-waiting");
-        await researcher.FollowAsync("Job biopsies.breast-tumour");
+        await researcher.FollowAsync("Job prognosis.mortality");
         await researcher.SeeAsync("No round has ended yet");
         await browser.InspectAsync(researcher, "demo-job-waiting");
         await browser.InspectAsync(officer, "demo-inbox");
@@ -49,7 +52,7 @@ public sealed class DemoTests
         await browser.InspectAsync(officer, "demo-approval");
         await Chromium.TakePictureAsync(officer, "hospital-console");
         Assert.That(await officer.InnerTextAsync("main"),
-            Does.Contain("may spend epsilon 2 ").And.Contain("Special risks: none")
+            Does.Contain("may spend epsilon 3 ").And.Contain("Special risks: none")
                 .And.Not.Contain("not stated").And.Not.Contain("epsilon 10").And.Not.Contain("l2"));
 
         await officer.EmulateMediaAsync(new() { Media = Media.Print });
@@ -59,6 +62,21 @@ public sealed class DemoTests
         await officer.EmulateMediaAsync(new() { Media = Media.Screen });
         await officer.SubmitAsync("Approve");
         await officer.SeeAsync("by visitor on");
+    }
+
+    // The hub's pauses keep the job running for more than half a minute, and madrid stays down for ten seconds.
+    private static async Task KillHospitalAsync(Fedactors.RunningProcess demo, IPage researcher)
+    {
+        await researcher.Locator("table.rounds").WaitForAsync();
+        var process = Regex.Match(demo.Printed, @"kill -9 (\d+)").Groups[1].Value;
+        using var madrid = Process.GetProcessById(int.Parse(process));
+
+        madrid.Kill();
+
+        await researcher.Locator(".federation .offline", new() { HasText = "madrid" }).WaitForAsync();
+        await demo.HearAsync("The job continues without madrid.");
+        await demo.HearAsync("madrid is back. To kill it again: kill -9 ");
+        await researcher.SeeAsync("5 of 5 hospitals connected");
     }
 
     // The page follows the job by itself.
@@ -75,9 +93,10 @@ public sealed class DemoTests
 
         await researcher.FollowAsync("Read the report");
         await researcher.SeeAsync("Differential privacy was on");
+        await researcher.SeeAsync("Rotterdam tumour bank");
         await browser.InspectAsync(researcher, "demo-report");
         await researcher.GoBackAsync();
-        await researcher.FollowAsync("biopsies");
+        await researcher.FollowAsync("prognosis");
         await browser.InspectAsync(researcher, "demo-study");
         await researcher.FollowAsync("Datasets");
         await researcher.FollowAsync("patients");
@@ -105,7 +124,7 @@ public sealed class DemoTests
         await browser.InspectAsync(officer, "demo-own-patients");
         await officer.FollowAsync("What left for this study");
         await officer.GetByText("Columns, steps and partners of each job").ClickAsync();
-        await officer.SeeAsync("Study biopsies, job breast-tumour");
+        await officer.SeeAsync("Study prognosis, job mortality");
         await browser.InspectMenuAsync(officer, "officer");
     }
 }

@@ -18,7 +18,7 @@ internal static class DemoCommand
     private const string Visited = DemoGuide.Visited;
     private const string JobFile = "demo.conf";
 
-    private static readonly TimeSpan Downtime = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan Downtime = TimeSpan.FromSeconds(10);
 
     public static Command Create(Terminal terminal, Option<bool> json)
     {
@@ -104,8 +104,8 @@ internal static class DemoCommand
     private static string Explain(Uri? hospital, Uri federation, LocalNode victim) => $"""
 
         A researcher wants to predict five-year mortality in breast cancer. The patients
-        are real (Rotterdam tumour bank), but the five hospitals are simulated. Four have
-        approved the study, and you are the data officer of the fifth, {Visited}.
+        are real (Rotterdam tumour bank), but the five hospitals are simulated. Four of
+        them have approved the study. You are the data officer of the fifth, {Visited}.
 
         1. Open the researcher's console, and click the job that is waiting for you:
            {federation}
@@ -115,7 +115,7 @@ internal static class DemoCommand
            {DemoGuide.WriteKillCommand(victim.Id)}
         4. Read the report. Your own console lists everything that left your hospital.
 
-        The hub pauses for a second between rounds so that you have time to watch.
+        The hub pauses for a second after each aggregation so that you can watch.
         Refusing the study or aborting the job is final until you restart the demo.
         Each link works once. Press Enter for new ones, or Ctrl+C to end the demo.
 

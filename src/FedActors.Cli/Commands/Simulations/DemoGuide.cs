@@ -1,5 +1,6 @@
 using FedActors.Client.Connection;
 using FedActors.Client.Consoles;
+using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Hospital.Officer;
 using FedActors.Hospital.Setup;
@@ -26,19 +27,19 @@ internal sealed class DemoGuide(Rehearsal rehearsal, ConsoleUser user, ProgressL
         LoginLinks.OfNode(HospitalNode.Read(rehearsal.LocateNodeFile(Visited)).Data, progress.Clock);
     private string? _status;
     private int _restarts;
-    private int _resubmissions;
+    private int _restartsAtSubmission;
     private bool _hasConcluded;
 
     public static string WriteKillCommand(int process) =>
         OperatingSystem.IsWindows() ? $"taskkill /F /PID {process}" : $"kill -9 {process}";
 
-    /// <summary>What the job is doing; null if there is nothing to tell.</summary>
-    public static string? DescribeStatus(string stage, string[] offline) => (stage, offline) switch
+    // Null if there is nothing to tell.
+    private static string? DescribeStatus(string stage, string[] down) => (stage, down) switch
     {
-        ("running", []) => "The job is running, and all five hospitals are connected.",
+        ("running", []) => "The job is running.",
         ("running", [not Visited and var one]) => $"The job continues without {one}.",
         ("running" or "waiting", [Visited] or [_, _, ..]) =>
-            $"The job is waiting, because it needs {Visited} and at least three other hospitals.",
+            $"The job is waiting, because it needs {Visited} and three other hospitals.",
         _ => null,
     };
 
@@ -61,65 +62,67 @@ internal sealed class DemoGuide(Rehearsal rehearsal, ConsoleUser user, ProgressL
             }
             catch (FaultException e) when (e.ExitCode is ExitCode.CannotConnect or ExitCode.NotReady)
             {
-                // The visitor has killed the hub.
+                // The visitor has killed the hub. Repeat the job's status when it is back.
+                _status = null;
             }
         }
     }
 
     private async Task LookAsync(CancellationToken cancellationToken)
     {
-        var (hospitals, jobs) = (
-            await user.AskAsync<HospitalListing>(new OperatorRequest.ListHospitals(), cancellationToken),
-            await user.AskAsync<JobListing>(new OperatorRequest.ListJobs(), cancellationToken));
-        var online = hospitals.Hospitals.Where(hospital => hospital.Attached).Select(hospital => hospital.Name)
-            .Where(name => !rehearsal.Federation.Nodes[name].Ended.IsCompleted).ToList();
-        online.ForEach(AnnounceReturn);
-        string[] offline = [.. hospitals.Hospitals.Select(hospital => hospital.Name).Except(online)];
-        var job = jobs.Jobs[0];
+        var job = (await user.AskAsync<JobListing>(new OperatorRequest.ListJobs(), cancellationToken)).Jobs[0];
+        var listing = await user.AskAsync<HospitalListing>(new OperatorRequest.ListHospitals(), cancellationToken);
+        foreach (var hospital in listing.Hospitals.Where(hospital => hospital.Attached))
+            AnnounceReturn(rehearsal.Federation.Nodes[hospital.Name]);
+        string[] down = [.. listing.Hospitals.Select(hospital => hospital.Name).Where(IsDown)];
+        var status = job is { IsOver: true, IsDone: false }
+            ? $"The job has stopped. {job.Reason}"
+            : DescribeStatus(job.Stage, down);
+        if (status is not null && status != _status)
+            progress.Say(_status = status);
+        // Enough kills in one aggregation use up the job's attempts.
+        if (job.HasFailed && down is [] && _restarts > _restartsAtSubmission)
+        {
+            await rehearsal.ResubmitAsync(user.Hub, cancellationToken);
+            _restartsAtSubmission = _restarts;
+            progress.Say("The demo has resubmitted the job, which resumes where it stopped.");
+        }
         if (job.IsDone && !_hasConcluded)
         {
             var decrypted = await OperatorClient.FetchResultAsync(user.Hub, job.Name, cancellationToken);
             progress.Say(Conclude(decrypted.RequireResult()));
             _hasConcluded = true;
         }
-        else if (job.HasFailed && offline is [] && _resubmissions < _restarts)
-            await RescueAsync(online, cancellationToken);
-        else if ((job is { IsOver: true, IsDone: false } ? $"The job has stopped. {job.Reason}"
-            : DescribeStatus(job.Stage, offline)) is { } status && status != _status)
-            progress.Say(_status = status);
     }
 
-    private void AnnounceReturn(string hospital)
+    // A node counts as down until its return has been announced.
+    private bool IsDown(string name) =>
+        rehearsal.Federation.Nodes[name] is var node && (node.Ended.IsCompleted || node.Id != _processes[name]);
+
+    private void AnnounceReturn(LocalNode node)
     {
-        var process = rehearsal.Federation.Nodes[hospital].Id;
-        if (_processes[hospital] == process)
+        if (node.Ended.IsCompleted || _processes[node.Name] == node.Id)
             return;
-        var link = hospital == Visited ? IssueOfficerLink() : null;
-        if (hospital == Visited && link is null)
+        var link = node.Name == Visited ? IssueOfficerLink() : null;
+        if (node.Name == Visited && link is null)
             return;
-        _processes[hospital] = process;
+        _processes[node.Name] = node.Id;
         _restarts++;
-        progress.Say($"{hospital} is back. To kill it again: {WriteKillCommand(process)}");
+        progress.Say($"{node.Name} is back. To kill it again: {WriteKillCommand(node.Id)}");
         if (link is not null)
             progress.Say($"The restart has logged you out of its console. Here is a new link:\n   {link}");
+        AcknowledgeIncidents(node.Name);
     }
 
-    // Many kills in one round fail the job. Three while a hospital reads its patients are an incident there.
-    private async Task RescueAsync(List<string> hospitals, CancellationToken cancellationToken)
+    // Three crashes while a hospital reads its patients stop its private jobs until an officer has seen them.
+    private void AcknowledgeIncidents(string hospital)
     {
-        foreach (var hospital in hospitals)
+        var officer = new DataOfficer(HospitalNode.Read(rehearsal.LocateNodeFile(hospital)), "demo", progress.Clock);
+        foreach (var incident in officer.ListIncidents().Stopping)
         {
-            var officer =
-                new DataOfficer(HospitalNode.Read(rehearsal.LocateNodeFile(hospital)), "demo", progress.Clock);
-            foreach (var incident in officer.ListIncidents().Stopping)
-            {
-                officer.Acknowledge(incident.Number, "The demo's visitor killed the node.");
-                progress.Say($"{hospital} has reported its crashes as an incident, which the demo acknowledges.");
-            }
+            officer.Acknowledge(incident.Number, "The demo's visitor killed the node.");
+            progress.Say($"{hospital} logged its crashes as an incident. The demo has acknowledged it.");
         }
-        await rehearsal.ResubmitAsync(user.Hub, cancellationToken);
-        _resubmissions++;
-        progress.Say(_status = "The demo has resubmitted the job, which resumes from its last completed round.");
     }
 
     private string Conclude(JobResult result)
@@ -130,7 +133,9 @@ internal sealed class DemoGuide(Rehearsal rehearsal, ConsoleUser user, ProgressL
                 That is how often it ranks a patient who died above one who survived.
                 """
             : "The noise left too little of the evaluation to report. The report explains why.";
-        var wasKilled = _restarts > 0 || rehearsal.Federation.Nodes.Values.Any(node => node.Ended.IsCompleted);
+        var wasKilled = _restarts > 0 || _processes.Keys.Any(IsDown);
+        if (result.Warnings.Any(warning => warning.Code == PrivacyFaults.EndedEarly.Code()))
+            quality += "\nThe job skipped some steps, because the interruptions used up its spare budget.";
         return Invariant($"""
 
             The job has finished{(wasKilled ? ", despite your attempts to break it" : "")}.
