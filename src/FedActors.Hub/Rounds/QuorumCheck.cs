@@ -68,7 +68,7 @@ internal static class QuorumCheck
         if (quorum.Participation.Require.Except(present).ToArray() is [_, ..] missing)
             return (HubFaults.HospitalRequired,
                 $"The round needs {string.Join(", ", missing)}, which did not take part.");
-        return (HubFaults.DirectAttemptLost, "A direct attempt needs every invited hospital. The next one is guarded.");
+        return (HubFaults.DirectAttemptLost, "A hospital dropped out, so the next attempt uses dropout recovery.");
     }
 
     private static string NameSome(HospitalId[] hospitals) =>
