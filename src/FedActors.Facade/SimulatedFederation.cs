@@ -109,7 +109,6 @@ public sealed record SimulatedFederation
             Frame = _patients,
             Catalog = Analyses,
             Outages = Outages,
-            Watch = observer.Follow,
             Compares = Compares,
         };
         var outcome = await SimulationRun.RunAsync(file, options, observer, cancellationToken);
@@ -136,18 +135,14 @@ public sealed record SimulatedFederation
 
         public ConcurrentQueue<string> Notes { get; } = new();
 
-        public void Follow(FederationProgress update)
+        public void Progressed(JobProgress update)
         {
-            if (update is not FederationProgress.RoundEnded ended)
-                return;
-            Aggregations = ended.Round.Id.Round;
-            progress?.Report(JobProgress.From(ended.Round));
+            Aggregations = update.Aggregation;
+            progress?.Report(update);
         }
 
         public void Note(string text) => Notes.Enqueue(text);
 
         public void Started(RunHeader header) { }
-
-        public void RoundClosed(RoundLine line, int totalRounds) { }
     }
 }

@@ -5,7 +5,6 @@ using FedActors.Client.Results;
 using FedActors.Client.Signing;
 using FedActors.Client.Verification;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Api;
 
 namespace FedActors;
 
@@ -95,8 +94,7 @@ public sealed class Study
         FederatedJob job, IProgress<JobProgress>? progress, CancellationToken cancellationToken)
     {
         var notes = new ConcurrentQueue<string>();
-        var latest = new JobProgress();
-        var log = _client.Log with { OnNote = notes.Enqueue, OnJobUpdate = Report };
+        var log = _client.Log with { OnNote = notes.Enqueue, OnProgress = progress is null ? null : progress.Report };
         var submitter = new NotebookStudy(_client.Hub, log, _client.Analyses);
         var study = await FetchAsync(cancellationToken);
         var dictionary = await submitter.FetchColumnsAsync(study.Plan, cancellationToken);
@@ -107,13 +105,5 @@ public sealed class Study
         await ResultExport.ExportAsync(
             _client.Hub, accepted.Job, folder.Path, log with { IsBrief = true }, cancellationToken);
         return new FederatedResult(folder.Path, notes);
-
-        void Report(HubReply update)
-        {
-            if (latest.After(update) is not { } next)
-                return;
-            latest = next;
-            progress?.Report(next);
-        }
     }
 }

@@ -111,7 +111,7 @@ internal sealed record NetworkBench(string Model, int Patients)
                 return;
             if (idle.Count == 0 && Regex.IsMatch(line, "Study .* is proposed"))
                 idle = [.. hospitals.Select(hospital => Programs.ReadCounter(hospital.Id, "status", "VmRSS"))];
-            if (Regex.IsMatch(line, @"Round \d+ is committed"))
+            if (Regex.IsMatch(line, @"Aggregation \d+ is committed"))
                 commits.Add([.. hospitals.Select(Measure)]);
         };
         await rehearsal.RunAsync(cancellationToken);

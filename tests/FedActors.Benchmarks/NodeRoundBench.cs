@@ -97,7 +97,7 @@ internal sealed record NodeRoundBench(int Hospitals, int Parameters, int Rounds)
                 return;
             if (idle.Count == 0 && Regex.IsMatch(line, "Study .* is proposed"))
                 idle = nodes.Values.ToDictionary(one => one, one => Programs.ReadCounter(one.Id, "status", "VmRSS"));
-            if (Regex.IsMatch(line, @"Round \d+ is committed"))
+            if (Regex.IsMatch(line, @"Aggregation \d+ is committed"))
                 commits.Add(new Commit(Stopwatch.GetTimestamp(), nodes.Values.Sum(one => Programs.MeasureCpu(one.Id)),
                     Programs.ReadCounter(node.Id, "io", "wchar")));
         };

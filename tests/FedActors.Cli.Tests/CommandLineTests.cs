@@ -43,16 +43,11 @@ public sealed class CommandLineTests
         var lines = Lines(_progress);
         Assert.That(lines[0], Is.EqualTo("breast-tumour: fedavg, 5 hospitals, 60 rounds"));
         int[] shown = [1, 2, 5, 7, 8, 10, 20, 21, 30, 40, 50, 60];
-        Assert.That(lines.Skip(1).Select(line => line.Split(':')[0]),
-            Is.EqualTo(shown.Select(round => $"round {round}/60")));
-        Assert.That(lines[3],
-            Is.EqualTo(
-                "round 5/60: 5 in, 0 out; loss 0.3869, AUROC 0.9786, epsilon none, sent 3.7 kB, 1 min 50 s left"));
-        Assert.That(lines[2], Does.Contain("loss 0.5004, AUROC –"));
-        Assert.That(lines[4],
-            Is.EqualTo("round 7/60: 4 in, 1 out; loss 0.3297, AUROC –, epsilon none, sent 3.7 kB, 1 min 46 s left; "
-            + "without berlin (Training: no update before the deadline of 60 s)"));
-        Assert.That(_output.ToString(), Does.Not.Contain("round 1/60").And.Not.Contain("\u001b"));
+        Assert.That(lines.Skip(1).Select(line => line.Split(',')[0]),
+            Is.EqualTo(shown.Select(round => $"training round {round} of 60")));
+        Assert.That(lines[3], Is.EqualTo("training round 5 of 60, 5 of 5 hospitals, loss 0.387, 2 min left"));
+        Assert.That(lines[4], Is.EqualTo("training round 7 of 60, 4 of 5 hospitals, loss 0.330, 2 min left"));
+        Assert.That(_output.ToString(), Does.Not.Contain("training round").And.Not.Contain("\u001b"));
     }
 
     [Test]
@@ -60,7 +55,7 @@ public sealed class CommandLineTests
     {
         await Run(["simulate", Job], (observer, clock) => Train(observer, clock, TimeSpan.FromSeconds(40)));
 
-        Assert.That(Lines(_progress), Has.Exactly(60).StartsWith("round "));
+        Assert.That(Lines(_progress), Has.Exactly(60).StartsWith("training round "));
     }
 
     [Test]
@@ -68,14 +63,14 @@ public sealed class CommandLineTests
     {
         await Run(["simulate", Job], TrainFourRounds);
 
-        Assert.That(Lines(_progress).Skip(1).Select(line => line.Split(':')[0]),
-            Is.EqualTo((string[])["round 1/60", "round 2/60", "round 4/60"]));
+        Assert.That(Lines(_progress).Skip(1).Select(line => line.Split(',')[0]),
+            Is.EqualTo((string[])["training round 1 of 60", "training round 2 of 60", "training round 4 of 60"]));
 
         static ComparedRun TrainFourRounds(IRunObserver observer, FakeTimeProvider clock)
         {
             observer.Started(MadeUpSimulation.Header);
-            foreach (var line in MadeUpRun.Rounds.Take(4))
-                observer.RoundClosed(line, 60);
+            foreach (var progress in MadeUpSimulation.ListProgress().Take(4))
+                observer.Progressed(progress);
             return MadeUpSimulation.Outcome;
         }
     }
@@ -350,15 +345,16 @@ public sealed class CommandLineTests
         await Run(["simulate", Job], (observer, clock) =>
             Train(observer, clock, TimeSpan.FromMilliseconds(1)), live: true);
 
-        Assert.That(_progress.ToString().Split("breast-tumour: fedavg"), Has.Length.LessThanOrEqualTo(3));
-        Assert.That(_progress.ToString(), Does.Contain("60/60"), "but the last round is always drawn");
+        Assert.That(_progress.ToString().Split("training round"), Has.Length.LessThanOrEqualTo(3));
+        Assert.That(_progress.ToString(), Does.Contain("60 of 60"), "but the last round is always drawn");
+        Assert.That(_progress.ToString(), Does.EndWith("\r\e[1A\e[J"), "and then erased");
     }
 
     [Test]
-    public async Task A_fault_before_the_first_round_draws_no_table()
+    public async Task A_fault_before_the_first_round_draws_no_bar()
     {
         await Run(["simulate", Job], (_, _) => throw TwoFaults(), live: true);
-        Assert.That(_progress.ToString(), Does.Not.Contain("AUROC").And.Contain("FA-1005"));
+        Assert.That(_progress.ToString(), Does.Not.Contain("preparing").And.Contain("FA-1005"));
     }
 
     private Task<int> Run(params string[] args) => Run(args, Train);
@@ -395,10 +391,10 @@ public sealed class CommandLineTests
     private static ComparedRun Train(IRunObserver observer, FakeTimeProvider clock, TimeSpan perRound)
     {
         observer.Started(MadeUpSimulation.Header);
-        foreach (var line in MadeUpRun.Rounds)
+        foreach (var progress in MadeUpSimulation.ListProgress())
         {
             clock.Advance(perRound);
-            observer.RoundClosed(line, 60);
+            observer.Progressed(progress);
         }
         return MadeUpSimulation.Outcome;
     }

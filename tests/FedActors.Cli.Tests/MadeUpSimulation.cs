@@ -1,3 +1,7 @@
+using FedActors.Client.Connection;
+using FedActors.Core.Results;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
 using FedActors.Simulation.Runs;
 
 namespace FedActors.Cli.Tests;
@@ -12,4 +16,18 @@ internal static class MadeUpSimulation
 
     public static ComparedRun Outcome { get; } =
         new(MadeUpRun.Summary, MadeUpRun.Rounds, MadeUpRun.Words, AlreadyFinished: false, ResumedAfterRound: 0);
+
+    public static IEnumerable<JobProgress> ListProgress()
+    {
+        var tracker = new JobProgressTracker();
+        return MadeUpRun.Rounds.Select(line => tracker.Add(new RoundRecord(
+            new RoundId("job", line.Round, 1), [.. line.Included.Select(name => new HospitalId(name))], [], default)
+        {
+            Iteration = line.Round,
+            PlannedIterations = 60,
+            Members = 5,
+            Loss = line.Loss,
+            Duration = TimeSpan.FromSeconds(2),
+        }));
+    }
 }

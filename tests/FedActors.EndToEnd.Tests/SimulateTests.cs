@@ -202,7 +202,7 @@ public sealed class SimulateTests
 
         var again = Fedactors.RunHere([.. command, "--fresh"]);
         Assert.That(again.ExitCode, Is.Zero);
-        Assert.That(again.Error, Does.Contain("round 1/3"));
+        Assert.That(again.Error, Does.Contain("training round 1 of 3"));
     }
 
     [Test]
@@ -212,7 +212,7 @@ public sealed class SimulateTests
         var more = Fedactors.RunHere("simulate", Job, "--rounds", "6", "--out", Out("short"));
         Fedactors.RunHere("simulate", Job, "--rounds", "6", "--out", Out("long"));
 
-        Assert.That(more.Error, Does.Contain("its rounds are repeated").And.Contain("round 6/6"));
+        Assert.That(more.Error, Does.Contain("its rounds are repeated").And.Contain("training round 6 of 6"));
         Assert.That(Models("short"), Is.EqualTo(Models("long")));
     }
 
@@ -353,12 +353,12 @@ public sealed class SimulateTests
             var (exit, _, error) = starved.Wait();
             Assert.That(exit, Is.EqualTo(1), error);
             Assert.That(error, Does.Contain("FA-3004"));
-            Assert.That(error, Does.Contain("round 1/40"));
+            Assert.That(error, Does.Contain("training round 1 of 40"));
         }
 
         var (after, _, said) = Fedactors.RunHere(command);
         Assert.That(after, Is.Zero, said);
-        Assert.That(said, Does.Not.Contain("round 1/40"));
+        Assert.That(said, Does.Not.Contain("training round 1 of 40"));
         Assert.That(Fedactors.RunHere([.. command[..^1], Out("undisturbed")]).ExitCode, Is.Zero);
         Assert.That(Models(), Is.EqualTo(Models("undisturbed")));
         Assert.That(Summary().GetProperty("weightsSha256").GetString(),

@@ -47,7 +47,7 @@ public sealed class BadInputTests
         {
             Settings = ["job.data.query=\"FROM 'east.csv'\""],
         },
-        ["training that diverges"] = new("FA-4004", "Round 5: ", "all hospitals", "job.training.learning-rate")
+        ["training that diverges"] = new("FA-4004", "Aggregation 5: ", "all hospitals", "job.training.learning-rate")
         {
             Settings =
             [

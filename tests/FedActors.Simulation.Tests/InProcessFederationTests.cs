@@ -267,7 +267,7 @@ public sealed class InProcessFederationTests
             Run(Perceptron, sites, judged: InAnotherUnit(sites[0].Patients)))!;
 
         Assert.That(failure.Message,
-            Does.Contain("FA-4004").And.Contain("Round 2").And.Contain("job.training.learning-rate"));
+            Does.Contain("FA-4004").And.Contain("Aggregation 2").And.Contain("job.training.learning-rate"));
     }
 
     [Test]
@@ -293,7 +293,7 @@ public sealed class InProcessFederationTests
             .Faults.Single();
 
         Assert.That(fault.Number, Is.EqualTo(AnalysisFaults.HospitalUnfit));
-        Assert.That(fault.What, Does.Contain("Round 1, attempt 1").And.Contain("h03").And.Contain("job.inputs"));
+        Assert.That(fault.What, Does.Contain("Aggregation 1, attempt 1").And.Contain("h03").And.Contain("job.inputs"));
     }
 
     // The sums of a layer overflow.

@@ -13,6 +13,7 @@ public sealed class PublicApiTests
         ["Core"] = ["AnalysisKind", "JobResult", "PublishedCount", "SmallCounts", "TableSchema"],
         ["Tables"] = ["IPatientQuery", "PatientRow", "PatientRows"],
         ["Statistics"] = ["SumAnalysis", "SumPlan"],
+        ["Client"] = ["JobProgress"],
         ["Node"] = ["NodeHosting"],
     };
 

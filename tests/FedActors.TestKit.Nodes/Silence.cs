@@ -8,7 +8,7 @@ public sealed class Silence : IRunObserver
 {
     public void Started(RunHeader header) { }
 
-    public void RoundClosed(RoundLine line, int totalRounds) { }
+    public void Progressed(JobProgress progress) { }
 
     public void Note(string text) { }
 }

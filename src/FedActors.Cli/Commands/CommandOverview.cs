@@ -39,7 +39,7 @@ internal static class CommandOverview
             new("members", "list members, and carry requests"),
             new("hospitals", "show, suspend and resume hospitals"),
             new("cluster", "show the hub's own nodes"),
-            new("rounds", "show a job's rounds"),
+            new("rounds", "show a job's aggregations"),
             new("audit", "show who did what, check a journal")),
     ];
 

@@ -44,6 +44,7 @@ public static class OperatorClient
         if (request is not (OperatorRequest.ListMembers or OperatorRequest.PullRequests or OperatorRequest.PushMembers))
             await hub.RequireValidMembersAsync(cancellationToken);
         var knownVersions = ReplyVerifier.GetStudyName(request) is { } study ? hub.StudyStore?.FindStudy(study) : null;
+        var tracker = new JobProgressTracker();
         await foreach (var reply in HubExchange.AskAsync(request, hub, cancellationToken))
         {
             var verified = hub.Person is null
@@ -55,7 +56,10 @@ public static class OperatorClient
             if (hub.Decryptor is { } decryptor)
                 verified =
                     verified with { Document = await decryptor.CompleteAsync(verified.Document, cancellationToken) };
-            yield return verified with { Text = ReplyText.Write(request, verified.Document, hub.Clock.GetUtcNow()) };
+            verified = verified with { Text = ReplyText.Write(request, verified.Document, hub.Clock.GetUtcNow()) };
+            if (request is OperatorRequest.WatchJob && hub.Decryptor is { } reader)
+                verified = await reader.AddProgressAsync(verified, tracker, cancellationToken);
+            yield return verified;
         }
     }
 

@@ -1,4 +1,3 @@
-using FedActors.Runtime.Api;
 using FedActors.Runtime.Transport;
 
 namespace FedActors.Client.Connection;
@@ -13,8 +12,8 @@ public sealed record ProgressLog(Action<string> Say, TimeProvider Clock)
     /// <summary>Also receives each note, for a caller that keeps them.</summary>
     public Action<string>? OnNote { get; init; }
 
-    /// <summary>Receives the hub's updates about a running job. The hub repeats them after a reconnection.</summary>
-    public Action<HubReply>? OnJobUpdate { get; init; }
+    /// <summary>Receives a running job's progress, which <see cref="Say"/> then leaves out.</summary>
+    public Action<JobProgress>? OnProgress { get; init; }
 
     /// <summary>Says something that a brief log leaves out.</summary>
     public void Detail(string text)

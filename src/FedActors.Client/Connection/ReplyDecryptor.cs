@@ -3,6 +3,7 @@ using FedActors.Core.Results;
 using FedActors.Protocol.Buffers;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Api;
+using FedActors.Runtime.Commands;
 
 namespace FedActors.Client.Connection;
 
@@ -34,6 +35,35 @@ internal sealed class ReplyDecryptor(HubEndpoint hub)
         finally
         {
             gate.Release();
+        }
+    }
+
+    /// <summary>Describes a completed reply of <c>job watch</c> in the researchers' words.</summary>
+    public async Task<VerifiedReply> AddProgressAsync(
+        VerifiedReply reply, JobProgressTracker tracker, CancellationToken cancellationToken)
+    {
+        if (reply.Document is not CommittedRound round)
+            return reply;
+        var records = await ListRecordsAsync(round.Job, tracker.Reported, round.Round, cancellationToken);
+        var progress = tracker.Add(round, records);
+        var text = $"{progress}\n{RoundText.DescribeFailures(round)}".TrimEnd();
+        return reply with { Progress = progress, Text = text };
+    }
+
+    /// <summary>The hospitals' records of these aggregations, as far as earlier replies have decrypted them.</summary>
+    public async Task<List<RoundRecord>> ListRecordsAsync(
+        string job, int after, int last, CancellationToken cancellationToken)
+    {
+        if (!_jobs.TryGet(job, out var cached))
+            return [];
+        await cached.Gate.WaitAsync(cancellationToken);
+        try
+        {
+            return [.. cached.Job.Letters.Rounds.Where(record => record.Id.Round > after && record.Id.Round <= last)];
+        }
+        finally
+        {
+            cached.Gate.Release();
         }
     }
 

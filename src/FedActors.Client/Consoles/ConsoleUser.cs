@@ -27,4 +27,14 @@ public sealed class ConsoleUser(HubEndpoint hub)
     public Task<TReply> AskAsync<TReply>(OperatorRequest request, CancellationToken cancellationToken)
         where TReply : HubReply =>
         OperatorClient.AskAsync<TReply>(Hub, request, cancellationToken);
+
+    /// <summary>A job's progress, as far as this person may know it.</summary>
+    /// <param name="grid">Fetching it has also decrypted the hospitals' latest reports, for a researcher.</param>
+    public async Task<JobProgress> ReadProgressAsync(JobStatus job, RoundGrid grid, CancellationToken cancellationToken)
+    {
+        var records = Hub.Decryptor is { } decryptor
+            ? await decryptor.ListRecordsAsync(grid.Job, after: 0, grid.Committed, cancellationToken)
+            : [];
+        return JobProgressTracker.Summarize(job, grid, records);
+    }
 }

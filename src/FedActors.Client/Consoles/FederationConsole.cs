@@ -116,7 +116,8 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock, Da
             ? await user.AskAsync<JobDetails>(new ShowJob(grid.Job), request.CancellationToken)
             : (await ListJobsAsync(request)).FirstOrDefault(jobStatus => jobStatus.Name == grid.Job)
                 ?? throw UnverifiedReply.CreateWrongTypeFault();
-        var model = new JobPage.Model(status, grid)
+        var progress = await user.ReadProgressAsync(status, grid, request.CancellationToken);
+        var model = new JobPage.Model(status, grid, progress)
         {
             MayExport = user.Allows<ExportJob>(),
             MayPause = user.Allows<PauseJob>(),

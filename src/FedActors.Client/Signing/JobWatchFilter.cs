@@ -1,33 +1,62 @@
 using FedActors.Client.Connection;
 using FedActors.Client.Verification;
 using FedActors.Runtime.Api;
+using FedActors.Runtime.Commands;
 
 namespace FedActors.Client.Signing;
 
 /// <summary>Chooses the lines of <c>job watch</c> that a waiting researcher sees.</summary>
 internal sealed class JobWatchFilter(ProgressLog progress)
 {
-    // A brief log shows a round only after this time.
+    // A brief log shows progress only after this time.
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(10);
 
     private readonly HashSet<string> _seen = [];
     private long _saidAt = progress.Clock.GetTimestamp();
+    private JobProgress _latest = JobProgressTracker.Start;
 
     // The hub first tells the job's past, and then its open round or why it waits.
     private bool _hasReachedPresent;
 
-    /// <summary>Says the text, unless it is a repeat, or a brief log does not need it.</summary>
+    /// <summary>Passes on the progress after an aggregation, unless the hub repeats it after a reconnection.</summary>
+    public void Tell(JobProgress update, CommittedRound round)
+    {
+        if (update.Aggregation <= _latest.Aggregation)
+            return;
+        _latest = update;
+        var isDue = !progress.IsBrief || progress.Clock.GetElapsedTime(_saidAt) >= Silence;
+        if (isDue)
+            SayOnce($"note: {UnverifiedReply.FormatNotice("The job's progress")}");
+        if (RoundText.DescribeFailures(round) is [_, ..] failures)
+            SayOnce($"warning: {failures}");
+        if (progress.OnProgress is { } receive)
+            receive(update);
+        else if (isDue)
+            SayOnce($"{update}");
+    }
+
+    /// <summary>Says the hub's text, unless it is a repeat, or a brief log does not need it.</summary>
     public void Tell(HubReply reply, string text)
     {
         _hasReachedPresent |= reply is OpenRound or JobWaiting;
-        if (reply is OpenRound || !_seen.Add(text))
-            return;
-        var isRoutine = reply is CommittedRound && progress.Clock.GetElapsedTime(_saidAt) < Silence;
-        var isOldFailure = reply is FailedAttempt && !_hasReachedPresent;
-        if (progress.IsBrief && (isRoutine || isOldFailure))
+        if (reply is JobWaiting waiting && waiting.Reason != _latest.WaitingReason)
+        {
+            _latest = _latest with { WaitingReason = waiting.Reason, TimeLeft = null };
+            progress.OnProgress?.Invoke(_latest);
+        }
+        var lines = string.Join('\n', text.Split('\n').Select(line => UnverifiedReply.LinePrefix + line));
+        if (progress.IsBrief && reply is FailedAttempt && !_hasReachedPresent)
+            _seen.Add(lines);
+        if (reply is not OpenRound)
+            SayOnce(lines);
+    }
+
+    private void SayOnce(string text)
+    {
+        if (!_seen.Add(text))
             return;
         foreach (var line in text.Split('\n'))
-            progress.Say(UnverifiedReply.LinePrefix + line);
+            progress.Say(line);
         _saidAt = progress.Clock.GetTimestamp();
     }
 }

@@ -239,8 +239,10 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
                     unreachableSince = null;
                     if (reply.Document is JobStatus finalStatus)
                         return finalStatus;
-                    progress.OnJobUpdate?.Invoke(reply.Document);
-                    watchFilter.Tell(reply.Document, reply.Text);
+                    if (reply.Progress is { } update)
+                        watchFilter.Tell(update, (CommittedRound)reply.Document);
+                    else
+                        watchFilter.Tell(reply.Document, reply.Text);
                 }
             }
             catch (FaultException e) when (e.ExitCode is ExitCode.CannotConnect or ExitCode.NotReady)

@@ -9,4 +9,7 @@ public sealed record VerifiedReply(HubReply Document, string? UnverifiedNotice =
 {
     /// <summary>The reply formatted for display. It contains no control characters except line breaks.</summary>
     public string Text { get; init; } = "";
+
+    /// <summary>The job's progress, if a researcher watches it and the reply is a committed aggregation.</summary>
+    public JobProgress? Progress { get; init; }
 }

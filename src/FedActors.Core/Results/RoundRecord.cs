@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
@@ -17,6 +18,30 @@ public sealed record RoundRecord(
 
     /// <summary>For a step that improves the model: its number among such steps, from 1. Else 0.</summary>
     public int Iteration { get; init; }
+
+    /// <summary>For a step that improves the model: the planned number of such steps, if there is one. Else 0.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int PlannedIterations { get; init; }
+
+    /// <summary>Whether the job has steps that improve a model.</summary>
+    public bool Trains { get; init; }
+
+    /// <summary>The number of the study's hospitals, including those that are offline.</summary>
+    public int Members { get; init; }
+
+    /// <summary>The epsilon of all attempts up to this round; 0 without noise. It is an upper bound, because a failed
+    /// attempt may have cost nothing.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public double SpentEpsilon { get; init; }
+
+    /// <summary>The epsilon of the job's whole budget; 0 without noise.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public double TotalEpsilon { get; init; }
+
+    /// <summary>The parts of the budget that the failed attempts up to this round may have cost.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long LostParts { get; init; }
 
     /// <summary>The sum of the hospitals' weights.</summary>
     public long TotalWeight { get; init; }

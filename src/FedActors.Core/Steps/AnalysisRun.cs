@@ -144,7 +144,7 @@ public sealed class AnalysisRun
             return null;
         if (state.Sums >= Limits.MaxRounds)
             throw CreateMismatchException(
-                $"This is round {state.Sums + 1}, but the job has at most {Limits.MaxRounds}.");
+                $"This is aggregation {state.Sums + 1}, but the job has at most {Limits.MaxRounds}.");
         if (!HasPlannedNoise(state, step))
             throw CreateMismatchException($"The step '{step.Name}' does not have the noise that its job has planned.");
         if (step.Length > MaxVectorLengths.MeasureCapacity(step, state.Find<FixedHospitals>()?.Names.Length ?? 1))
@@ -160,7 +160,7 @@ public sealed class AnalysisRun
     public RoundTask PlanRound(AnalysisState state, ImmutableArray<HospitalId> participants)
     {
         var step = NextStep(state)
-            ?? throw CreateMismatchException($"This is round {state.Sums + 1}, but the job ends before it.");
+            ?? throw CreateMismatchException($"This is aggregation {state.Sums + 1}, but the job ends before it.");
         return PlanRound(state, step, participants);
     }
 
@@ -182,7 +182,7 @@ public sealed class AnalysisRun
     public RoundTask PlanEndOfStage(AnalysisState state, Step step, ImmutableArray<HospitalId> participants)
     {
         if (!Job.HasNoise || step.EarlyEnd is null)
-            throw CreateMismatchException($"The job cannot do without round {state.Sums + 1}.");
+            throw CreateMismatchException($"The job cannot do without aggregation {state.Sums + 1}.");
         return PlanRound(state, new EndOfStageStep(step) { Model = step.Model }, participants);
     }
 

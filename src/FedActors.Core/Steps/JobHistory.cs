@@ -160,7 +160,8 @@ public sealed class JobHistory
         if (round.Encoding.Decode(withoutPadding, hospitals.Length) is not { } decoded)
             return null;
         var (next, end) = TryUpdate(round, decoded with { Buffers = buffers });
-        var record = round.Describe(sum.Offer.Id, hospitals, decoded, next);
+        var record = round.Describe(sum.Offer.Id, hospitals, decoded, next) with { Members = MemberCount };
+        record = round.AddSpending(record, Rounds.IsEmpty ? null : Rounds[^1]);
         if (end is not null)
             record = record with { Iteration = 0 };
         return new JobHistory(Run, next, Rounds.Add(record), ComputeNextLink(sum), end)
@@ -199,7 +200,7 @@ public sealed class JobHistory
         }
         catch (FaultException e)
         {
-            return (unchanged, e.Faults[0] with { What = $"Round {NextRound}: {e.Faults[0].What}" });
+            return (unchanged, e.Faults[0] with { What = $"Aggregation {NextRound}: {e.Faults[0].What}" });
         }
     }
 

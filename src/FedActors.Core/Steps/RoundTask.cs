@@ -79,6 +79,8 @@ public sealed record RoundTask(
         {
             Step = Step.Name,
             Iteration = Step.Iteration,
+            PlannedIterations = Step.PlannedIterations,
+            Trains = Run.Model is { Rounds: > 0 },
             TotalWeight = sum.TotalWeight,
             BudgetParts = Step.Sets.HasFlag(PatientSets.Training) ? Step.Noise?.Parts ?? 0 : 0,
             Loss = next.Loss,
@@ -89,6 +91,26 @@ public sealed record RoundTask(
         };
     }
 
+    /// <summary>Adds the privacy budget that the job has spent up to this round.</summary>
+    /// <param name="previous">The record of the previous round, if any.</param>
+    public RoundRecord AddSpending(RoundRecord record, RoundRecord? previous)
+    {
+        if (Run.Budget is not { } budget)
+            return record;
+        var attempted = Step is EndOfStageStep end ? end.Unpaid : Step;
+        var lost = (previous?.LostParts ?? 0) + (record.Id.Attempt - 1L) * (attempted.Noise?.Parts ?? 0);
+
+        // Training and test patients are disjoint, so the set that has paid more decides.
+        var paid = Math.Max(
+            SpentBudget.Read(State, PatientSets.All), SpentBudget.Read(State, Step.Sets) + (Step.Noise?.Parts ?? 0));
+        return record with
+        {
+            LostParts = lost,
+            SpentEpsilon = budget.ComputeEpsilon(paid + lost),
+            TotalEpsilon = Run.ComputePrivacyCost().Epsilon,
+        };
+    }
+
     /// <summary>Why the sum covers fewer patients than the job requires; null if it covers enough.</summary>
     public Fault? FindShortfall(DecodedSum sum)
     {
@@ -96,10 +118,10 @@ public sealed record RoundTask(
         if (Step.FullWeight is not { } full || sum.TotalWeight >= min * full)
             return null;
         return new Fault(JobFaults.TooFewHospitals,
-            Invariant($"The survivors of round {State.Sums + 1} hold {(double)sum.TotalWeight / full:P1} of the ")
+            Invariant($"The survivors of aggregation {State.Sums + 1} hold {(double)sum.TotalWeight / full:P1} of the ")
                 + Invariant($"patients, the job asks for {min:P1}."),
             "job.participation.minimum-sample-share",
             "Continue in a new job with start-from. Name the large hospitals in job.participation.require, so that "
-                + "rounds wait for them.");
+                + "aggregations wait for them.");
     }
 }

@@ -18,6 +18,10 @@ public abstract record Step(string Name)
     /// <summary>For a step that improves the model: its number among such steps, from 1. Else 0.</summary>
     public int Iteration { get; init; }
 
+    /// <summary>For a step that improves the model: the planned number of such steps. 0 if they run until convergence.
+    /// It can follow from earlier sums, so the hub must not learn it.</summary>
+    public int PlannedIterations { get; init; }
+
     /// <summary>Whether the step may add the Hessian of a regression. It is padded to
     /// <see cref="MaxVectorLengths.AboutFit"/>.</summary>
     public bool IsAboutFit { get; init; }

@@ -248,7 +248,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
         if (hasContinued && !closed.IsFinal)
             return;
         if (!IsAfterJob)
-            Effects.Info("Job {Job} has ended or pauses. The last round for which {Hospital} made an update: {Round}",
+            Effects.Info("Job {Job} has ended or pauses. {Hospital} made its last update for aggregation {Round}",
                 Name, hospital.Id, _lastUpdate?.ToString() ?? "none since the job was offered");
         if (closed.IsFinal || !closed.IsPause)
             hospital.Compute(CreateTask(closed, Peer.Nobody));

@@ -138,7 +138,7 @@ public abstract record StudyEvent(DateTimeOffset At)
         /// <summary>What has happened, in sentences.</summary>
         public string Describe()
         {
-            var reading = Invariant($"At {At:u}, job {Job} read patients for round {Round}");
+            var reading = Invariant($"At {At:u}, job {Job} read patients for aggregation {Round}");
             return Kind switch
             {
                 DataAccessFailure.Crash => $"{reading}, and the node died.",

@@ -107,7 +107,8 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
             Round = id.Round,
             Attempt = id.Attempt,
             Partners = [.. hospitals.Select(hospital => $"{hospital}")],
-            Note = $"{SumFaults.SecaggBadSum.Code()}: The hub has sent a false sum for round {id.Round}. The hospital "
+            Note = $"{SumFaults.SecaggBadSum.Code()}: The hub has sent a false sum for aggregation {id.Round}. "
+                + "The hospital "
                 + "has not used it. Tell the federation's office.",
         };
 

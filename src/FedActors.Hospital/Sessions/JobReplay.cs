@@ -120,7 +120,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     {
         if (sums.Rounds.IsEmpty)
             throw new RoundRefusedException(DropReason.CannotCatchUp, SumFaults.CannotCatchUp,
-                $"The hub no longer has the sum of round {sums.Round}, which this hospital lacks.");
+                $"The hub no longer has the sum of aggregation {sums.Round}, which this hospital lacks.");
         foreach (var sum in sums.Rounds.Take(before - sums.Round).TakeWhile(_ => !TryAdoptSharedHistory(context)))
             Update(sum, context);
     }
@@ -174,7 +174,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     {
         if (reachedRound > id.Round)
             throw new RoundRefusedException(
-                new RoundRefusal(DropReason.Ahead, $"It has reached round {reachedRound} of this job."));
+                new RoundRefusal(DropReason.Ahead, $"It has reached aggregation {reachedRound} of this job."));
     }
 
     private bool TryBegin(SessionContext context)
@@ -260,7 +260,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
 
         var refusal = RoundRefusal.Of(
             DropReason.Rejected, SumFaults.SecaggBadSum,
-            $"The sum of round {id.Round} has failed the hospital's check.");
+            $"The sum of aggregation {id.Round} has failed the hospital's check.");
         return new RoundRefusedException(refusal with { Subject = id.Round });
     }
 }

@@ -251,7 +251,7 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
     {
         var offer = offered.Offer;
         if (history.NextStep is null)
-            throw new RoundRefusedException(new RoundRefusal(DropReason.Done, "The job has no further round."));
+            throw new RoundRefusedException(new RoundRefusal(DropReason.Done, "The job has no further aggregation."));
         if (_reporter.IsDue(offered, history, context) && IsUnreviewed(history, context))
             context.Effects.Send(
                 sender, new RoundProtocol.Reported(offer.Id, _reporter.Report(offered, history, context)));

@@ -26,7 +26,7 @@ internal static class OfferRules
             return Weak($"{offer.Invited.Length} hospitals are invited, and a secure sum of this job needs {min}.");
         if (round.KeepsCode && !job.NeedsAll
             && offer.Participants.Length > round.Quorum.Participation.CountInvited(study.Length))
-            return Weak("The round has more participants than the job invites.");
+            return Weak("The aggregation has more participants than the job invites.");
         if (round.Overflows())
             return RoundRefusal.Of(
                 DropReason.Refused, SumFaults.SecaggOverflow, "The sum of these vectors could wrap.");
@@ -55,7 +55,7 @@ internal static class OfferRules
         if (last.Round != offer.Id.Round || last.State is null || last.State == $"{round.State.Hash}")
             return null;
         return RoundRefusal.Of(DropReason.Refused, SumFaults.SecaggPlanMismatch,
-            "The hospital has answered this round for another state.");
+            "The hospital has answered this aggregation for another state.");
     }
 
     private static RoundRefusal Weak(string what) =>

@@ -68,7 +68,7 @@ internal sealed class SecureAggregationClient : ISumProtection
         GetGeneration(context);
         if (_keys!.FindValid(offer) is not { } key)
             throw new RoundRefusedException(DropReason.CannotCatchUp, SumFaults.CannotCatchUp,
-                $"No other hospital has given this hospital a key for the sum of round {offer.Id.Round}.");
+                $"No other hospital has given this hospital a key for the sum of aggregation {offer.Id.Round}.");
         var cipher = new SumCipher(key, offer, shape);
         isWellFormed = cipher.Fits(sum)
             && OfferRules.CheckHospitals(offer, context.Job, context.StudyHospitals) is null;

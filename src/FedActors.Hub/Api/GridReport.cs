@@ -41,7 +41,7 @@ internal static class GridReport
 
     private static Attempt Describe(CommittedSum record, ImmutableArray<HospitalId> hospitals)
     {
-        const string NotInvited = "The round did not invite it. It was away or suspended, or it was not drawn.";
+        const string NotInvited = "The aggregation did not invite it. It was away or suspended, or it was not drawn.";
         var missing = hospitals.Except(record.Included).ToImmutableDictionary(
             hospital => $"{hospital}",
             hospital => record.Dropped.FirstOrDefault(drop => drop.Hospital == hospital) is { } drop

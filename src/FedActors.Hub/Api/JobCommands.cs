@@ -146,7 +146,7 @@ internal static class JobCommands
         if (job.Stage != JobStage.Aborted)
             return job.Job.Fault;
         return new Fault(HubFaults.JobAborted, $"Job '{job.Job.Name}' was aborted: {job.Job.Reason}", "",
-            "To continue from its last committed round, submit the job again.");
+            "To continue from its last committed aggregation, submit the job again.");
     }
 
     internal static string FormatStage(JobStage stage) => stage.ToString().ToLowerInvariant();

@@ -31,7 +31,7 @@ internal static class ReviewFilter
     /// <exception cref="FaultException">FA-8142: the job hides them.</exception>
     internal static SchedulerProtocol.JobView RequireRounds(SchedulerProtocol.JobView job) => job.HidesRounds
         ? throw new FaultException(new Fault(HubFaults.RoundsHidden, RoundText.UnderReview, job.Job.Name,
-            "'job show' says where the job stands. The hub's operator can see the rounds."))
+            "'job show' says where the job stands. The hub's operator can see the aggregations."))
         : job;
 
     // Any party can name a round in its reason, in any words. So only the fault's number stays. A refusal before the

@@ -30,9 +30,9 @@ internal static class RoundCommands
         var round = request.Round;
         if (round < 1 || round > committed.Length)
             throw new FaultException(new Fault(HubFaults.RoundUnknown,
-                $"Job '{job.Job.Name}' has committed no round '{request.Round}'.",
+                $"Job '{job.Job.Name}' has committed no aggregation '{request.Round}'.",
                 job.Job.Name,
-                    $"The job has committed {committed.Length} rounds. 'rounds explain' shows the open round."));
+                    $"The job has committed {committed.Length} aggregations. 'rounds explain' shows the open one."));
         return RoundReport.ToReply(committed[round - 1]);
     }
 
@@ -51,8 +51,8 @@ internal static class RoundCommands
         var round = requestedRound ?? open?.Id.Round ?? newest;
         if (requestedRound is not null && (round < 1 || round > records.Committed.Length + 1))
             throw new FaultException(new Fault(HubFaults.RoundUnknown,
-                $"Job '{job.Job.Name}' has no round '{requestedRound}'.", job.Job.Name,
-                $"The job has committed {records.Committed.Length} rounds. The next round is "
+                $"Job '{job.Job.Name}' has no aggregation '{requestedRound}'.", job.Job.Name,
+                $"The job has committed {records.Committed.Length} aggregations. The next aggregation is "
                     + $"{records.Committed.Length + 1}."));
         return RoundReport.Explain(view, job, round, records, open);
     }

@@ -136,7 +136,7 @@ public sealed class AggregatorHost : ReceiveActor
                 return;
             if (_aggregator.IsNobody())
             {
-                _log.Info("Round {RoundId}: its vectors are added here", task.Id);
+                _log.Info("Aggregation {RoundId}: its vectors are added here", task.Id);
                 _aggregator = Context.ActorOf(SecureAggregator.Props(), ActorNames.SecureAggregator);
             }
 

@@ -125,7 +125,7 @@ internal sealed class CoordinatorMachine : StateMachine
                     job, new SupervisionProtocol.RoundFailed(_state.Next, failed.Number, failed.Reason, []));
                 break;
             case Signal.ChildStopped when sender == _supervisor:
-                Fail(FileFaults.JournalFailed, "The journal of the round cannot be read.");
+                Fail(FileFaults.JournalFailed, "The journal of the aggregation cannot be read.");
                 break;
             case PauseEnded when job.IsResting:
                 job.IsResting = false;
@@ -442,7 +442,8 @@ internal sealed class CoordinatorMachine : StateMachine
                 break;
             default:
                 OnAttemptFailed(job, new SupervisionProtocol.RoundFailed(
-                    agreed.Id, SumFaults.SecaggPlanMismatch, "The hospitals expect another round.", agreed.Dropped));
+                    agreed.Id, SumFaults.SecaggPlanMismatch, "The hospitals expect another aggregation.",
+                    agreed.Dropped));
                 break;
         }
     }
@@ -467,7 +468,7 @@ internal sealed class CoordinatorMachine : StateMachine
             Ledgers = heads,
             HasReviewer = job.HasReviewer,
         });
-        Effects.Info("Round {Round} is committed with {Hospitals} hospitals, in job {Job}",
+        Effects.Info("Aggregation {Round} is committed with {Hospitals} hospitals, in job {Job}",
             committed.Record.Id.Round, committed.Record.Included.Length, _name);
         job.IsResting = _hub.RoundPause > TimeSpan.Zero;
         if (job.IsResting)
@@ -533,7 +534,8 @@ internal sealed class CoordinatorMachine : StateMachine
             Fail(fatal);
         // The hub pauses briefly, then asks its hospitals again whether they approve the job.
         else
-            Wait(job, $"The next attempt at round {failed.Id.Round} starts within seconds. The last attempt failed: "
+            Wait(job, $"The next attempt at aggregation {failed.Id.Round} starts within seconds. "
+                + "The last attempt failed: "
                 + failed.Reason);
     }
 

@@ -174,7 +174,7 @@ internal sealed record FederationState
     };
 
     private InvalidOperationException CreateUnexpectedEventException(FederationEvent @event) =>
-        new($"After {Rounds.Count} rounds of '{Job}' there can be no {@event.GetType().Name}.");
+        new($"After {Rounds.Count} aggregations of '{Job}' there can be no {@event.GetType().Name}.");
 
     private FederationState WithFailure(FederationEvent.AttemptFailed failure) => this with
     {

@@ -30,7 +30,7 @@ internal abstract record Invitation
         if (areEnough && quorum.Participation.Require.All(present.Contains))
             return new Complete(participants);
         return new Blocked(JobFaults.TooFewHospitals,
-            $"The next round needs {Needed(quorum, participants.Length)}. "
+            $"The next aggregation needs {Needed(quorum, participants.Length)}. "
                 + $"{present.Count} of {members.Length} can take part "
                 + $"now. Not there: {NameAbsent(members, absence)}.");
     }

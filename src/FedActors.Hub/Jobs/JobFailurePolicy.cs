@@ -15,7 +15,7 @@ internal static class JobFailurePolicy
     /// <summary>The fix for a fault whose cause lies outside the job.</summary>
     public const string ResubmitAdvice =
         "What was committed stays. When the cause is gone, submit the same job file again: the "
-        + "job goes on from the last committed round.";
+        + "job goes on from the last committed aggregation.";
 
     private const int MaxNamesShown = 5;
 
@@ -32,7 +32,7 @@ internal static class JobFailurePolicy
     {
         var quorum = job.ChooseQuorum(participants);
         var rules = quorum.Participation;
-        var prefix = $"Round {failed.Id.Round}, attempt {failed.Id.Attempt}:";
+        var prefix = $"Aggregation {failed.Id.Round}, attempt {failed.Id.Attempt}:";
 
         var refused = failed.Dropped.RemoveAll(drop => !drop.IsRefusal || IsPending(drop));
         if (BreaksQuorum(refused, quorum, participants.Length))
@@ -46,7 +46,7 @@ internal static class JobFailurePolicy
         ImmutableArray<Dropout> ahead = [.. failed.Dropped.Where(drop => drop.Reason == DropReason.Ahead)];
         if (BreaksQuorum(ahead, quorum, participants.Length))
             return new Fault(HubFaults.HubBehind,
-                $"{prefix} too few hospitals are left, since {FormatNames(ahead)} took part in later rounds already: "
+                $"{prefix} too few hospitals are left, since {FormatNames(ahead)} took part in later aggregations: "
                     + "this hub's journal is older than what they remember.", "", "Submit the job under another name.");
 
         var countedFailures = failures.Where(failure => failure.Number != HubFaults.JobAborted).ToList();

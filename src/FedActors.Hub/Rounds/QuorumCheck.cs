@@ -31,7 +31,7 @@ internal static class QuorumCheck
         var restarted = dropped.Where(drop => drop.Reason == DropReason.NeedsKeys).Select(drop => drop.Hospital)
             .ToList();
         if (restarted.Count > 0 && AreEnough([.. present, .. restarted], quorum, participants))
-            (number, reason) = (SumFaults.SecaggSecretsLost, "The round must start again.");
+            (number, reason) = (SumFaults.SecaggSecretsLost, "The aggregation must start again.");
         return new SupervisionProtocol.RoundFailed(id, number, AddReasons(reason, dropped), dropped);
     }
 
@@ -64,10 +64,10 @@ internal static class QuorumCheck
         var needed = quorum.CountNeeded(participants);
         if (present.Count < needed)
             return (JobFaults.TooFewHospitals,
-                $"Too few hospitals took part: {present.Count}, where the round needs {needed}.");
+                $"Too few hospitals took part: {present.Count}, where the aggregation needs {needed}.");
         if (quorum.Participation.Require.Except(present).ToArray() is [_, ..] missing)
             return (HubFaults.HospitalRequired,
-                $"The round needs {string.Join(", ", missing)}, which did not take part.");
+                $"The aggregation needs {string.Join(", ", missing)}, which did not take part.");
         return (HubFaults.DirectAttemptLost, "A hospital dropped out, so the next attempt uses dropout recovery.");
     }
 

@@ -197,7 +197,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
     private void MakeOffer()
     {
         _roll.Begin(RoundPhase.Training, Offer.Invited, Terms.Participation.Deadline, Now);
-        Effects.Info("Round {RoundId} is open for {Hospitals} hospitals until {Deadline}",
+        Effects.Info("Aggregation {RoundId} is open for {Hospitals} hospitals until {Deadline}",
             Id, Offer.Invited.Length, Invariant($"{_roll.Deadline.ToUniversalTime():u}"));
         foreach (var hospital in Offer.Invited)
             Effects.Tell(hospital, _request.Offered);
@@ -243,7 +243,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
     private void Postpone(HospitalId hospital)
     {
         if (_queued.Add(hospital))
-            Effects.Info("Round {RoundId} waits for a program's turn at {Hospital}", Id, hospital);
+            Effects.Info("Aggregation {RoundId} waits for a program's turn at {Hospital}", Id, hospital);
         if (Now - _openedAt - Terms.Participation.Deadline < MaxQueueTime)
             _roll.Restart(Terms.Participation.Deadline, Now);
     }
@@ -334,13 +334,14 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
         if (isKnown || isDeferred)
             return;
         if (dropout.WasRestarted)
-            Effects.Warn("Round {RoundId}: {Hospital} was restarted, and rejoins in the next attempt or round",
+            Effects.Warn("Aggregation {RoundId}: {Hospital} was restarted, and rejoins in the next attempt",
                 Id, dropout.Hospital);
         else if (dropout.IsLasting)
-            Effects.Warn("Round {RoundId}: {Hospital} is out: {Reason}, {Detail} The job asks this hospital again only "
+            Effects.Warn("Aggregation {RoundId}: {Hospital} is out: {Reason}, {Detail} "
+                + "The job asks this hospital again only "
                 + "after 'job pause' and 'job resume'", Id, dropout.Hospital, dropout.Reason, dropout.Detail);
         else
-            Effects.Warn("Round {RoundId}: {Hospital} is out: {Reason}, {Detail}",
+            Effects.Warn("Aggregation {RoundId}: {Hospital} is out: {Reason}, {Detail}",
                 Id, dropout.Hospital, dropout.Reason, dropout.Detail);
     }
 
@@ -516,7 +517,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
     private void ReplaceAggregator(FaultNumber number, string reason)
     {
         if (Aggregator.TryReplace())
-            Effects.Warn("Round {RoundId}: its vectors are added here now: {Reason}", Id, reason);
+            Effects.Warn("Aggregation {RoundId}: its vectors are added here now: {Reason}", Id, reason);
         else
             Fail(number, reason);
     }

@@ -277,7 +277,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 scheduler.Witness(started.Ledgers);
                 _progress = JobPace.Replay(started.Committed, Now);
                 if (!started.Committed.IsEmpty)
-                    Effects.Info("Job {Job} goes on after round {Round}, with FedActors {Version} at the hub",
+                    Effects.Info("Job {Job} goes on after aggregation {Round}, with FedActors {Version} at the hub",
                         name, started.Committed.Length, SoftwareVersion.Text);
                 _waitReason = null;
                 Hospitals.Required = null;
@@ -338,7 +338,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         if (attempt.Number != HubFaults.JobAborted)
             Effects.Add(new SchedulerMachine.CountAttempt(Committed: null));
         if (!attempt.EndsJob)
-            Effects.Warn("{Number}: round {Round}, attempt {Attempt} ended without a sum, in job {Job}: {Reason}",
+            Effects.Warn("{Number}: aggregation {Round}, attempt {Attempt} ended without a sum, in job {Job}: {Reason}",
                 attempt.Number.Code(), attempt.Id.Round, attempt.Id.Attempt, name, attempt.Reason);
     }
 

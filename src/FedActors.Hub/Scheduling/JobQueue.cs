@@ -164,7 +164,7 @@ internal sealed class JobQueue(SchedulerMachine scheduler)
     {
         var rounds = ended.Progress?.Committed ?? 0;
         if (ended.Stage == JobStage.Done && rounds > 0)
-            Effects.Info("Job {Job} is done after {Rounds} rounds: {Reason}", ended.Job, rounds, ended.Reason);
+            Effects.Info("Job {Job} is done after {Rounds} aggregations: {Reason}", ended.Job, rounds, ended.Reason);
         else if (ended.Stage == JobStage.Done)
             Effects.Info("Job {Job} is done: {Reason}", ended.Job, ended.Reason);
         else if (ended.Stage == JobStage.Aborted)

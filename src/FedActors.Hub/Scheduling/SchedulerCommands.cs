@@ -168,7 +168,7 @@ internal sealed class SchedulerCommands(SchedulerMachine scheduler)
         if (events.IsEmpty)
             return;
         if (asked.Reason is null)
-            Effects.Warn("{Hospital} takes part in rounds again", hospital);
+            Effects.Warn("{Hospital} takes part in aggregations again", hospital);
         else
             Effects.Warn("{Hospital} is suspended until it is resumed: {Reason}", hospital, asked.Reason);
     }

@@ -70,6 +70,7 @@ internal abstract class GradientDescent(TrainingPlan job) : IAnalysis
         return step with
         {
             Iteration = state.Sums + 1,
+            PlannedIterations = CountSteps(state),
             FullWeight = Job.Patients,
             EarlyEnd = EarlyEnd.AfterTraining(state.Sums, CountSteps(state)),
         };

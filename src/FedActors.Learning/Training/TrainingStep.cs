@@ -20,6 +20,7 @@ internal sealed record TrainingStep : Step
         Job = job;
         Weights = weights.As(job.Model.Layout);
         Iteration = round;
+        PlannedIterations = job.Rounds;
         Model = job;
         Noise = job.Noise;
         Patients = job.PersonCount;

@@ -43,7 +43,7 @@ internal sealed class StuckJobs(NodeOptions node, HubRole hub, TimeProvider cloc
             return null;
         var name = job.Job.Name;
         return new Alert(Job, name, since,
-            Invariant($"Job {name} has committed no round since {since:u}. ")
+            Invariant($"Job {name} has committed no aggregation since {since:u}. ")
             + $"'fedactors rounds explain --job {name}' says why.")
         {
             IsDue = isDue,

@@ -55,12 +55,12 @@ public static class RoundDescriptions
         DropReason.StateNotKept => ("It could not write its records, so it sent no update.",
             "Check the free space and the permissions of its data folder."),
         DropReason.Failed => ("Its script, its network or its node has failed.",
-            "See the detail, and ask for its log. The next round asks the hospital again."),
+            "See the detail, and ask for its log. The next aggregation asks the hospital again."),
         DropReason.NeedsKeys => ("It was restarted or, more rarely, the study's members or data have changed.",
             "Nothing. It rejoins the job by itself. If nobody restarted it, read its log."),
         DropReason.Rejected => ("It has rejected a sum, because the sum failed its check.",
             "Tell the federation's office. See FA-5016 in docs/reference/errors.md."),
-        DropReason.Done or DropReason.OtherDraw => ("It expected another round than most other hospitals.",
+        DropReason.Done or DropReason.OtherDraw => ("It expected another aggregation than most other hospitals.",
             "Check that it runs the same version as the others."),
         DropReason.Held => ("It does not sign or release the result yet.", "See FA-5031 in docs/reference/errors.md."),
         DropReason.BudgetReserved => ("It keeps the rest of its privacy budget for another job that asked first.",
@@ -70,7 +70,7 @@ public static class RoundDescriptions
         DropReason.StepUnpaid => ("It cannot pay for this step, because failed attempts have used up the reserve.",
             "Nothing. If too few hospitals can pay for a step, the training ends early. See FA-6037 in "
                 + "docs/reference/errors.md."),
-        DropReason.Ahead => ("It already took part in a later round.",
+        DropReason.Ahead => ("It already took part in a later aggregation.",
             "The hub's database was restored from an older copy. See docs/deploy/backup.md."),
         _ => throw new ArgumentOutOfRangeException(nameof(reason), reason, "No such reason."),
     };

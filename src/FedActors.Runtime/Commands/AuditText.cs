@@ -12,7 +12,7 @@ internal static class AuditText
             return "There is no job.";
         var rows = listing.Jobs.Select(string[] (job) => [job.Job, job.Stage, job.Mode, job.Promise]);
         return TerminalTable.Of(["JOB", "STAGE", "MODE", "GUARANTEE OF THE WHOLE JOB"], rows)
-            + "\nA job that never opened a round has cost nothing. Each hospital's ledger says what is spent.";
+            + "\nA job that never opened an aggregation has cost nothing. Each hospital's ledger says what is spent.";
     }
 
     // A hospital needs its ledger's head after a restore.
@@ -30,11 +30,12 @@ internal static class AuditText
         foreach (var journal in report.Jobs)
         {
             var result = journal.HasResult ? " and the result" : "";
-            yield return $"Job {journal.Job}: all {journal.Rounds} committed rounds{result} are unaltered.";
+            yield return $"Job {journal.Job}: all {journal.Rounds} committed aggregations{result} are unaltered.";
             yield return $"Link {journal.Link}";
         }
         if (report.Noted is { } round)
-            yield return $"The given link matches: the journal of job {report.Job} is unchanged up to round {round}.";
+            yield return $"The given link matches: the journal of job {report.Job} is unchanged "
+                + $"up to aggregation {round}.";
         yield return "Save each link where the hub's operators cannot change it. Compare it later with "
             + "'audit verify --link'.";
     }

@@ -17,9 +17,9 @@ internal static class ConnectionText
     {
         var outcome = (request, changed.New) switch
         {
-            (SuspendHospital, true) => "suspended. No round will invite it",
+            (SuspendHospital, true) => "suspended. No aggregation will invite it",
             (SuspendHospital, false) => "already suspended. Nothing was changed",
-            (_, true) => "resumed. The next round can invite it",
+            (_, true) => "resumed. The next aggregation can invite it",
             (_, false) => "not suspended. Nothing was changed",
         };
         return $"'{changed.Hospital}' is {outcome}.";
@@ -32,7 +32,7 @@ internal static class ConnectionText
             yield return $"Suspended: {why}";
         if (hospital.Lost is null)
             yield break;
-        yield return $"Job {hospital.Job}: included in {hospital.Included} of {hospital.Committed} committed rounds";
+        yield return $"Job {hospital.Job}: included in {hospital.Included} of {hospital.Committed} aggregations";
         foreach (var (reason, count) in hospital.Lost)
             yield return $"Dropped {count} times: {reason}. {ExplanationText.DescribeReason(reason).What}";
     }

@@ -33,7 +33,7 @@ internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffs
 
     private IEnumerable<string> Describe(CommittedRound round)
     {
-        yield return $"Round {round.Round} of {explanation.Job} was committed in attempt {round.Attempt} with "
+        yield return $"Aggregation {round.Round} of {explanation.Job} was committed in attempt {round.Attempt} with "
             + $"{round.Included.Length} hospitals.";
         yield return $"In:  {string.Join(", ", round.Included)}";
         foreach (var drop in round.Dropped)
@@ -50,7 +50,7 @@ internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffs
 
     private IEnumerable<string> Describe(OpenRound open)
     {
-        yield return $"Round {open.Round} of {explanation.Job} is open, in attempt {open.Attempt}. It is "
+        yield return $"Aggregation {open.Round} of {explanation.Job} is open, in attempt {open.Attempt}. It is "
             + $"{DescribePhase(open.Phase)}.";
         yield return Invariant(
             $"Opened {TimeText.Ago(open.OpenedAt, now)}. Updates are accepted until {open.Deadline:u}.");
@@ -99,12 +99,12 @@ internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffs
             { Suspended: { } why } =>
                 ($"It is suspended: {why}", $"To resume the hospital, run 'hospitals resume {drop.Hospital}'."),
             { Attached: false } => ("The hospital is away.",
-                "Start the hospital's node or repair its connection. Then the next round invites it again."),
+                "Start the hospital's node or repair its connection. Then the next aggregation invites it again."),
             _ => DescribeReason(drop.Reason),
         };
         var detail = drop.Detail.Length > 0 ? $"\n     {drop.Detail}" : "";
-        return $"Dropped: {drop.Hospital}, while the round was {DescribePhase(drop.Phase)} ({drop.Reason}). {what}"
-            + $"{detail}\n     Fix: {fix}";
+        return $"Dropped: {drop.Hospital}, while the aggregation was {DescribePhase(drop.Phase)} ({drop.Reason}). "
+            + $"{what}{detail}\n     Fix: {fix}";
     }
 
     private string DescribeConnection(string name)
@@ -115,9 +115,9 @@ internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffs
         if (hospital.Attached)
             return $"attached, {heard}";
         if ((now - hospital.LastHeard)?.TotalSeconds <= explanation.TimeoutSeconds)
-            return $"away, {heard}. If the other hospitals are enough, the round continues without this one after "
+            return $"away, {heard}. If the other hospitals are enough, the aggregation continues without it after "
                 + $"{TimeText.WriteDuration(explanation.TimeoutSeconds)}.";
-        return $"away, {heard}. The other hospitals are too few, so the round waits until its deadline.";
+        return $"away, {heard}. The other hospitals are too few, so the aggregation waits until its deadline.";
     }
 
     private HospitalStatus? FindHospital(string name) =>

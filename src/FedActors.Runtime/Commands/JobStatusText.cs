@@ -15,9 +15,9 @@ internal static class JobStatusText
     {
         var outcome = (request, changed.New) switch
         {
-            (AbortJob, true) => "will end. If a round is open, the hub closes this round first",
+            (AbortJob, true) => "will end. The hub first closes any open aggregation",
             (AbortJob, false) => "has already ended or is about to end. Nothing was changed",
-            (PauseJob, true) => "will pause. If a round is open, the hub closes this round first",
+            (PauseJob, true) => "will pause. The hub first closes any open aggregation",
             (PauseJob, false) => "is already paused. Nothing was changed",
             (_, true) => "is resumed",
             (_, false) => "is not paused. Nothing was changed",
@@ -42,17 +42,17 @@ internal static class JobStatusText
         yield return job.Result?.Describe();
         yield return Invariant($"Submitted {job.SubmittedAt:u} by {job.SubmittedBy}");
         var requiredHospitals = job.MinimumHospitals is { } minimum ? $"at least {minimum}" : "all of its";
-        yield return $"Analysis: {job.Method}, with {requiredHospitals} hospitals in each round";
+        yield return $"Analysis: {job.Method}, with {requiredHospitals} hospitals in each aggregation";
         yield return $"Privacy: {job.Privacy}";
         yield return $"Plan hash {job.PlanHash}";
         yield return job.CommittedRounds is null
             ? RoundText.UnderReview
-            : $"Committed: {job.CommittedRounds} rounds. Failed attempts: {job.FailedAttempts}";
+            : $"Committed: {job.CommittedRounds} aggregations. Failed attempts: {job.FailedAttempts}";
         // Progress comes at most once a second. So an export can have a later model.
         if (job.WeightsSha256 is { } model)
             yield return $"Newest model: {model}, reported after training round {job.ReportedRound}";
         if (job.KeepsEarlierModel)
-            yield return $"The job keeps the model of round {job.ModelRound}.";
+            yield return $"The job keeps the model of training round {job.ModelRound}.";
         if (job.Tested is { } tested)
             yield return $"Tested by the hospitals: {tested}";
         yield return FormatUnfinishedStartWarning(job.UnfinishedStart);
@@ -68,9 +68,10 @@ internal static class JobStatusText
         if (job is not { Committed: { } committed, Since: { } since, Rounds: > 0 })
             return "";
         var perRound = job.SecondsPerRound is { } seconds ? $", {TimeText.WriteDuration(seconds)} a round" : "";
-        var ofTotal = job.Exact || job.Stage == "done" ? "" : $" of {job.Rounds}";
+        var ofTotal = job.Exact || job.Stage == "done" ? "" : $" of at most {job.Rounds}";
         if (job.Stage == "running" && committed < job.Rounds)
-            return $"round {committed + 1}{ofTotal} for {TimeText.WriteDuration((now - since).TotalSeconds)}{perRound}";
-        return $"{committed}{ofTotal} rounds{perRound}";
+            return $"training round {committed + 1}{ofTotal} for "
+                + $"{TimeText.WriteDuration((now - since).TotalSeconds)}{perRound}";
+        return $"{committed}{ofTotal} training rounds{perRound}";
     }
 }

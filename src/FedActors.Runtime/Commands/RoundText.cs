@@ -8,13 +8,13 @@ namespace FedActors.Runtime.Commands;
 public static class RoundText
 {
     /// <summary>Stands in place of hidden rounds.</summary>
-    public const string UnderReview = "A data officer reviews this job, so its rounds are hidden until the release.";
+    public const string UnderReview = "A data officer reviews this job, so its progress is hidden until the release.";
 
     public static string FormatLine(FailedAttempt failure) =>
-        $"Round {failure.Round}, attempt {failure.Attempt} failed: {failure.Code}, {failure.Reason}";
+        $"Aggregation {failure.Round}, attempt {failure.Attempt} failed: {failure.Code}, {failure.Reason}";
 
     public static string WriteLine(OpenRound open) =>
-        $"Round {open.Round}, attempt {open.Attempt} is {ExplanationText.DescribePhase(open.Phase)}: "
+        $"Aggregation {open.Round}, attempt {open.Attempt} is {ExplanationText.DescribePhase(open.Phase)}: "
             + $"{open.Trained.Length} of {open.Participants.Length} trained, {open.Dropped.Length} out"
             + PrefixIfNotEmpty(". Not connected: ", string.Join(", ", open.NotConnected));
 
@@ -23,9 +23,9 @@ public static class RoundText
     {
         string[] parts =
         [
-            $"Round {round.Round} is committed: {round.Included.Length} hospitals in",
+            $"Aggregation {round.Round} is committed: {round.Included.Length} hospitals in",
             $"{round.Dropped.Length} out",
-            PrefixIfNotEmpty("step ", FormatStep(round)),
+            FormatStep(round),
             DescribeFailures(round),
             PrefixIfNotEmpty("loss ", FormatLoss(round)),
             round.Tested ?? "",
@@ -43,7 +43,8 @@ public static class RoundText
             : FormatLoss(round);
         string[] lines =
         [
-            $"Round {round.Round} of {round.Job}, attempt {round.Attempt}, {(round.Guarded ? "guarded" : "direct")}",
+            $"Aggregation {round.Round} of {round.Job}, attempt {round.Attempt}, "
+                + (round.Guarded ? "guarded" : "direct"),
             $"In:       {string.Join(", ", round.Included)}",
             $"Out:      {(round.Dropped.IsEmpty ? "none" : dropped)}",
             round.Step is null ? "" : $"Loss:     {loss}",
@@ -64,7 +65,7 @@ public static class RoundText
             Cells: (string[])["", $"{attempt.Dropped.Length}", "", $"failed, {attempt.Code}"]));
         var rows = committed.Concat(failed).OrderBy(row => row.Round).ThenBy(row => row.Attempt);
         return TerminalTable.Of(
-            ["ROUND", "ATTEMPT", "IN", "OUT", "LOSS", "RESULT"],
+            ["AGGREGATION", "ATTEMPT", "IN", "OUT", "LOSS", "RESULT"],
             rows.Select(row => (string[])[$"{row.Round}", $"{row.Attempt}", .. row.Cells]));
     }
 
@@ -78,7 +79,7 @@ public static class RoundText
             return UnderReview;
         var columns = grid.Columns;
         if (columns.IsEmpty)
-            return $"Job {grid.Job} has no round yet.";
+            return $"Job {grid.Job} has no aggregation yet.";
         var rows = grid.Hospitals.Select(hospital => (string[])
         [
             hospital,
@@ -87,7 +88,8 @@ public static class RoundText
                 ?? "",
         ]);
         return $"Job {grid.Job}. #: in the sum. x: missing. -: the attempt gave no sum.\n"
-            + TerminalTable.Of(["HOSPITAL", $"ROUNDS {columns[0].Round} TO {columns[^1].Round}", "LAST REASON"], rows);
+            + TerminalTable.Of(
+                ["HOSPITAL", $"AGGREGATIONS {columns[0].Round} TO {columns[^1].Round}", "LAST REASON"], rows);
     }
 
     internal static bool WasRestarted(DroppedHospital drop) => drop.Code == SumFaults.SecaggSecretsLost.Code();
@@ -112,7 +114,7 @@ public static class RoundText
     ];
 
     private static string FormatStep(CommittedRound round) =>
-        round.Iteration == 0 ? round.Step ?? "" : $"{round.Step ?? "train"} {round.Iteration}";
+        round.Iteration == 0 ? PrefixIfNotEmpty("step ", round.Step ?? "") : $"training round {round.Iteration}";
 
     private static string FormatLoss(CommittedRound round) =>
         round.Loss?.ToString("F4", CultureInfo.InvariantCulture) ?? "";

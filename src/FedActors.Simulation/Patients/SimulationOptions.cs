@@ -49,9 +49,6 @@ public sealed record SimulationOptions(
     /// <inheritdoc cref="FederationSetup.Outages"/>
     public ImmutableArray<Outage> Outages { get; init; } = [];
 
-    /// <summary>Hears of each round and each lost attempt, one at a time.</summary>
-    public Action<FederationProgress> Watch { get; init; } = _ => { };
-
     /// <summary>The folder for the results of the job with this name.</summary>
     public string FolderOf(string job) => OutDirectory ?? Path.Combine("out", job);
 

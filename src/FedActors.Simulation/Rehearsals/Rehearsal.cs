@@ -476,7 +476,7 @@ public sealed class Rehearsal : IAsyncDisposable
             return;
         foreach (var (hospital, _, reason, detail, _) in dropped)
         {
-            var warning = $"{hospital} dropped out of {job}, first in round {round} ({reason}). {detail}";
+            var warning = $"{hospital} dropped out of {job}, first in aggregation {round} ({reason}). {detail}";
             if (_dropouts.TryAdd(hospital, warning.TrimEnd()))
                 Say($"  {warning}");
         }

@@ -14,8 +14,8 @@ public interface IRunObserver
     /// <summary>The job and its data have been read and checked; training begins.</summary>
     void Started(RunHeader header);
 
-    /// <summary>A round was committed.</summary>
-    void RoundClosed(RoundLine line, int totalRounds);
+    /// <summary>An aggregation was committed. This is also called for a job that trains no model.</summary>
+    void Progressed(JobProgress progress);
 
     /// <summary>A message for the user during the run, in one sentence.</summary>
     void Note(string text);
@@ -24,10 +24,8 @@ public interface IRunObserver
 /// <param name="Hospitals">The number of hospitals.</param>
 /// <param name="Rounds">The number of rounds of the job.</param>
 /// <param name="CommittedRounds">Rounds that an earlier run committed; 0 for a new run.</param>
-/// <param name="MetricName">The name of the metric that is shown for each round.</param>
 public sealed record RunHeader(
-    string Job, string Algorithm, int Hospitals, int Rounds, int CommittedRounds, string OutDirectory,
-    string MetricName = "AUROC")
+    string Job, string Algorithm, int Hospitals, int Rounds, int CommittedRounds, string OutDirectory)
 {
     /// <summary>The length of the job in words, if <see cref="Rounds"/> is only a limit; else null.</summary>
     public string? OpenEnd { get; init; }

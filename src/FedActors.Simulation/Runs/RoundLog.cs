@@ -9,7 +9,7 @@ using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Simulation.Runs;
 
-/// <summary>Tells the observer of each round of a training, and keeps <c>rounds.jsonl</c> up to date.</summary>
+/// <summary>Tells the observer that a training has started, and keeps <c>rounds.jsonl</c> up to date.</summary>
 /// <param name="notes">What the user should know before round 1.</param>
 internal sealed class RoundLog(
     SimulatedTraining job, ImmutableArray<string> notes, OutputFolder folder, IRunObserver observer)
@@ -37,10 +37,10 @@ internal sealed class RoundLog(
                 break;
             // Each start of a simulation has new keys.
             case FederationProgress.AttemptLost attempt when attempt.Number == SumFaults.SecaggSecretsLost:
-                observer.Note($"Round {attempt.Id.Round} was interrupted, so it begins again.");
+                observer.Note($"Aggregation {attempt.Id.Round} was interrupted, so it begins again.");
                 break;
             case FederationProgress.AttemptLost attempt:
-                observer.Note($"{attempt.Number.Code()}: round {attempt.Id.Round}, attempt {attempt.Id.Attempt} "
+                observer.Note($"{attempt.Number.Code()}: aggregation {attempt.Id.Round}, attempt {attempt.Id.Attempt} "
                     + $"ended without a sum: {attempt.Reason}");
                 break;
         }
@@ -52,9 +52,8 @@ internal sealed class RoundLog(
         folder.WriteDictionary(job.Run.Job.Dictionary);
         _lines.AddRange(committed.Select(Describe).OfType<RoundLine>());
         CommittedBefore = _lines.Count;
-        var figure = job.IsBuiltIn || job.Model.Facts.IsProbe ? RunMetrics.GetPrimaryMetricName(job.Model) : "";
         observer.Started(new RunHeader(job.Run.Job.ShortName, schedule.Algorithm, job.Opened.Roster.Length,
-            schedule.LastRound, CommittedBefore, folder.Path, figure)
+            schedule.LastRound, CommittedBefore, folder.Path)
         {
             OpenEnd = schedule.OpenEnd,
         });
@@ -78,7 +77,6 @@ internal sealed class RoundLog(
         _lines.Add(line);
         var isFirst = record.Iteration == CommittedBefore + 1;
         _results.AppendRounds(isFirst ? _lines : [line], isFirst);
-        observer.RoundClosed(line, job.Model.Schedule.LastRound);
     }
 
     // Null for a round that does not train. It can still cost budget.

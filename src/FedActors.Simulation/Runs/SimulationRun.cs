@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using FedActors.Client.Connection;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
 using FedActors.Core.Results;
@@ -31,6 +32,7 @@ public sealed class SimulationRun
     private readonly FindingNotes _findings = new();
     private readonly ConcurrentQueue<string> _scriptWarnings = [];
     private readonly ConcurrentDictionary<string, bool> _logged = [];
+    private readonly JobProgressTracker _tracker = new();
 
     private SimulationRun(
         SimulatedJob job, SimulationOptions options, Comparison? comparison = null, UnseenHospitals? leaveOneOut = null)
@@ -40,6 +42,9 @@ public sealed class SimulationRun
         _comparison = comparison;
         _leaveOneOut = leaveOneOut;
     }
+
+    // Null for a fold.
+    private IRunObserver? Observer { get; init; }
 
     /// <exception cref="FaultException">The job, its data or the folder do not allow the run, or a sum ends the job.
     /// Most of these faults are found before round 1.</exception>
@@ -60,7 +65,8 @@ public sealed class SimulationRun
             ? new UnseenHospitals(job, options, observer, TrainFoldAsync)
             : null;
         using var comparison = job.Training is { } training ? new Comparison(job, training, options, observer) : null;
-        return await new SimulationRun(job, options, comparison, leaveOneOut).RunAsync(cancellationToken);
+        var run = new SimulationRun(job, options, comparison, leaveOneOut) { Observer = observer };
+        return await run.RunAsync(cancellationToken);
     }
 
     // A fold keeps no journal and no ledger. Masks would take time, and change no sum.
@@ -180,7 +186,10 @@ public sealed class SimulationRun
     private void Follow(FederationProgress progress)
     {
         _comparison?.Follow(progress);
-        _options.Watch(progress);
+        if (progress is FederationProgress.RoundEnded ended)
+            Observer?.Progressed(_tracker.Add(ended.Round));
+        foreach (var earlier in (progress as FederationProgress.Started)?.Rounds ?? [])
+            _tracker.Add(earlier);
     }
 
     // Logs each distinct text once, because the scripts of all hospitals often print the same.

@@ -62,7 +62,8 @@ public sealed class HeldJob
     }
 
     /// <summary>The node of the hub that has opened the held round.</summary>
-    public Task<string> FindLeaderAsync() => _federation.WhoSaysAsync($"Round {FullName}#{Round}", _federation.Hubs);
+    public Task<string> FindLeaderAsync() =>
+        _federation.WhoSaysAsync($"Aggregation {FullName}#{Round}", _federation.Hubs);
 
     public async Task<int> CountHospitalsOfLastRoundAsync()
     {
@@ -78,7 +79,7 @@ public sealed class HeldJob
     public Task FinishAsync()
     {
         _federation.Brake.Release();
-        return _federation.WhoSaysAsync($"Job {FullName} is done after {Rounds} rounds", _federation.Hubs);
+        return _federation.WhoSaysAsync($"Job {FullName} is done after {Rounds} aggregations", _federation.Hubs);
     }
 
     /// <summary>Finishes a job without noise. The hub must have committed each round once.</summary>

@@ -29,7 +29,7 @@ public sealed class RecoveryTests
         {
             federation.Brake.HoldAt(round + 1);
             for (var next = Math.Min(round, 100); next <= round; next += 100)
-                await federation.WhoSaysAsync($"Round {next} is committed", "hub");
+                await federation.WhoSaysAsync($"Aggregation {next} is committed", "hub");
             await federation.EndAsync("hub", "KILL");
             var rounds = federation.Count("round-committed/1", "small");
             var watch = Stopwatch.StartNew();

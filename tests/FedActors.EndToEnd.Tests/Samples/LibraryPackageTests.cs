@@ -20,8 +20,8 @@ public sealed partial class LibraryPackageTests : IDisposable
         await RestoreSampleAsync();
 
         var sample = await RunProgramAsync();
-        Assert.That(sample, Does.Match("Aggregation 8: .*4 hospitals").And.Match("Aggregation 11: .*5 hospitals"));
-        Assert.That(sample, Does.Match("Aggregation 14: .*4 hospitals").And.Contain("Probability of malignancy"));
+        Assert.That(sample.Split('\n'), Has.Exactly(4).Match("4( of |/)5 hospitals"), "three dropouts and a crash");
+        Assert.That(sample, Does.Match(@"training round 1 of \d+").And.Contain("Probability of malignancy"));
 
         var guide = await File.ReadAllTextAsync(Path.Combine(Checkout.Root, "docs", "research", "csharp.md"));
         var programs = CSharpBlock().Matches(guide).Select(block => block.Groups[1].Value).ToList();

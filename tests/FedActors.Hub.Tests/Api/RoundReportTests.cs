@@ -82,9 +82,9 @@ public sealed class RoundReportTests
             Progress = new JobPace(11, Now, TimeSpan.FromSeconds(2)),
         };
         Assert.That(List(job, Now.AddMinutes(5)),
-            Does.Contain("round 12 of 60 for 5 min, 2.0 s a round"));
+            Does.Contain("training round 12 of at most 60 for 5 min, 2.0 s a round"));
         Assert.That(List(job with { Stage = JobStage.Done }, Now),
-            Does.Contain("11 rounds, 2.0 s a round"));
+            Does.Contain("11 training rounds, 2.0 s a round"));
         Assert.That(List(Job("first", JobStage.Waiting), Now), Does.Not.Contain("round"));
     }
 
@@ -122,7 +122,7 @@ public sealed class RoundReportTests
 
         Assert.That(Text(seconds: 5), Does.Contain("Waiting for paris, which is away, last heard 5 s ago")
             .And.Contain("continues without this one after 30 s").And.Contain("without rome"));
-        Assert.That(Text(seconds: 31), Does.Contain("too few, so the round waits until its deadline"));
+        Assert.That(Text(seconds: 31), Does.Contain("too few, so the aggregation waits until its deadline"));
     }
 
     [Test]

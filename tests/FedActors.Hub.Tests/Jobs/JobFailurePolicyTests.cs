@@ -31,7 +31,7 @@ public sealed class JobFailurePolicyTests
         var fault = After(Job, tooMany, attempts: 1)!;
         Assert.That(fault.Number, Is.EqualTo(JobFaults.StudyBudgetSpent),
             "the fault number that the hospitals report");
-        Assert.That(fault.What, Does.Contain("Round 7, attempt 1").And.Contain("h0").And.Contain("no budget"));
+        Assert.That(fault.What, Does.Contain("Aggregation 7, attempt 1").And.Contain("h0").And.Contain("no budget"));
     }
 
     [Test]

@@ -53,7 +53,8 @@ public sealed class FedPaletteHandlerTests : ActorTest
         handler.Tell(new Command("rounds-watch", []), TestActor);
 
         Assert.That(ExpectMsg<CommandResponse>().Msg, Does.StartWith("This is job small."));
-        Assert.That(ExpectMsg<CommandResponse>().Msg, Does.StartWith("Round 1 is committed: 2 hospitals in, 0 out"));
+        Assert.That(ExpectMsg<CommandResponse>().Msg,
+            Does.StartWith("Aggregation 1 is committed: 2 hospitals in, 0 out"));
         Assert.That(ExpectMsg<CommandResponse>(), Is.EqualTo(new CommandResponse("Job small: done, its model", false)));
         Assert.That(ExpectMsg<CommandResponse>().Final, Is.True);
     }

@@ -61,7 +61,8 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That(shown["stage"]!.GetValue<string>(), Is.EqualTo("done"));
         Assert.That(shown["weightsSha256"]!.GetValue<string>(), Is.EqualTo(_federation.ResultOf("small")));
         var explained = await One(hub, "rounds explain", "2");
-        Assert.That(explained.Text, Does.Contain("Round 2 of study.small was committed in attempt 1 with 3 hospitals.")
+        Assert.That(explained.Text,
+            Does.Contain("Aggregation 2 of study.small was committed in attempt 1 with 3 hospitals.")
             .And.Contain("In:  berlin, madrid, paris"));
         Assert.That((await One(hub, "hospitals list")).Text, Does.Contain("attached"));
         Assert.That((await One(hub, "cluster show")).Text, Does.Contain("coordinator, aggregator")
@@ -72,7 +73,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         var audit = (await One(hub, "audit verify")).Document.ReadJson();
         Assert.That((audit["verified"]!.GetValue<bool>(), audit["rounds"]!.GetValue<int>()), Is.EqualTo((true, 9)));
         var link = audit["link"]!.GetValue<string>();
-        Assert.That((await One(hub, "audit verify", null, ("link", link))).Text, Does.Contain("up to round 9"));
+        Assert.That((await One(hub, "audit verify", null, ("link", link))).Text, Does.Contain("up to aggregation 9"));
         Assert.That(await Refusal(() => One(hub, "audit verify", null, ("link", new string('0', 64)))),
             Is.EqualTo(HubFaults.JournalAltered));
 
@@ -81,7 +82,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             if (reply.Text.Contains("is committed", StringComparison.Ordinal))
                 break;
         Assert.That((await One(hub, "audit verify", null, ("link", link))).Text,
-            Does.Contain("Job study.later: all").And.Contain("job study.small is unchanged up to round 9"));
+            Does.Contain("Job study.later: all").And.Contain("job study.small is unchanged up to aggregation 9"));
         Assert.That((await One(hub, "rounds list")).Text, Does.StartWith("This is job study.later."));
 
         Assert.That(Change("UPDATE journal SET message = CAST(replace(message, 'madrid', 'munich') AS BLOB) "
@@ -146,7 +147,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
 
             var explained = await One(hub, "rounds explain", "1");
             Assert.That(explained.Text, Does.Contain("FA-4001")
-                .And.Contain("Dropped: paris, while the round was agreeing on new keys (Silent).")
+                .And.Contain("Dropped: paris, while the aggregation was agreeing on new keys (Silent).")
                 .And.Contain("Fix: See 'hospitals list'"));
             Assert.That(explained.Document
             .ReadJson()["failedAttempts"]![0]!["dropped"]![0]!["hospital"]!.GetValue<string>(),
@@ -210,7 +211,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         }
         await _federation.StopAsync("hub");
         hub = await StartHub();
-        Assert.That((await One(hub, "job list")).Text, Does.Contain(" 3 rounds"));
+        Assert.That((await One(hub, "job list")).Text, Does.Contain(" 3 training rounds"));
 
         var model = await SmallFederation.Simulated(file);
         Assert.That(_federation.ResultOf("small"), Is.EqualTo(model));
@@ -238,7 +239,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             .ReadJson()["hospitals"]![2]!["suspended"]!.GetValue<string>(),
             Is.EqualTo("new scanner"));
         Assert.That((await One(hub, "hospitals show", "paris")).Text, Does.StartWith("paris: suspended")
-            .And.Contain("Suspended: new scanner").And.Contain("in 0 of 0 committed rounds"));
+            .And.Contain("Suspended: new scanner").And.Contain("in 0 of 0 aggregations"));
 
         await One(hub, "hospitals resume", "paris");
         await foreach (var _ in Run(hub, "job watch", "small"))

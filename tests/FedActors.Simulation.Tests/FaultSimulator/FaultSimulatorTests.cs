@@ -102,8 +102,8 @@ public sealed class FaultSimulatorTests
 
         var run = Run(1, scenario, lines.Add);
 
-        var round = lines.SkipWhile(line => !line.Contains("Round 1 is committed"))
-            .TakeWhile(line => !line.Contains("Round 2 is committed")).ToList();
+        var round = lines.SkipWhile(line => !line.Contains("Aggregation 1 is committed"))
+            .TakeWhile(line => !line.Contains("Aggregation 2 is committed")).ToList();
         var toHospitals = round.Where(line => line.Contains("/agent gets") && line.Contains(" from hub"));
         var toHub = round.Where(line => line.Contains(" hub1/") && line.EndsWith("/agent", StringComparison.Ordinal));
         Assert.That(toHospitals, Has.Exactly(4).Items.And.All.Contains("gets Offered"));

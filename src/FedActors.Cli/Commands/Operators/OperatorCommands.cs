@@ -26,7 +26,7 @@ internal static class OperatorCommands
         Command[] groups =
         [
             new("job", "At a hub: runs and manages jobs.") { researcher.CreateRun(), researcher.CreateSubmit() },
-            new("rounds", "At a hub: shows a job's rounds."),
+            new("rounds", "At a hub: shows a job's aggregations."),
             new("hospitals", "At a hub: shows, suspends and resumes hospitals."),
             new("cluster", "At a hub: shows the hub's own nodes."),
             new("audit", "At a hub: shows who did what, and checks whether a job's journal was altered."),

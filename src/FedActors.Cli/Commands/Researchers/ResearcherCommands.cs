@@ -80,7 +80,14 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
 
             async Task<int> FetchAsync()
             {
-                await researcher.AwaitAsync(submitted.Document, cancellationToken);
+                using (var bar = new ProgressBar(terminal))
+                {
+                    var log = new ProgressLog(bar.WriteLine, terminal.Clock)
+                    {
+                        OnProgress = terminal.IsLive ? bar.Show : null,
+                    };
+                    await new Researcher(endpoint, log).AwaitAsync(submitted.Document, cancellationToken);
+                }
                 return await OperatorCommands.ExportAsync(
                     endpoint, job, folder, terminal, parsed.GetValue(json), cancellationToken);
             }

@@ -80,8 +80,8 @@ internal static class RehearseCommand
     {
         output.WriteLine(
             Invariant($"{result.Job}: done in {result.DurationSeconds:0.0} s, on {result.Nodes.Length} processes."));
-        output.WriteLine(
-            Invariant($"Rounds:    {result.Rounds}, {1000 * result.MedianRoundSeconds:#,0} ms each (median)"));
+        output.WriteLine(Invariant(
+            $"Pace:      {result.Rounds} aggregations, {1000 * result.MedianRoundSeconds:#,0} ms each (median)"));
         output.WriteLine($"Hospitals: {string.Join(", ", result.Hospitals)}");
         if (result.WeightsSha256 is not null)
             output.WriteLine($"Weights:   {result.WeightsSha256}");

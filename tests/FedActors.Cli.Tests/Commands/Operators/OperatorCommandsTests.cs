@@ -94,7 +94,7 @@ public sealed class OperatorCommandsTests
             Assert.That(Fedactors.RunHere("audit", "verify", "--node", at).ExitCode, Is.EqualTo(3),
                 "The job has not begun.");
             Assert.That(Done("job", "abort", "small", "--reason", "a trial", "--node", at),
-                Does.Contain("will end. If a round is open"));
+                Does.Contain("will end. The hub first closes"));
             Assert.That(Done("rounds", "watch", "--node", at), Does.Contain("Job trial.small: aborted, a trial"));
             var (exit, _, error) = Fedactors.RunHere("job", "show", "other", "--node", at);
             Assert.That(exit, Is.EqualTo(4));
