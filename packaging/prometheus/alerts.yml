@@ -70,7 +70,7 @@ groups:
         expr: fedactors_waiting_longest_seconds{kind="job"} > 2 * 3600
         labels: { severity: warning }
         annotations:
-          summary: "A job has committed no round for two hours. Run 'fedactors job list' and 'fedactors rounds explain'."
+          summary: "A job has committed no aggregation for two hours. Run 'fedactors job list' and 'fedactors rounds explain'."
       - alert: FedActorsRoundsFail
         expr: >-
           increase(fedactors_rounds_total{result="failed"}[30m]) >= 3

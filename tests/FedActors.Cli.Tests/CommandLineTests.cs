@@ -42,7 +42,7 @@ public sealed class CommandLineTests
         Assert.That(exit, Is.Zero);
         var lines = Lines(_progress);
         Assert.That(lines[0], Is.EqualTo("breast-tumour: fedavg, 5 hospitals, 60 rounds"));
-        int[] shown = [1, 2, 5, 7, 8, 10, 20, 21, 30, 40, 50, 60];
+        int[] shown = [1, 2, 5, 7, 9, 10, 20, 21, 22, 30, 40, 50, 60];
         Assert.That(lines.Skip(1).Select(line => line.Split(',')[0]),
             Is.EqualTo(shown.Select(round => $"training round {round} of 60")));
         Assert.That(lines[3], Is.EqualTo("training round 5 of 60, 5 of 5 hospitals, loss 0.387, 2 min left"));
@@ -158,7 +158,7 @@ public sealed class CommandLineTests
             summary.Select(pair => pair.Key).Concat(["out", "alreadyFinished", "resumedAfterRound", "warning"])));
         foreach (var (key, value) in summary)
             Assert.That(JsonNode.DeepEquals(document[key], value), Is.True, key);
-        Assert.That(Lines(_progress), Has.Length.EqualTo(13), "progress stays on standard error");
+        Assert.That(Lines(_progress), Has.Length.EqualTo(14), "progress stays on standard error");
     }
 
     [Test]
@@ -347,7 +347,7 @@ public sealed class CommandLineTests
 
         Assert.That(_progress.ToString().Split("training round"), Has.Length.LessThanOrEqualTo(3));
         Assert.That(_progress.ToString(), Does.Contain("60 of 60"), "but the last round is always drawn");
-        Assert.That(_progress.ToString(), Does.EndWith("\r\e[1A\e[J"), "and then erased");
+        Assert.That(_progress.ToString(), Does.EndWith("\e[2K\e[1A\e[2K"), "and then erased");
     }
 
     [Test]

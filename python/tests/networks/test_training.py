@@ -60,7 +60,7 @@ class TrainingTests(SimulationCase):
     def assert_compared(self, fit, metric, least):
         figures = fit.tables["comparison"].set_index("model")[metric][["alone", "federated", "pooled"]]
         self.assertTrue((figures > least).all(), figures)
-        self.assertRegex(self.progress.getvalue(), r"round \d+.*loss")
+        self.assertRegex(self.progress.getvalue(), r"training round \d+.* hospitals")
         self.assertIn("Training loss", (fit.folder / "report.html").read_text())
         self.assertIn("PyTorch network", fit.model_card.read_text())
 

@@ -8,7 +8,7 @@ internal sealed class ProgressBar(Terminal terminal) : IDisposable
 {
     private const int StepWidth = 26;
     private const int BarWidth = 36;
-    private const string EraseTwoLines = "\r\e[1A\e[J";
+    private const string EraseTwoLines = "\r\e[2K\e[1A\e[2K";
 
     // A round may take only a millisecond, and drawing every one would slow the terminal down.
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromMilliseconds(80);

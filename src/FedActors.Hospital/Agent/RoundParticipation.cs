@@ -248,7 +248,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
         if (hasContinued && !closed.IsFinal)
             return;
         if (!IsAfterJob)
-            Effects.Info("Job {Job} has ended or pauses. {Hospital} made its last update for aggregation {Round}",
+            Effects.Info("Job {Job} has ended or pauses. The last aggregation with an update from {Hospital}: {Round}",
                 Name, hospital.Id, _lastUpdate?.ToString() ?? "none since the job was offered");
         if (closed.IsFinal || !closed.IsPause)
             hospital.Compute(CreateTask(closed, Peer.Nobody));

@@ -108,8 +108,7 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
             Attempt = id.Attempt,
             Partners = [.. hospitals.Select(hospital => $"{hospital}")],
             Note = $"{SumFaults.SecaggBadSum.Code()}: The hub has sent a false sum for aggregation {id.Round}. "
-                + "The hospital "
-                + "has not used it. Tell the federation's office.",
+                + "The hospital has not used it. Tell the federation's office.",
         };
 
     /// <summary>The entry for a deleted snapshot.</summary>

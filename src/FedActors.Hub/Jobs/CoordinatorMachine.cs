@@ -535,8 +535,7 @@ internal sealed class CoordinatorMachine : StateMachine
         // The hub pauses briefly, then asks its hospitals again whether they approve the job.
         else
             Wait(job, $"The next attempt at aggregation {failed.Id.Round} starts within seconds. "
-                + "The last attempt failed: "
-                + failed.Reason);
+                + $"The last attempt failed: {failed.Reason}");
     }
 
     private ImmutableArray<HospitalId> ChooseParticipants(RunningJob job) =>

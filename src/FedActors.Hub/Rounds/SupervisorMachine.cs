@@ -338,8 +338,8 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
                 Id, dropout.Hospital);
         else if (dropout.IsLasting)
             Effects.Warn("Aggregation {RoundId}: {Hospital} is out: {Reason}, {Detail} "
-                + "The job asks this hospital again only "
-                + "after 'job pause' and 'job resume'", Id, dropout.Hospital, dropout.Reason, dropout.Detail);
+                + "The job asks this hospital again only after 'job pause' and 'job resume'",
+                Id, dropout.Hospital, dropout.Reason, dropout.Detail);
         else
             Effects.Warn("Aggregation {RoundId}: {Hospital} is out: {Reason}, {Detail}",
                 Id, dropout.Hospital, dropout.Reason, dropout.Detail);

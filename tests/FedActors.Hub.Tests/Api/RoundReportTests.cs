@@ -121,7 +121,7 @@ public sealed class RoundReportTests
             view, job, new JobProtocol.JobRecords([], []), open, Now.AddSeconds(seconds), false);
 
         Assert.That(Text(seconds: 5), Does.Contain("Waiting for paris, which is away, last heard 5 s ago")
-            .And.Contain("continues without this one after 30 s").And.Contain("without rome"));
+            .And.Contain("continues without it after 30 s").And.Contain("without rome"));
         Assert.That(Text(seconds: 31), Does.Contain("too few, so the aggregation waits until its deadline"));
     }
 
