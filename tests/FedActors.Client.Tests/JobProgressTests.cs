@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Client.Connection;
 using FedActors.Client.Signing;
 using FedActors.Core.Results;
@@ -110,6 +111,33 @@ public sealed class JobProgressTests
 
         Assert.That(lines, Has.Count.EqualTo(2).And.ItemAt(0).Contains("unverified"));
         Assert.That(lines[1], Is.EqualTo($"{progress}"));
+    }
+
+    [Test]
+    public void The_console_shows_an_operator_only_what_the_hub_knows()
+    {
+        var job = new JobStatus
+        {
+            Name = "study.job",
+            SubmittedBy = "rita",
+            Stage = "running",
+            Reason = "",
+            Code = null,
+            Refused = false,
+            SubmittedAt = default,
+            Rounds = 100,
+            Committed = 3,
+            Since = null,
+            SecondsPerRound = 2,
+            PlanHash = null,
+        };
+        var latest = new RoundGrid.Attempt(7, Failure: null, ImmutableDictionary<string, string>.Empty.Add("c", ""));
+        var grid = new RoundGrid(job.Name, ["a", "b", "c"], Committed: 7, [latest], Curves: []);
+        var record = Train(6, round: 2) with { SpentEpsilon = 1, TotalEpsilon = 3 };
+
+        Assert.That($"{JobProgressTracker.Summarize(job, grid, [])}", Is.EqualTo("training round 3, 2 of 3 hospitals"));
+        Assert.That($"{JobProgressTracker.Summarize(job, grid, [record])}",
+            Is.EqualTo("training round 3 of 20, 2 of 3 hospitals, epsilon 1 of 3, 34 s left"));
     }
 
     private static RoundFigure Figure(string key, double value) => new(key, 1, "AUROC", value, "{}");

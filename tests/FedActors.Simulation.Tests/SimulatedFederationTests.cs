@@ -38,6 +38,20 @@ public sealed class SimulatedFederationTests
     }
 
     [Test]
+    public async Task A_private_training_reports_its_real_length_and_a_growing_epsilon()
+    {
+        var progress = new ProgressList<JobProgress>();
+
+        await Create(5).RunAsync(Job("privacy.epsilon = 3"), progress);
+
+        var trained = progress.Where(report => report.TrainingRound is not null).ToList();
+        Assert.That(trained.Select(report => report.TrainingRounds), Is.All.EqualTo(trained.Count));
+        Assert.That(trained.Select(report => report.SpentEpsilon), Is.Ordered.And.Unique);
+        Assert.That(progress[^1].SpentEpsilon, Is.InRange(2.5, 3));
+        Assert.That(progress.Select(report => (report.TotalEpsilon, report.TotalHospitals)), Is.All.EqualTo((3.0, 5)));
+    }
+
+    [Test]
     public async Task A_round_that_needs_a_crashed_hospital_is_repeated_with_the_same_model(
         [Values(5, 40)] int hospitals)
     {

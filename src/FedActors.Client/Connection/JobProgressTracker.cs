@@ -57,6 +57,7 @@ public sealed class JobProgressTracker
             latest is null ? [] : [.. grid.Hospitals.Where(hospital => !latest.Missing.ContainsKey(hospital))]);
         return progress with
         {
+            Phase = job.Rounds is 0 or null && tracker._newest is null ? Analysing : progress.Phase,
             TotalHospitals = grid.Hospitals.Length,
             TimeLeft = job.Stage == "running" ? progress.TimeLeft : null,
         };

@@ -453,8 +453,7 @@ public sealed class Rehearsal : IAsyncDisposable
                 case JobStatus end:
                     Researcher.RequireDone(end);
                     break;
-                case CommittedRound round:
-                    _roundSeconds[(job, round.Round)] = round.DurationMs / 1000;
+                case CommittedRound round when _roundSeconds.TryAdd((job, round.Round), round.DurationMs / 1000):
                     ShowAttempt(job, reply.Text, round.Round, round.Dropped);
                     break;
                 case FailedAttempt attempt:
