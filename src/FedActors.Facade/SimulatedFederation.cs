@@ -5,7 +5,6 @@ using FedActors.Analyses;
 using FedActors.Core.Steps;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Identity;
-using FedActors.Reports.Comparisons;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;

@@ -1,4 +1,4 @@
-using FedActors.Client.Connection;
+using FedActors.Client.Tracking;
 using FedActors.Core.Results;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Client.Connection;
 using FedActors.Client.Signing;
+using FedActors.Client.Tracking;
 using FedActors.Core.Results;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;

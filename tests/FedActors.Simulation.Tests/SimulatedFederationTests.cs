@@ -42,7 +42,7 @@ public sealed class SimulatedFederationTests
     {
         var progress = new ProgressList<JobProgress>();
 
-        await Create(5).RunAsync(Job("privacy.epsilon = 3"), progress);
+        await Create(5).RunAsync(Job("target = died, privacy.epsilon = 3"), progress);
 
         var trained = progress.Where(report => report.TrainingRound is not null).ToList();
         Assert.That(trained.Select(report => report.TrainingRounds), Is.All.EqualTo(trained.Count));

@@ -1,4 +1,3 @@
-using FedActors.Reports.Comparisons;
 using FedActors.Simulation.Runs;
 
 namespace FedActors.TestKit;

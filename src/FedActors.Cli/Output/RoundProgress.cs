@@ -1,4 +1,4 @@
-using FedActors.Client.Connection;
+using FedActors.Client.Tracking;
 using FedActors.Reports.Wording;
 using FedActors.Simulation.Runs;
 

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text;
+using FedActors.Client.Tracking;
 using FedActors.Client.Verification;
 using FedActors.Core.Quantization;
 using FedActors.Protocol.Cryptography;

@@ -1,3 +1,4 @@
+using FedActors.Client.Tracking;
 using FedActors.Client.Verification;
 using FedActors.Core.Results;
 using FedActors.Protocol.Buffers;

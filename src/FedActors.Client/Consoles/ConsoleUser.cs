@@ -1,4 +1,5 @@
 using FedActors.Client.Connection;
+using FedActors.Client.Tracking;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Api;

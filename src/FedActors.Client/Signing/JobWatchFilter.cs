@@ -1,4 +1,5 @@
 using FedActors.Client.Connection;
+using FedActors.Client.Tracking;
 using FedActors.Client.Verification;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using FedActors.Client.Connection;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
+using FedActors.Client.Tracking;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Data.Queries;

@@ -1,6 +1,6 @@
 using FedActors.Protocol.Text;
 
-namespace FedActors.Client.Connection;
+namespace FedActors.Client.Tracking;
 
 /// <summary>The words in which researchers see a job's progress: in a terminal, a notebook, the console or their own
 /// program. Each part is null if it does not apply.</summary>

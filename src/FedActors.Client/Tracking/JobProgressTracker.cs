@@ -2,7 +2,7 @@ using FedActors.Core.Results;
 using FedActors.Protocol.Text;
 using FedActors.Runtime.Api;
 
-namespace FedActors.Client.Connection;
+namespace FedActors.Client.Tracking;
 
 /// <summary>Derives a job's <see cref="JobProgress"/> from two sources. The hub knows who took part in each aggregation
 /// and how long it took. Everything else is in the hospitals' records, which only researchers can read, and which
