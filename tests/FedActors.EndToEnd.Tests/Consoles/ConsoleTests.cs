@@ -66,7 +66,7 @@ public sealed class ConsoleTests : StudyFixture
         Research($"job submit {In("long.conf")} --study trial");
         var job = $"{new Uri(link, "../jobs/trial.long")}";
         await page.GotoAsync(job);
-        await page.SeeAsync("rounds committed");
+        await page.SeeAsync("Hospitals present");
         await page.FollowAsync("Members");
 
         await page.ConfirmAsync("Suspend", "Maintenance.");

@@ -42,7 +42,7 @@ public sealed class DemoTests
         await researcher.SeeAsync("The data officer of amsterdam");
         await browser.InspectAsync(researcher, "demo-waiting");
         await researcher.FollowAsync("Job prognosis.mortality");
-        await researcher.SeeAsync("No round has ended yet");
+        await researcher.SeeAsync("No aggregation has ended yet");
         await browser.InspectAsync(researcher, "demo-job-waiting");
         await browser.InspectAsync(officer, "demo-inbox");
         await officer.FollowAsync("What left");
