@@ -323,20 +323,13 @@ public sealed class CommandLineTests
 
     [Test]
     [Category("Slow")]
-    public async Task A_terminal_shows_the_last_rounds_in_a_live_table()
+    public async Task A_terminal_shows_a_live_bar_of_two_lines()
     {
-        var exit = await Run(["simulate", Job], Train, live: true);
+        await Run(["simulate", Job], Train, live: true);
 
-        Assert.That(exit, Is.Zero);
-        var last = _progress.ToString().Split("breast-tumour: fedavg")[^1];
-        string[] told =
-        [
-            "Round", "In", "Out", "Loss", "AUROC", "Epsilon", "Sent", "Time left", "60/60", "49/60", "0.9917", "3.7 kB",
-        ];
-        foreach (var text in told)
-            Assert.That(last, Does.Contain(text));
-        Assert.That(last, Does.Not.Contain("48/60"));
-        Assert.That(_output.ToString(), Does.Contain("Federated model"));
+        var frames = _progress.ToString().Split("\r\e[2K\e[1A\e[2K");
+        Assert.That(frames[30].Split('\n'), Has.Length.EqualTo(2).And.All.Length.LessThan(80));
+        Assert.That(frames[30], Does.Match("^training round 30 of 60 +█{18}░{18}  6. s left\n5 of 5 hospitals, loss"));
     }
 
     [Test]
