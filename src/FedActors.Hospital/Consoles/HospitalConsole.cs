@@ -25,7 +25,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
 
     public IReadOnlyList<MenuItem> Menu { get; } =
     [
-        new("Inbox", ""), new("Studies", "studies"), new("What left", "releases"), new("Datasets", "datasets"),
+        new("Inbox", ""), new("Studies", "studies"), new("Disclosure log", "releases"), new("Datasets", "datasets"),
         new("Privacy budget", "budget"), new("Health", "health"),
     ];
 
@@ -213,7 +213,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     }
 
     private IResult ShowReleases(ConsoleRequest request, string? study) => request.Show<ReleasesPage>(
-        "What left the hospital", new ReleasesPage.Model(study, ReadReleases(study, keepsEntries: false)));
+        "Disclosure log", new ReleasesPage.Model(study, ReadReleases(study, keepsEntries: false)));
 
     private IResult SendReleases(string? study)
     {

@@ -12,7 +12,7 @@ namespace FedActors.EndToEnd.Tests.Consoles;
 public sealed class DemoTests
 {
     [Test]
-    public async Task A_visitor_approves_kills_a_hospital_reads_the_report_and_sees_what_left()
+    public async Task A_visitor_approves_kills_a_hospital_reads_the_report_and_sees_the_disclosure_log()
     {
         await using var browser = await Chromium.StartAsync();
         var folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
@@ -45,8 +45,8 @@ public sealed class DemoTests
         await researcher.SeeAsync("No aggregation has ended yet");
         await browser.InspectAsync(researcher, "demo-job-waiting");
         await browser.InspectAsync(officer, "demo-inbox");
-        await officer.FollowAsync("What left");
-        await officer.SeeAsync("Nothing has left.");
+        await officer.FollowAsync("Disclosure log");
+        await officer.SeeAsync("Nothing has left this hospital.");
         await officer.FollowAsync("Inbox");
         await officer.FollowAsync("Read and approve");
         await browser.InspectAsync(officer, "demo-approval");
@@ -122,7 +122,7 @@ public sealed class DemoTests
         if (result.Metrics is not null)
             await officer.SeeAsync("AUROC here");
         await browser.InspectAsync(officer, "demo-own-patients");
-        await officer.FollowAsync("What left for this study");
+        await officer.FollowAsync("Disclosure log of this study");
         await officer.GetByText("Columns, steps and partners of each job").ClickAsync();
         await officer.SeeAsync("Study prognosis, job mortality");
         await browser.InspectMenuAsync(officer, "officer");
