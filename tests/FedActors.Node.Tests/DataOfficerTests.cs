@@ -167,10 +167,10 @@ public sealed class DataOfficerTests : IDisposable
         WritePatients(125);
 
         Officer.Decisions.Renew("trial");
-        Assert.That(await ReadInboxAsync(), Does.Contain("Exploring in study trial").And.Not.Contain("Nothing waits"));
+        Assert.That(await ReadInboxAsync(), Does.Contain("Exploring in study trial").And.Not.Contain("Nothing needs your attention"));
 
         ApproveVersion("trial", 2);
-        Assert.That(await ReadInboxAsync(), Does.Contain("Nothing waits").And.Not.Contain("Exploring"));
+        Assert.That(await ReadInboxAsync(), Does.Contain("Nothing needs your attention").And.Not.Contain("Exploring"));
 
         Task<string> ReadInboxAsync() => RenderAsync<InboxPage>(
             "View", new InboxPage.Model(Officer.ListStudies(), [], _ => false, _ => false, OldCopy: null));

@@ -79,7 +79,7 @@ public sealed class FederationTests : IAsyncDisposable
         foreach (var hospital in SmallFederation.Hospitals)
             await federation.StartHospital(hospital);
         Assert.That(async () => (await hub.Operators!.GetJobAsync("small", default)).Job.Reason,
-            Does.Contain("Not there: rome (away).").After(60_000, 50));
+            Does.Contain("Absent: rome (offline).").After(60_000, 50));
 
         await federation.StartHospital("rome");
 

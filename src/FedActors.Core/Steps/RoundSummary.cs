@@ -53,9 +53,7 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
             Privacy = DescribePrivacy(invited),
             SecureAggregation = DescribeSecurity(invited),
         };
-        foreach (var step in steps)
-            result = WarnOfAbsences(result, [.. step]);
-        return result;
+        return WarnOfAbsences(result);
     }
 
     /// <summary>Names the members that no round has invited, because they were suspended or away.</summary>
@@ -68,8 +66,8 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
         if (uninvited.Count == 0 || quorum.Participation.Fraction < 1)
             return result;
         return result.Warn(JobFaults.HospitalsAbsent, "The result has no patient of these hospitals: "
-            + $"{NameSome(uninvited)}. When the job chose its hospitals, they were suspended, away or revoked, or had "
-            + "not approved it.");
+            + $"{NameSome(uninvited)}. When the job chose its hospitals, they were suspended, offline or revoked, or "
+            + "had not approved it.");
     }
 
     private static string NameSome(HashSet<string> hospitals) =>
@@ -78,22 +76,30 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
     private static ImmutableArray<string> ListHospitals(IEnumerable<RoundRecord> rounds) =>
         [.. rounds.SelectMany(round => round.Included).Distinct().Order().Select(hospital => $"{hospital}")];
 
-    private JobResult WarnOfAbsences(JobResult result, List<RoundRecord> step)
+    // One warning covers all steps, because a single outage usually affects several.
+    private JobResult WarnOfAbsences(JobResult result)
     {
-        var included = CountRounds(step);
-        var absent = step.SelectMany(round => round.Dropped).Select(drop => $"{drop.Hospital}").ToHashSet();
-        var invitesAll = step[0].Iteration == 0 || quorum.Participation.Fraction == 1;
-        if (invitesAll)
-            absent.UnionWith(result.Hospitals.Where(hospital => included.GetValueOrDefault(hospital) < step.Count));
-        if (absent.Count == 0)
+        var absences = _rounds.SelectMany(round =>
+            ListAbsent(round, result.Hospitals).Select(hospital => (Hospital: hospital, Round: round))).ToList();
+        if (absences.Count == 0)
             return result;
 
-        var names = NameSome(absent);
-        var part = step.Count == 1 ? "" : "rounds of ";
-        var first = step.Find(round => !absent.IsSubsetOf(ListHospitals([round]))) ?? step[0];
-        return result.Warn(JobFaults.HospitalsAbsent, $"These hospitals missed {part}the step '{step[0].Step}': "
-            + $"{names}. Those sums lack their patients. 'fedactors rounds explain {first.Id.Round}' says why. When "
-            + "the cause is gone, submit the job under another name.");
+        var steps = absences.GroupBy(absence => absence.Round.Step, absence => absence.Hospital);
+        var missed = steps.GroupBy(step => NameSome([.. step]), step => step.Key)
+            .Select(group => $"{group.Key} (during {TruncatedList.Quote(group)})");
+        return result.Warn(JobFaults.HospitalsAbsent, "Some aggregations lack the patients of absent hospitals: "
+            + $"{string.Join("; ", missed)}. 'fedactors rounds explain {absences[0].Round.Id.Round}' gives the reason. "
+            + "To include these patients, run the job again under another name.");
+    }
+
+    // A training round that samples hospitals misses only those that it has invited.
+    private IEnumerable<string> ListAbsent(RoundRecord round, ImmutableArray<string> hospitals)
+    {
+        var dropped = round.Dropped.Select(drop => $"{drop.Hospital}");
+        var invitesAll = round.Iteration == 0 || quorum.Participation.Fraction == 1;
+        if (!invitesAll || round.Included.Length == hospitals.Length)
+            return dropped;
+        return dropped.Union(hospitals.Except(round.Included.Select(hospital => $"{hospital}")));
     }
 
     // A step of training may choose a narrower ring, and then says so in its review.

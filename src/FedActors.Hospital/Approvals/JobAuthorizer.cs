@@ -146,7 +146,7 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
                 $"This hospital {studyLog.Restore!.Describe()}. Its data officer must approve the study again.",
                 JobFaults.ApprovalPending),
             Verdict.Pending =>
-                new RequestVerdict(hash, verdict, "The study waits for the data officer.", JobFaults.ApprovalPending),
+                new RequestVerdict(hash, verdict, "The study awaits approval.", JobFaults.ApprovalPending),
             Verdict.Refused =>
                 new RequestVerdict(
                     hash, verdict, $"The data officer has refused the study. {reason}", StudyFaults.ApprovalRefused),

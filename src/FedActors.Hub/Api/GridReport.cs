@@ -41,7 +41,7 @@ internal static class GridReport
 
     private static Attempt Describe(CommittedSum record, ImmutableArray<HospitalId> hospitals)
     {
-        const string NotInvited = "The aggregation did not invite it. It was away or suspended, or it was not drawn.";
+        const string NotInvited = "The aggregation did not invite it. It was offline, suspended or not sampled.";
         var missing = hospitals.Except(record.Included).ToImmutableDictionary(
             hospital => $"{hospital}",
             hospital => record.Dropped.FirstOrDefault(drop => drop.Hospital == hospital) is { } drop
@@ -55,7 +55,5 @@ internal static class GridReport
         failure.Dropped.DistinctBy(drop => drop.Hospital).ToImmutableDictionary(drop => $"{drop.Hospital}", Explain));
 
     private static string Explain(Dropout drop) =>
-        drop.WasRestarted
-            ? $"{drop.Hospital} was restarted."
-            : $"{RoundDescriptions.Describe(drop.Reason).What} {drop.Detail}".TrimEnd();
+        drop.WasRestarted ? $"{drop.Hospital} was restarted." : drop.Describe();
 }

@@ -94,7 +94,7 @@ internal static class RoundReport
         if (job.Stage == JobStage.Paused)
             return $"Job {name} is paused. To resume it, run 'job resume {name}'. Reason: {job.Job.Reason}";
         if (storage is not null)
-            return $"Job {name} waits: {storage.What} {storage.Fix}";
+            return $"Job {name} is waiting. {storage.What} {storage.Fix}";
         if (job is { Stage: JobStage.Running, HidesRounds: true })
             return $"Job {name} runs, or waits for its release. {RoundText.UnderReview}";
         if (job.Stage == JobStage.Running)
@@ -102,7 +102,7 @@ internal static class RoundReport
         if (DescribeMissingHospitals(view, job) is { } shortage)
             return shortage;
         if (job.Job.Reason.Length > 0)
-            return $"Job {name} waits: {job.Job.Reason}";
+            return $"Job {name} is waiting. {job.Job.Reason}";
         return $"Job {name} begins soon. If its inputs need statistics, the hospitals count their patients first.";
     }
 
@@ -133,7 +133,7 @@ internal static class RoundReport
         return $"Job {job.Job.Name} waits for hospitals: {attached} are attached, but it needs "
             + $"{minimum}{required}."
             + (suspended.IsEmpty ? "" : $" Suspended until 'hospitals resume': {JoinNames(suspended)}.")
-            + (away.RemoveRange(suspended) is [_, ..] others ? $" Away: {JoinNames(others)}" : "");
+            + (away.RemoveRange(suspended) is [_, ..] others ? $" Offline: {JoinNames(others)}" : "");
     }
 
     private static string JoinNames(ImmutableArray<HospitalId> hospitals) => string.Join(", ", hospitals);

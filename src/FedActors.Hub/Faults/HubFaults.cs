@@ -55,7 +55,7 @@ public static class HubFaults
     public static readonly FaultNumber JobIsOver = new(7095, ExitCode.BadInput);
 
     /// <summary>The job has not reached this round yet.</summary>
-    /// <remedy>Choose a committed round, or the next one.</remedy>
+    /// <remedy>Choose a committed aggregation, or the next one.</remedy>
     public static readonly FaultNumber RoundUnknown = new(7096, ExitCode.BadInput);
 
     /// <summary>An operator aborted or paused the job. Its open round ended without a sum. Committed rounds are

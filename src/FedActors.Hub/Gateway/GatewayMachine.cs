@@ -455,7 +455,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
                 continue;
             mailbox.IsAway = true;
             Hospitals.Lose(hospital);
-            Log(mailbox.Lines, Severity.Warning, "{Hospital} is away: {Reason}", hospital,
+            Log(mailbox.Lines, Severity.Warning, "{Hospital} is offline: {Reason}", hospital,
                 isCut ? "its connection has ended" : $"the hub has not heard it for {Hospitals.Timeout}");
         }
     }
@@ -549,7 +549,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
         /// <summary>When a connection ended, if the hospital has not asked again since.</summary>
         public DateTimeOffset? LostAt { get; set; }
 
-        /// <summary>Whether the log says that the hospital is away.</summary>
+        /// <summary>Whether the log says that the hospital is offline.</summary>
         public bool IsAway { get; set; }
 
         /// <summary>The last difference between the versions that the log mentions.</summary>

@@ -45,7 +45,7 @@ internal class HospitalPresence(Func<ImmutableArray<HospitalId>> members, TimeSp
         if (Suspended.Contains(hospital))
             return "suspended";
         if (!_heard.TryGetValue(hospital, out var last) || last.IsLost || clock.GetUtcNow() - last.At > timeout)
-            return "away";
+            return "offline";
         return null;
     }
 

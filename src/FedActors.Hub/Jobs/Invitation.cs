@@ -20,7 +20,7 @@ internal abstract record Invitation
 
     /// <summary>Decides about the next round.</summary>
     /// <param name="members">The job's hospitals, sorted.</param>
-    /// <param name="absence">Why a hospital cannot take part now, as "away"; null if it can.</param>
+    /// <param name="absence">Why a hospital cannot take part now, as "offline"; null if it can.</param>
     public static Invitation Invite(
         Quorum quorum, HospitalSampler sampler, ImmutableArray<HospitalId> members, Func<HospitalId, string?> absence)
     {
@@ -32,7 +32,7 @@ internal abstract record Invitation
         return new Blocked(JobFaults.TooFewHospitals,
             $"The next aggregation needs {Needed(quorum, participants.Length)}. "
                 + $"{present.Count} of {members.Length} can take part "
-                + $"now. Not there: {NameAbsent(members, absence)}.");
+                + $"now. Absent: {NameAbsent(members, absence)}.");
     }
 
     /// <summary>Decides about a round of an exact job, which needs all of its hospitals.</summary>
@@ -42,7 +42,7 @@ internal abstract record Invitation
     {
         if (NameAbsent(members, absence) is { Length: > 0 } absent)
             return new Blocked(
-                HubFaults.HospitalRequired, $"An exact job needs all of its hospitals. Not there: {absent}.");
+                HubFaults.HospitalRequired, $"An exact job needs all of its hospitals. Absent: {absent}.");
         return Invite(quorum.NeedingAll(members), HospitalSampler.None, members, absence);
     }
 
@@ -56,7 +56,7 @@ internal abstract record Invitation
         return new Blocked(JobFaults.SameHospitalsOnly,
             $"{JobFaults.SameHospitalsOnly.Code()}: Without differential privacy, every sum must hold all hospitals of "
                 + "the study. "
-                + $"Not there: {absent}.");
+                + $"Absent: {absent}.");
     }
 
     /// <summary>
@@ -83,7 +83,7 @@ internal abstract record Invitation
         $"{quorum.CountNeeded(participants)} hospitals"
             + (quorum.Participation.Require.IsEmpty
                 ? ""
-                : $", among them {string.Join(", ", quorum.Participation.Require)}");
+                : $", including {string.Join(", ", quorum.Participation.Require)}");
 
     // Each reason stands only once.
     private static string NameAbsent(ImmutableArray<HospitalId> hospitals, Func<HospitalId, string?> absence)

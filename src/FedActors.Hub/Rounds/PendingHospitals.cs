@@ -90,7 +90,7 @@ internal sealed class PendingHospitals(string job, TimeSpan extension, IHospital
     {
         foreach (var hospital in _awaited.ToArray())
         {
-            var detail = hospitals.IsGone(hospital) ? ConnectionLost : "Nothing came before the deadline.";
+            var detail = hospitals.IsGone(hospital) ? ConnectionLost : "It did not answer before the deadline.";
             Drop(new Dropout(hospital, Phase, DropReason.Silent, detail));
         }
     }

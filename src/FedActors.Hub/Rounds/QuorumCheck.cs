@@ -51,7 +51,7 @@ internal static class QuorumCheck
     {
         if (dropped.IsEmpty)
             return reason;
-        var reasons = dropped.GroupBy(drop => $"{drop.Reason}: {drop.Detail}", drop => drop.Hospital).ToArray();
+        var reasons = dropped.GroupBy(drop => drop.Describe(), drop => drop.Hospital).ToArray();
         var told = reasons.Take(MaxReasonsShown).Select(group => $"{NameSome([.. group])} ({group.Key})");
         var untold = reasons.Skip(MaxReasonsShown).Sum(group => group.Count());
         var rest = untold > 0 ? $"; and {untold} more for other reasons" : "";

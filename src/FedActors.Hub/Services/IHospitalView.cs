@@ -10,7 +10,7 @@ public interface IHospitalView
     /// <summary>The current hospitals of the federation, sorted.</summary>
     ImmutableArray<HospitalId> Members { get; }
 
-    /// <summary>Why a round cannot invite this hospital now, such as "away". Null if it can.</summary>
+    /// <summary>Why a round cannot invite this hospital now, such as "offline". Null if it can.</summary>
     string? ExplainAbsence(HospitalId hospital) => null;
 
     /// <summary>

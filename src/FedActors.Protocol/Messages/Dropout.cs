@@ -15,12 +15,18 @@ public sealed record Dropout(HospitalId Hospital, RoundPhase Phase, DropReason R
             UntrustedText.Safe(declined.Detail))
         { Number = declined.Number };
 
-    /// <param name="why">The reason, such as "suspended". Null means away.</param>
+    /// <param name="why">The reason, such as "suspended". Null means offline.</param>
     public static Dropout NotAsked(HospitalId hospital, RoundPhase phase, string? why) =>
-        new(hospital, phase, DropReason.Silent, $"Not asked: {why ?? "away"}.");
+        new(hospital, phase, DropReason.Silent, $"It was not invited: {why ?? "offline"}.");
 
     /// <summary>Says only that the hospital is not in the sum.</summary>
     public static Dropout WithoutReason(HospitalId hospital) => new(hospital, RoundPhase.Commit, DropReason.Silent, "");
+
+    /// <summary>Says what happened. The hub's own observation of a silent hospital needs no introduction.</summary>
+    public string Describe() =>
+        Reason == DropReason.Silent && Detail.Length > 0
+            ? Detail
+            : $"{RoundDescriptions.Describe(Reason).What} {Detail}".TrimEnd();
 
     /// <summary>Whether the hospital's own rules or data do not allow the job, or it cannot follow the job.</summary>
     public bool IsRefusal => LacksApproval

@@ -58,6 +58,6 @@ internal static class ConnectionText
     {
         if (hospital.Suspended is not null)
             return "suspended";
-        return hospital.Attached ? "attached" : "away";
+        return hospital.Attached ? "attached" : "offline";
     }
 }

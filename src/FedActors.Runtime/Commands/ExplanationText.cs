@@ -98,7 +98,7 @@ internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffs
         {
             { Suspended: { } why } =>
                 ($"It is suspended: {why}", $"To resume the hospital, run 'hospitals resume {drop.Hospital}'."),
-            { Attached: false } => ("The hospital is away.",
+            { Attached: false } => ("The hospital is offline.",
                 "Start the hospital's node or repair its connection. Then the next aggregation invites it again."),
             _ => DescribeReason(drop.Reason),
         };
@@ -115,9 +115,9 @@ internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffs
         if (hospital.Attached)
             return $"attached, {heard}";
         if ((now - hospital.LastHeard)?.TotalSeconds <= explanation.TimeoutSeconds)
-            return $"away, {heard}. If the other hospitals are enough, the aggregation continues without it after "
+            return $"offline, {heard}. If the other hospitals are enough, the aggregation continues without it after "
                 + $"{TimeText.WriteDuration(explanation.TimeoutSeconds)}.";
-        return $"away, {heard}. The other hospitals are too few, so the aggregation waits until its deadline.";
+        return $"offline, {heard}. The other hospitals are too few, so the aggregation waits until its deadline.";
     }
 
     private HospitalStatus? FindHospital(string name) =>

@@ -87,7 +87,7 @@ public static class RoundText
             columns.Select(column => column.Missing.GetValueOrDefault(hospital)).LastOrDefault(why => why is not null)
                 ?? "",
         ]);
-        return $"Job {grid.Job}. #: in the sum. x: missing. -: the attempt gave no sum.\n"
+        return $"Job {grid.Job}. #: took part. x: absent. -: failed attempt.\n"
             + TerminalTable.Of(
                 ["HOSPITAL", $"AGGREGATIONS {columns[0].Round} TO {columns[^1].Round}", "LAST REASON"], rows);
     }

@@ -96,8 +96,8 @@ internal static class StudyText
         if (!approval.Away)
             return approval.Reason ?? "It has not answered yet.";
         if (approval.Reason is null)
-            return "It is away or suspended.";
-        return $"{approval.Reason} It is away or suspended, so this may be old.".Trim();
+            return "It is offline or suspended.";
+        return $"{approval.Reason} It is offline or suspended, so this may be old.".Trim();
     }
 
     private static string SummariseAnswers(StudyStatus study)

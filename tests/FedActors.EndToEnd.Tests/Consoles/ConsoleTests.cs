@@ -133,7 +133,7 @@ public sealed class ConsoleTests : StudyFixture
             Assert.That(CountReleases(hospital), Is.Zero);
             var page = await officer.GetAsync("studies/trial/jobs/extra");
             Assert.That((await officer.ApproveAsync(page, "studies/trial/jobs/extra/approve")).Status, Is.EqualTo(200));
-            Assert.That((await officer.GetAsync("")).Html, Does.Contain("Nothing waits for you."));
+            Assert.That((await officer.GetAsync("")).Html, Does.Contain("Nothing needs your attention."));
         }
 
         Assert.That(Run(Office.Researcher, "job watch extra"), Is.EqualTo("0"));

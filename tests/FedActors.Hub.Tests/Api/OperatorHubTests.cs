@@ -33,7 +33,7 @@ public sealed class OperatorHubTests : ActorTest
         Assert.That(await Text(failing, new OperatorRequest.ListJobs()),
             Does.Contain("small").And.Contain("The disk is full. Free some space."));
         Assert.That(await Text(failing, new OperatorRequest.ExplainRound()),
-            Is.EqualTo("Job small waits: The disk is full. Free some space."));
+            Is.EqualTo("Job small is waiting. The disk is full. Free some space."));
         var refused = Assert.ThrowsAsync<FaultException>(() => Text(failing, new OperatorRequest.PauseJob("small")))!;
         Assert.That(refused.ToString(), Does.Contain("FA-7098").And.Contain("The disk is full."));
     }

@@ -37,14 +37,14 @@ public sealed class RoundReportTests
         var (first, second) = (Job("first", JobStage.Waiting), Job("second", JobStage.Waiting));
         var view = View([first, second], attached: true);
         Assert.That(
-            RoundReport.DescribeWait(view, first, Full), Is.EqualTo($"Job first waits: {Full.What} {Full.Fix}"));
+            RoundReport.DescribeWait(view, first, Full), Is.EqualTo($"Job first is waiting. {Full.What} {Full.Fix}"));
         Assert.That(RoundReport.DescribeWait(view, second, null), Does.StartWith("Job second begins soon"));
         Assert.That(RoundReport.DescribeWait(View([first], attached: false), first, null),
-            Does.Contain("Away: berlin, paris"));
+            Does.Contain("Offline: berlin, paris"));
         var away = View([first], attached: false);
         away = away with { Hospitals = [away.Hospitals[0] with { Suspended = "audit" }, away.Hospitals[1]] };
         Assert.That(
-            RoundReport.DescribeWait(away, first, null), Does.EndWith("'hospitals resume': berlin. Away: paris"));
+            RoundReport.DescribeWait(away, first, null), Does.EndWith("'hospitals resume': berlin. Offline: paris"));
 
         var told = Job("first", JobStage.Waiting, "another set of hospitals");
         Assert.That(RoundReport.DescribeWait(View([told], attached: true), told, null),
@@ -120,7 +120,7 @@ public sealed class RoundReportTests
         string Text(int seconds) => Explain(
             view, job, new JobProtocol.JobRecords([], []), open, Now.AddSeconds(seconds), false);
 
-        Assert.That(Text(seconds: 5), Does.Contain("Waiting for paris, which is away, last heard 5 s ago")
+        Assert.That(Text(seconds: 5), Does.Contain("Waiting for paris, which is offline, last heard 5 s ago")
             .And.Contain("continues without it after 30 s").And.Contain("without rome"));
         Assert.That(Text(seconds: 31), Does.Contain("too few, so the aggregation waits until its deadline"));
     }
@@ -135,7 +135,7 @@ public sealed class RoundReportTests
         var text = Explain(
             View([job], attached: false), job, new JobProtocol.JobRecords([], [record]), null, Now, false);
 
-        Assert.That(text, Does.Contain("The hospital is away.").And.Contain("Start the hospital's node"));
+        Assert.That(text, Does.Contain("The hospital is offline.").And.Contain("Start the hospital's node"));
     }
 
     private static string List(SchedulerProtocol.JobView job, DateTimeOffset now) =>

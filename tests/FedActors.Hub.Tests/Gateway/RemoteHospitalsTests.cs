@@ -21,7 +21,7 @@ public sealed class RemoteHospitalsTests
         Assert.That(hospitals.ExplainAbsence(Berlin), Is.Null);
 
         hospitals.Lose(Berlin);
-        Assert.That((hospitals.ExplainAbsence(Berlin), hospitals.IsGone(Berlin)), Is.EqualTo(("away", false)));
+        Assert.That((hospitals.ExplainAbsence(Berlin), hospitals.IsGone(Berlin)), Is.EqualTo(("offline", false)));
 
         _clock.Advance(Timeout + TimeSpan.FromSeconds(1));
         Assert.That(hospitals.IsGone(Berlin), Is.True);

@@ -26,11 +26,11 @@ public sealed class InvitationTests
     public void Under_the_strict_rule_a_round_needs_every_hospital_of_the_study()
     {
         var ready = Ready(Invitation.InviteStudy(Members, _ => null));
-        var blocked = Blocked(Invitation.InviteStudy(Members, hospital => hospital == Members[5] ? "away" : null));
+        var blocked = Blocked(Invitation.InviteStudy(Members, hospital => hospital == Members[5] ? "offline" : null));
 
         Assert.That(ready.Participants, Is.EqualTo(Members));
         Assert.That(blocked.Number, Is.EqualTo(JobFaults.SameHospitalsOnly));
-        Assert.That(blocked.Reason, Does.Contain("Not there: f (away)"));
+        Assert.That(blocked.Reason, Does.Contain("Absent: f (offline)"));
     }
 
     [Test]
@@ -39,7 +39,7 @@ public sealed class InvitationTests
         var blocked = Blocked(Ask(Plan, "bcd"));
 
         Assert.That(blocked.Number, Is.EqualTo(JobFaults.TooFewHospitals));
-        Assert.That(blocked.Reason, Does.Contain("3 of 6 can take part now").And.Contain("b, c, d (away)"));
+        Assert.That(blocked.Reason, Does.Contain("3 of 6 can take part now").And.Contain("b, c, d (offline)"));
     }
 
     [Test]
@@ -47,7 +47,7 @@ public sealed class InvitationTests
     {
         var plan = Plan with { Require = [Members[1]] };
 
-        Assert.That(Blocked(Ask(plan, "b")).Reason, Does.Contain("among them b"));
+        Assert.That(Blocked(Ask(plan, "b")).Reason, Does.Contain("including b"));
         Assert.That(Ask(plan, "c"), Is.InstanceOf<Invitation.Complete>());
     }
 
@@ -77,7 +77,7 @@ public sealed class InvitationTests
 
     private static Invitation Ask(ParticipationRules rules, string away, int round = 1) => Invitation.Invite(
         new Quorum(rules, Noise: null), new HospitalSampler(Seed: 7, round), Members,
-        hospital => away.Contains($"{hospital}", StringComparison.Ordinal) ? "away" : null);
+        hospital => away.Contains($"{hospital}", StringComparison.Ordinal) ? "offline" : null);
 
     private static Invitation.Complete Ready(Invitation invitation) => (Invitation.Complete)invitation;
 

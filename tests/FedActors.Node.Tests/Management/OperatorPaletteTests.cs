@@ -45,7 +45,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             "The same file again is the same job.");
         Assert.That((await One(hub, "rounds explain")).Text,
             Does.Contain("waits for hospitals: 0 are attached, but it needs 3")
-                .And.Contain("Away: berlin, madrid, paris"));
+                .And.Contain("Offline: berlin, madrid, paris"));
         Assert.That((await One(hub, "hospitals list")).Text, Does.Contain("never since the hub's start"));
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
@@ -113,9 +113,9 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await One(hub, "job abort", "small");
         await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), _timeout.Token);
         Assert.That(string.Join(' ', await ExportWarnings(hub)),
-            Does.Contain("missed the step 'prepare': rome.").And.Contain("The job is not done.")
+            Does.Contain("absent hospitals: rome (during ").And.Contain("The job is not done.")
                 .And.StartWith(AnalysisLimits.RowsWarning));
-        Assert.That((await One(hub, "job show", "small")).Text, Does.Contain("missed the step 'prepare': rome."));
+        Assert.That((await One(hub, "job show", "small")).Text, Does.Contain("absent hospitals: rome (during "));
 
         async Task WatchUntil(string words)
         {

@@ -46,7 +46,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
         await SubmitAsync("exact", "analysis = describe, patients = 0");
         await LookAsync();
         // The coordinator reads its journal on another thread, and then reports whom it needs.
-        Assert.That(() => Jobs()[0].Job.Reason, Does.Contain("rome (away)").After(60_000, 50));
+        Assert.That(() => Jobs()[0].Job.Reason, Does.Contain("rome (offline)").After(60_000, 50));
         await LookAsync();
         Assert.That(Jobs()[0].Stage, Is.EqualTo(JobStage.Waiting));
 
@@ -55,7 +55,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
 
         Assert.That(Jobs()[0].Stage, Is.EqualTo(JobStage.Failed));
         Assert.That(Jobs()[0].Job.Reason,
-            Does.Match(@"rome[a-z, ]* \(away\)").And.Contain("job.participation.timeout"));
+            Does.Match(@"rome[a-z, ]* \(offline\)").And.Contain("job.participation.timeout"));
     }
 
     [Test]
@@ -63,9 +63,9 @@ public sealed class WaitingJobTests : VirtualTimeTest
     {
         var accepted = await SubmitAsync("small", needsAll: true);
 
-        Assert.That(accepted.Notice, Does.Contain("all hospitals of the study").And.Contain("rome (away)"));
+        Assert.That(accepted.Notice, Does.Contain("all hospitals of the study").And.Contain("rome (offline)"));
         await LookAsync();
-        Assert.That(Jobs()[0].Job.Reason, Does.Contain("rome (away)"));
+        Assert.That(Jobs()[0].Job.Reason, Does.Contain("rome (offline)"));
     }
 
     [Test]
@@ -102,7 +102,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
     public async Task A_job_whose_hospital_is_away_keeps_no_other_job_waiting()
     {
         var first = await SubmitAsync("first", "participation.require = [rome]");
-        Assert.That(first.Notice, Does.Contain("among them rome").And.Contain("rome (away)"));
+        Assert.That(first.Notice, Does.Contain("including rome").And.Contain("rome (offline)"));
         await SubmitAsync("second");
 
         await BeginsAsync("second");

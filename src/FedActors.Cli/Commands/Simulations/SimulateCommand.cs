@@ -62,36 +62,40 @@ internal static class SimulateCommand
                 LeavesHospitalsOut = parsed.GetValue(leaveOneOut),
                 Study = parsed.GetValue(study) is { } studyFile ? StudyFile.ReadWithoutJobs(studyFile) : null,
             };
-            var isJson = parsed.GetValue(json);
             var runs = Sweep.Parse(parsed.GetValue(folds), parsed.GetValue(repeat), sweeps);
-            if (StudyFile.ListJobFiles(options.JobFile) is not null)
-            {
-                if (!runs.IsSingleRun || options.Study is not null || options.LeavesHospitalsOut)
-                    throw new FaultException(new Fault(InputFaults.Usage, "These options are for a single job.",
-                        "command line", $"Leave out --folds, --repeat, --sweep, --study and {leaveOneOut.Name}."));
-                var outcomes = await StudySimulation.RunAsync(options, RunAsync, terminal.ToProgress());
-                return StudyCommands.PrintOutcomes(outcomes, terminal, isJson);
-            }
-            if (!runs.IsSingleRun)
-            {
-                var result = await runs.RunAsync(options, RunAndWarnAsync, terminal.ProgressText.WriteLine);
-                terminal.Answer(isJson, SweepText.ToJson(result), () => SweepText.Print(terminal.Output, result));
-                return (int)result.ExitCode;
-            }
-            PrintOutcome(await RunAsync(options.OpenFile(), options), terminal, isJson);
-            return (int)ExitCode.Done;
-
-            Task<RunOutcome> RunAsync(JobFile jobFile, SimulationOptions run) =>
-                RoundProgress.WatchAsync(terminal, observer => simulate(jobFile, run, observer, cancellationToken));
-
-            async Task<RunOutcome> RunAndWarnAsync(SimulationOptions run)
-            {
-                var outcome = await RunAsync(run.OpenFile(), run);
-                terminal.Warn(outcome.Result.Warnings);
-                return outcome;
-            }
+            return await SimulateAsync(options, runs, terminal, parsed.GetValue(json), (jobFile, run) =>
+                RoundProgress.WatchAsync(terminal, observer => simulate(jobFile, run, observer, cancellationToken)));
         });
         return command;
+    }
+
+    private static async Task<int> SimulateAsync(
+        SimulationOptions options, Sweep runs, Terminal terminal, bool isJson,
+        Func<JobFile, SimulationOptions, Task<RunOutcome>> runAsync)
+    {
+        if (StudyFile.ListJobFiles(options.JobFile) is not null)
+        {
+            if (!runs.IsSingleRun || options.Study is not null || options.LeavesHospitalsOut)
+                throw new FaultException(new Fault(InputFaults.Usage, "These options are for a single job.",
+                    "command line", $"Leave out --folds, --repeat, --sweep, --study and {UnseenHospitals.Option}."));
+            var outcomes = await StudySimulation.RunAsync(options, runAsync, terminal.ToProgress());
+            return StudyCommands.PrintOutcomes(outcomes, terminal, isJson);
+        }
+        if (!runs.IsSingleRun)
+        {
+            var result = await runs.RunAsync(options, RunAndWarnAsync, terminal.ProgressText.WriteLine);
+            terminal.Answer(isJson, SweepText.ToJson(result), () => SweepText.Print(terminal.Output, result));
+            return (int)result.ExitCode;
+        }
+        PrintOutcome(await runAsync(options.OpenFile(), options), terminal, isJson);
+        return (int)ExitCode.Done;
+
+        async Task<RunOutcome> RunAndWarnAsync(SimulationOptions run)
+        {
+            var outcome = await runAsync(run.OpenFile(), run);
+            terminal.Warn(outcome.Result.Warnings);
+            return outcome;
+        }
     }
 
     /// <summary>The job file's keys that <c>--set</c>, <c>--seed</c> and <c>--rounds</c> replace.</summary>

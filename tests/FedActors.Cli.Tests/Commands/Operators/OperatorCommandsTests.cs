@@ -87,7 +87,7 @@ public sealed class OperatorCommandsTests
                 JsonNode.Parse(Done([.. submit, .. rita, "--json"]))!["accepted"]!.GetValue<bool>(),
                 Is.True);
             Assert.That(Done("job", "list", "--node", at), Does.Contain("small").And.Contain("waiting"));
-            Assert.That(Done("hospitals", "list", "--node", at), Does.Contain("berlin").And.Contain("away"));
+            Assert.That(Done("hospitals", "list", "--node", at), Does.Contain("berlin").And.Contain("offline"));
             Assert.That(Done("rounds", "explain", "--node", at), Does.Contain("Job trial.small waits for hospitals"));
             Assert.That(Done("cluster", "show", "--node", at), Does.Contain($"127.0.0.1:{port}"));
             Assert.That(Done("privacy", "status", "--node", at), Does.Contain("none"));
