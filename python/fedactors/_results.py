@@ -370,8 +370,11 @@ class Result(Model):
 
     def _recall_warnings(self) -> list[str]:
         """Python has already shown each warning, so a result only points to them."""
-        count = len(self.warnings)
-        return [f"This result has {count} warning{'s' if count > 1 else ''}. See its .warnings."] if count else []
+        numbers = [warning.partition(":")[0] for warning in self.warnings]
+        if not numbers:
+            return []
+        plural = "s" if len(numbers) > 1 else ""
+        return [f"This result has {len(numbers)} warning{plural} ({', '.join(numbers)}). See its .warnings."]
 
     def _list_terms(self) -> pd.DataFrame:
         return self._require("coefficients", self.tables.get("terms")).set_index("name").rename_axis(None)

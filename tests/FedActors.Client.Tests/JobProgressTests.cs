@@ -138,7 +138,7 @@ public sealed class JobProgressTests
 
         Assert.That($"{JobProgressTracker.Summarize(job, grid, [])}", Is.EqualTo("training round 3, 2 of 3 hospitals"));
         Assert.That($"{JobProgressTracker.Summarize(job, grid, [record])}",
-            Is.EqualTo("training round 3 of 20, 2 of 3 hospitals, epsilon 1 of 3, 34 s left"));
+            Is.EqualTo("training round 3 of 20, 2 of 3 hospitals, epsilon 1+ of 3, 34 s left"));
     }
 
     private static RoundFigure Figure(string key, double value) => new(key, 1, "AUROC", value, "{}");

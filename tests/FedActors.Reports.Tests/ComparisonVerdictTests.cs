@@ -22,7 +22,17 @@ public sealed class ComparisonVerdictTests
     [Test]
     public void One_very_bad_hospital_does_not_make_federation_pay() => Assert.That(
         ComparisonVerdict.Describe(CreateRun(0.7, pooled: 0.5, alone: [0.5, 0.6, 9])),
-        Does.StartWith("Federation does not pay for most hospitals"));
+        Does.StartWith("Federation does not pay for most hospitals").And.Not.Contain("recovers"));
+
+    [TestCase(0.45, true)]
+    [TestCase(0.55, false)]
+    public void A_model_that_may_be_guessing_is_called_so(double lowestAuroc, bool isCalled)
+    {
+        var run = CreateRun(0.4, pooled: 0.4);
+        run = run with { Federated = run.Federated with { AurocInterval = new(lowestAuroc, 0.9) } };
+
+        Assert.That(ComparisonVerdict.Describe(run)!.Contains("guessing"), Is.EqualTo(isCalled));
+    }
 
     [Test]
     public void A_lucky_auroc_does_not_decide()

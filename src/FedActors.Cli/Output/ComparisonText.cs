@@ -94,7 +94,7 @@ internal static class ComparisonText
         widths[0] = Math.Min(widths[0], Math.Max(MinLabelWidth, ScreenWidth - widths.Skip(1).Sum(width => width + 2)));
         foreach (var row in rows)
         {
-            var label = row[0].Length > widths[0] ? $"{row[0][..(widths[0] - 1)]}…" : row[0];
+            var label = Shorten(row[0], widths[0]);
             var cells = widths.Select((width, k) => k == 0 ? label.PadRight(width) : row[k].PadLeft(width));
             console.WriteLine(string.Join("  ", cells).TrimEnd(), row == federated ? Highlight : Style.Plain);
         }
@@ -112,6 +112,10 @@ internal static class ComparisonText
 
         static string Format(Metric metric, double value) => ResultText.FormatMetricBriefly(metric, value);
     }
+
+    // The names of hospitals often differ only at their end.
+    private static string Shorten(string label, int width) =>
+        label.Length <= width ? label : $"{label[..(width / 2)]}…{label[^((width - 1) / 2)..]}";
 
     private static void PrintUnseen(IAnsiConsole console, UnseenTable unseen)
     {

@@ -42,6 +42,9 @@ public sealed record JobProgress
     /// differential privacy.</summary>
     public double? SpentEpsilon { get; internal init; }
 
+    /// <summary>Whether later aggregations have spent more than <see cref="SpentEpsilon"/> shows.</summary>
+    internal bool IsEpsilonOutdated { get; init; }
+
     /// <summary>The job's privacy budget; null without differential privacy. It includes a reserve for failed attempts,
     /// so a job usually spends a little less.</summary>
     public double? TotalEpsilon { get; internal init; }

@@ -52,7 +52,7 @@ public sealed class JobProgressTracker
         // The status does not say whether the latest aggregation trained, so a running job trains until a record says
         // that it has moved on.
         var hasMovedOn = tracker._newest is { Iteration: 0 } && tracker._reported.TrainingRound == tracker._trained;
-        var latest = grid.Columns.LastOrDefault(column => column.Round == grid.Committed && column.Failure is null);
+        var latest = grid.Columns.LastOrDefault(column => column.Round >= grid.Committed);
         var progress = tracker.Describe(grid.Committed, hasMovedOn ? 0 : tracker._trained,
             latest is null ? [] : [.. grid.Hospitals.Where(hospital => !latest.Missing.ContainsKey(hospital))]);
         return progress with
@@ -112,6 +112,7 @@ public sealed class JobProgressTracker
         return _reported with
         {
             Aggregation = aggregation,
+            IsEpsilonOutdated = Reported < aggregation,
             Phase = phase,
             TrainingRound = iteration > 0 ? iteration : null,
             Fraction = _reported.TrainingRounds is { } rounds ? Math.Clamp((double)_trained / rounds, 0, 1) : null,

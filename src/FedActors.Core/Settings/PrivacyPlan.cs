@@ -90,7 +90,7 @@ public sealed record PrivacyPlan(
     [Setting("Share of epsilon's budget that the held-out patients spend on the test of the final model. They never "
         + "train, so the test takes nothing from the training. 0: no test. auto: 1 for a training that gives epsilon, "
         + "else 0.", IsAutomatic = true, Maximum = 1)]
-    [Caption("Evaluation budget share", IsTechnical = true)]
+    [Caption("Evaluation budget share")]
     public double EvaluationShare { get; init; }
 
     [Setting("describe, regression, survival and validate: the most rows that a patient may have. She counts once, "

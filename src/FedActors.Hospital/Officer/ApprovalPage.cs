@@ -138,7 +138,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
 
     private static PageSection DescribeQuestion(string heading, StudyDescription description, StudyJob job)
     {
-        var table = description.Describe(job, heading, description.AdviseOnNames([job]));
+        var table = description.Describe(job, heading, [Quotation.Legend, .. description.AdviseOnNames([job])]);
         return new PageSection(table.Heading, table.Paragraphs,
         [
             .. table.Facts,
@@ -189,7 +189,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
                 : "The snapshot gains the new columns. Its patients and their other values stay the same."));
         var rest = $"Everything else stays as you approved it. Purpose: {Quotation.QuoteProse(requested.Purpose)}";
         if (review.Amendment is not null)
-            reasons = [.. reasons, rest, .. description.AdviseOnNames(description.Planned)];
+            reasons = [.. reasons, rest, Quotation.Legend, .. description.AdviseOnNames(description.Planned)];
         var heading = $"What changes from version {earlier.Plan.Version} to {requested.Version}";
         return [new PageSection(heading, reasons, facts), .. risks, .. changes.DescribeJobs()];
     }

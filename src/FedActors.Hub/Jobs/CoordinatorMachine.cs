@@ -454,7 +454,7 @@ internal sealed class CoordinatorMachine : StateMachine
         var notes = ended.Sum.Contributions.Select(part => part.Note).OfType<SignedLedgerHead>();
         var heads = job.Witness.SelectNewVerifiedHeads([.. notes], _hub.Identity.Roster);
         var followers = job.ListCandidates(_state, _refusals);
-        var committed = _state.CreateCommitEvent(ended, heads, followers, _hub.KeptSumBytes, Now);
+        var committed = _state.CreateCommitEvent(ended, heads, followers, _hub.KeptSumBytes, Now, _hub.RoundPause);
         Record(committed);
         SaveReports();
         job.Witness = job.Witness.Remember(heads);
@@ -534,8 +534,7 @@ internal sealed class CoordinatorMachine : StateMachine
             Fail(fatal);
         // The hub pauses briefly, then asks its hospitals again whether they approve the job.
         else
-            Wait(job, $"The next attempt at aggregation {failed.Id.Round} starts within seconds. "
-                + $"The last attempt failed: {failed.Reason}");
+            Wait(job, $"Aggregation {failed.Id.Round} will be retried within seconds. {failed.Reason}");
     }
 
     private ImmutableArray<HospitalId> ChooseParticipants(RunningJob job) =>

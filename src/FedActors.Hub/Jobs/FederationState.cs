@@ -113,9 +113,10 @@ internal sealed record FederationState
     /// <param name="ledgers">As <see cref="FederationEvent.RoundCommitted.Ledgers"/>.</param>
     /// <param name="followers">The hospitals that may still need sums.</param>
     /// <param name="maxBytes">As <see cref="HubContext.KeptSumBytes"/>.</param>
+    /// <param name="pause">As <see cref="HubContext.RoundPause"/>.</param>
     public FederationEvent.RoundCommitted CreateCommitEvent(
         SupervisionProtocol.RoundClosed ended, ImmutableArray<SignedLedgerHead> ledgers,
-        IEnumerable<HospitalId> followers, long maxBytes, DateTimeOffset now)
+        IEnumerable<HospitalId> followers, long maxBytes, DateTimeOffset now, TimeSpan pause = default)
     {
         var sum = ended.Sum;
         var words = sum.Vector.Words;
@@ -125,7 +126,7 @@ internal sealed record FederationState
             IsGuarded = sum.Offer.IsGuarded,
             BytesUp = words.Length * sum.Contributions.Length,
             BytesDown = words.Length * sum.Offer.Participants.Length,
-            Duration = now - Open!.At,
+            Duration = now - Open!.At + pause,
         };
         var keptFrom = KeptFrom;
         if (words.IsLarge)

@@ -21,6 +21,6 @@ public sealed record CommittedSum(RoundId Id, ImmutableArray<HospitalId> Include
     /// <summary>The bytes of the sum, once for each participant.</summary>
     public long BytesDown { get; init; }
 
-    /// <summary>From the offer to the commit.</summary>
+    /// <summary>From the offer to the commit, plus any pause that the hub makes between rounds.</summary>
     public TimeSpan Duration { get; init; }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using FedActors.Protocol.Faults;
+using FedActors.Reports.Wording;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;
 
@@ -99,7 +100,7 @@ public sealed record AloneSummary(ComparedMetrics Mean, ImmutableArray<ComparedM
     /// <param name="maxHospitals">The most hospitals to list individually.</param>
     public ImmutableArray<AloneRow> ListRows(int maxHospitals)
     {
-        var average = new AloneRow(Invariant($"Average of {ByHospital.Length - LeftOut:#,0} hospitals alone"), Mean);
+        var average = new AloneRow($"Average of {ResultText.Plural(ByHospital.Length - LeftOut, "hospital")} alone", Mean);
         if (ByHospital.Length <= maxHospitals)
             return [.. Rank().Select(metrics => new AloneRow($"{metrics.Hospital} alone", metrics)), average];
         if (Rank().FindAll(metrics => metrics.Failed is null) is not [var worst, .., var best])

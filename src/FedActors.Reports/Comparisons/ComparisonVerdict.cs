@@ -24,10 +24,15 @@ public static class ComparisonVerdict
         var name = MetricInfo.Of(score).Name;
         var ranking = $"by {(name is [_, >= 'a' and <= 'z', ..] and not "Dice" ? name.ToLowerInvariant() : name)}, the "
             + $"federated model outperforms {CountModels(beaten, alone.Count, pays)}";
-        var pooling = DescribePooling(gain: federated - average, pooledGain: Rate(run.Pooled) - average);
-        var scope = federated > average ? "for most hospitals" : "here";
+
+        // A few very poor hospitals can make the gain over the average look large, although most hospitals lose.
+        var helpsOnlyFew = federated > average && !pays;
+        var pooling = helpsOnlyFew ? "" : DescribePooling(federated - average, Rate(run.Pooled) - average);
+        var scope = helpsOnlyFew ? "for most hospitals" : "here";
         var lead = pays ? "Judged" : $"Federation does not pay {scope}: judged";
         List<string> sentences = [$"{lead} {ranking}{pooling}."];
+        if (RanksByChance(run.Federated))
+            sentences.Add("Its predictions may be no better than guessing, because the interval reaches 0.5.");
         if (!pays && run.WithoutNoise is { } exact && Rate(exact) > Math.Max(average, federated))
             sentences.Add("It does better without differential privacy, so try more patients, fewer parameters or a "
                 + "larger epsilon.");
@@ -38,6 +43,9 @@ public static class ComparisonVerdict
         // Higher is better.
         double Rate(ComparedMetrics model) => score.IsHigherBetter ? model.GetValue(score) : -model.GetValue(score);
     }
+
+    private static bool RanksByChance(ComparedMetrics model) => new[] { Metric.Auroc, Metric.MacroAuroc, Metric.CIndex }
+        .Any(metric => model.FindInterval(metric) is { Low: <= 0.5 });
 
     private static string CountModels(int beaten, int total, bool pays)
     {
@@ -56,10 +64,10 @@ public static class ComparisonVerdict
             return "";
         if (pooledGain <= 0)
             return ". Even pooling the data is no better than the average hospital alone";
-        return Math.Floor(100 * gain / pooledGain) switch
+        return (100 * gain / pooledGain) switch
         {
-            >= 100 => ", and recovers all of the gain from pooling the data",
-            >= 1 and var percent => Invariant($", and recovers {percent}% of the gain from pooling the data"),
+            >= 99.9 => ", and recovers all of the gain from pooling the data",
+            >= 1 and var percent => Invariant($", and recovers {(int)percent}% of the gain from pooling the data"),
             _ => ", and recovers none of the gain from pooling the data",
         };
     }

@@ -117,8 +117,11 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
             + "results unless one of these hospitals runs it or colludes with it.");
     }
 
-    private static string RateProtection(double epsilon) => epsilon switch
+    // Delta is the probability that the guarantee fails, so a large one makes any epsilon worthless.
+    private static string RateProtection(double epsilon, double delta) => epsilon switch
     {
+        _ when delta > 1e-3 => "hardly any",
+        <= 8 when delta > 1e-4 => "weak",
         <= 1 => "strong",
         <= 4 => "moderate",
         <= 8 => "weak",
@@ -141,7 +144,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
         if (plan.Budget is not { } budget)
             yield break;
         yield return new("Privacy budget",
-            $"Jobs may spend {budget} in total. That is {RateProtection(budget.Epsilon)} protection, provided "
+            $"Jobs may spend {budget} in total. That is {RateProtection(budget.Epsilon, budget.Delta)} protection, provided "
                 + $"{CollusionClause} with the hub. Spent budget is never restored. Epsilon does not cover exact "
                 + "results from any study.");
         yield return new("Timing and failures", SideChannels);

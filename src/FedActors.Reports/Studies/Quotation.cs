@@ -8,6 +8,9 @@ namespace FedActors.Reports.Studies;
 /// mistaken for a statement of the node, or for a hospital's label, which is in square brackets.</summary>
 public static class Quotation
 {
+    /// <summary>Explains the quotes on each page that asks for a decision.</summary>
+    public const string Legend = "Quoted text comes from the researchers and is not verified.";
+
     private const string DoubleQuotes = "\"“”„‟″‶ʺˮ˝＂〃〝〞〟❝❞״";
 
     /// <summary>Quotes a name, label or value. Unusual characters are shown as escape codes, so that different texts

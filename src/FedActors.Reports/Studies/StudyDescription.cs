@@ -45,7 +45,7 @@ public sealed class StudyDescription(
     {
         var legal = plan.Legal;
         var title = plan.Title.Length > 0 ? $"{Quotation.QuoteProse(plan.Title)}: " : "";
-        return new PageSection("Who asks", ["Quoted text comes from the researchers and is not verified."],
+        return new PageSection("Who asks", [Quotation.Legend],
         [
             new("Researchers", string.Join("; ", plan.People.Select(GetDisplayName))),
             new("Responsible", QuoteOrNotStated(legal.Controller)),

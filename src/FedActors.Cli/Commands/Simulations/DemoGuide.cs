@@ -10,6 +10,7 @@ using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
 using FedActors.Runtime.Membership;
 using FedActors.Simulation.Rehearsals;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Cli.Commands.Simulations;
 
@@ -127,11 +128,12 @@ internal sealed class DemoGuide(Rehearsal rehearsal, ConsoleUser user, ProgressL
 
     private string Conclude(JobResult result)
     {
+        var estimate = result.Metrics?.Auroc;
         var quality = NoisyMetric.FindMain(result) is { } metric
-            ? $"""
-                On {result.FormatEvaluatedPatients()} test patients, its {metric.Name} is {metric.Range} (95% interval).
+            ? Invariant($"""
+                Its {metric.Name} on {result.FormatEvaluatedPatients()} test patients is {estimate:0.00} (95% CI {metric.Range}).
                 That is how often it ranks a patient who died above one who survived.
-                """
+                """)
             : "The noise left too little of the evaluation to report. The report explains why.";
         var wasKilled = _restarts > 0 || _processes.Keys.Any(IsDown);
         if (result.Warnings.Any(warning => warning.Code == PrivacyFaults.EndedEarly.Code()))
