@@ -149,7 +149,8 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
                 ? Invariant($"tables of up to {job.Limits.MaxCells:#,0} figures each")
                 : "a model or an evaluation, with its figures"),
             job.HasNoise ? new("Privacy cost", $"{job.Cost}") : new("Minimum count", $"{job.Job.MinimumCount}"),
-        ]) { Folded = table.Folded };
+        ])
+        { Folded = table.Folded };
     }
 
     private static IEnumerable<PageSection> DescribeStudy(StudyReview review, StudyDescription description)
