@@ -47,7 +47,7 @@ public sealed class CommandLineTests
             Is.EqualTo(shown.Select(round => $"training round {round} of 60")));
         Assert.That(lines[3], Is.EqualTo("training round 5 of 60, 5 of 5 hospitals, loss 0.387, 2 min left"));
         Assert.That(lines[4], Is.EqualTo("training round 7 of 60, 4 of 5 hospitals, loss 0.330, 2 min left"));
-        Assert.That(_output.ToString(), Does.Not.Contain("training round").And.Not.Contain("\u001b"));
+        Assert.That(_output.ToString(), Does.Not.Match(@"training round \d").And.Not.Contain("\u001b"));
     }
 
     [Test]

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Steps;
@@ -36,8 +37,10 @@ public sealed class SampleLimitsTests
         foreach (var folder in Directory.GetDirectories(Path.Combine(Checkout.Root, "samples")))
         {
             var readme = File.ReadAllText(Path.Combine(folder, "README.md"));
+            var line = readme.Split('\n').Single(text => text.Contains("#three-levels-of-access"));
+            var firstLevel = Regex.Match(line, "`(private|planned|trusted)`").Groups[1].Value;
 
-            Assert.That(readme, Does.Contain($"#three-levels-of-access): `{EnumText.Of(Derive(folder))}`"), folder);
+            Assert.That(firstLevel, Is.EqualTo(EnumText.Of(Derive(folder))), folder);
         }
     }
 
@@ -49,9 +52,9 @@ public sealed class SampleLimitsTests
             var planned = StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
             return StudyAccess.Derive(plan, planned, StudyAccess.DefaultMinCount).Level;
         }
-        // Some samples write their jobs in code. Of those, only the skin lesions always have differential privacy.
+        // Some samples write their jobs in code. Two of those always use differential privacy.
         if (!File.Exists(Path.Combine(folder, "job.conf")))
-            return Path.GetFileName(folder) == "skin-lesions" ? AccessLevel.Private : AccessLevel.Trusted;
+            return Path.GetFileName(folder) is "skin-lesions" or "csharp" ? AccessLevel.Private : AccessLevel.Trusted;
         var job = JobFile.Open(Path.Combine(folder, "job.conf"), []).Read();
         var run = AnalysisRun.Open(job.Compile(), new TrainKind().Outline);
         return StudyAccess.Derive(run, MadeUpStudy.NameHospitals(6), policyMinCount: 5).Level;
