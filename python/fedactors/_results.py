@@ -394,11 +394,7 @@ class Report:
 
     def __init__(self, answer: Mapping[str, Any], run: Callable[[Any], Result]) -> None:
         self.page = Path(answer["page"])
-        """One HTML page with all results."""
-        self.document = Path(answer["document"])
-        """A Word file with the study's history, and each job's main table, methods, warnings and figures."""
-        self.supplement = Path(answer["supplement"])
-        """A Word file with all other tables."""
+        """An HTML index that links to the report of each job."""
         self.results: dict[str, Result] = {}
         for name, result in answer["results"].items():
             self.results[name] = Result(result, job=None, run=run)
@@ -408,9 +404,9 @@ class Report:
             warnings.warn(f"{failure} So job {name} has no result.", JobWarning, stacklevel=_find_caller())
 
     def verify(self, fingerprint: str) -> dict[str, dict[str, Any]]:
-        """As ``Result.verify``, for each result. Nobody signs the page and the Word file, which repeat the results."""
+        """As ``Result.verify``, for each result. The index page itself is not signed."""
         verified = {name: result.verify(fingerprint) for name, result in self.results.items()}
-        print("note: The results are verified. Nobody signs the study's page and its Word files.", file=sys.stderr)
+        print("note: The results are verified. The study's index page is not signed.", file=sys.stderr)
         return verified
 
     def __repr__(self) -> str:

@@ -296,7 +296,7 @@ class Study(Analyses):
         return pd.DataFrame(rows, columns=["hospital", "answer", "reason", "away", "jobs_left"]).set_index("hospital")
 
     def report(self) -> Report:
-        """Runs all planned jobs, and writes a statistical report and its supplement. A failed job stops no other."""
+        """Runs all planned jobs, and writes an index of their reports. A failed job does not stop the others."""
         return Report(self._call("report"), self.run)
 
     def _run(self, job: Any) -> Result:
@@ -383,11 +383,11 @@ def write_study(
 
 def dossier(
     plan: Settings,
-    file: PathLike = "dossier.docx",
+    file: PathLike = "dossier.html",
     dictionary: Optional[Settings] = None,
     identity: Optional[PathLike] = None,
 ) -> Path:
-    """Writes a new Word file with the facts for a data protection impact assessment, and returns its path.
+    """Writes a new HTML page with the facts for a data protection impact assessment, and returns its path.
 
     :param dictionary: As in ``write_study``. If the plan is a file, this is one too.
     """

@@ -105,8 +105,8 @@ class SimulationTests(unittest.TestCase):
 
         file = fa.write_study(plan, self.folder / "study", dictionary)
 
-        self.assertTrue(fa.dossier(file, self.folder / "from-file.docx").exists())
-        self.assertTrue(fa.dossier(plan, self.folder / "from-plan.docx", dictionary).exists())
+        self.assertTrue(fa.dossier(file, self.folder / "from-file.html").exists())
+        self.assertTrue(fa.dossier(plan, self.folder / "from-plan.html", dictionary).exists())
 
     def test_a_planned_validation_tests_the_model_of_the_study_and_never_that_of_the_simulation(self) -> None:
         fit = self.study.glm("sick ~ arm", family="binomial")

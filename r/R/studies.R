@@ -34,8 +34,7 @@ fa_report <- function(study) {
     text <- paste0("Job ", job, " has no result. ", conditionMessage(failures[[job]]))
     warning(warningCondition(text, class = "fedactors_warning", code = failures[[job]]$code))
   }
-  structure(c(answer[c("page", "document", "supplement")], list(results = results, failures = failures)),
-            class = "fa_report")
+  structure(list(page = answer$page, results = results, failures = failures), class = "fa_report")
 }
 
 fa_write_study <- function(plan, folder, dictionary = NULL, identity = NULL) {
@@ -43,7 +42,7 @@ fa_write_study <- function(plan, folder, dictionary = NULL, identity = NULL) {
   write_plan(plan, list(folder = locate(folder)), dictionary, identity)
 }
 
-fa_dossier <- function(plan, file = "dossier.docx", dictionary = NULL, identity = NULL) {
+fa_dossier <- function(plan, file = "dossier.html", dictionary = NULL, identity = NULL) {
   if (!is.character(plan)) return(write_plan(plan, list(dossier = locate(file)), dictionary, identity))
   if (is.list(dictionary)) refuse("The dictionary of a study's file must be a file too.")
   option <- if (!is.null(dictionary)) c("--dictionary", locate(dictionary))
@@ -53,7 +52,7 @@ fa_dossier <- function(plan, file = "dossier.docx", dictionary = NULL, identity 
 fa_verify <- function(x, fingerprint) {
   if (inherits(x, "fa_report")) {
     verified <- lapply(x$results, fa_verify, fingerprint)
-    message("Nobody signs the study's page and its Word files.")
+    message("The study's index page is not signed.")
     return(invisible(verified))
   }
   verified <- call_program(c("result", "verify", x$folder, "--fingerprint", fingerprint))

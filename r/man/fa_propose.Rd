@@ -19,7 +19,7 @@ fa_mock(dictionary, patients = 1000, hospitals = 5)
 fa_propose(plan, identity = NULL, out = "out")
 fa_amend(plan, reason, identity = NULL, out = "out")
 fa_write_study(plan, folder, dictionary = NULL, identity = NULL)
-fa_dossier(plan, file = "dossier.docx", dictionary = NULL, identity = NULL)
+fa_dossier(plan, file = "dossier.html", dictionary = NULL, identity = NULL)
 fa_approvals(study)
 fa_report(study)
 fa_verify(x, fingerprint)
@@ -32,7 +32,7 @@ fa_unlock(passphrase, identity = NULL)
   \item{dictionary}{A list as from \code{fa_dictionary}, or a file. If \code{fa_write_study} and \code{fa_dossier}
     get one, they need no hub, and the plan must name its \code{people}.}
   \item{folder}{Gets \file{study.conf}, the dictionary, and a file for each job.}
-  \item{file}{The new Word file with the facts for a data protection impact assessment.}
+  \item{file}{The new HTML page with the facts for a data protection impact assessment.}
   \item{patients, hospitals}{How many to make up. \code{hospitals} can also be their names.}
   \item{plan}{A list with all keys of the study, or a file. \code{people} defaults to you. \code{jobs} is a list, whose
     names become those of the jobs. The result of a simulation stands for its job, also where another job
@@ -46,7 +46,7 @@ fa_unlock(passphrase, identity = NULL)
 \value{
 \code{fa_datasets}, \code{fa_mock} and \code{fa_approvals} give data frames. \code{fa_propose} and \code{fa_amend} give
 the study. \code{fa_write_study} and \code{fa_dossier} give the path of their file. \code{fa_report} runs all planned
-jobs, and gives their \code{results}, one HTML \code{page}, and the Word files \code{document} and \code{supplement}. A job
+jobs, and gives their \code{results} and an HTML \code{page} that links to their reports. A job
 that fails gives a warning, and its error is in \code{failures}. \code{fa_verify} gives an error unless all hospitals have signed the files of each result. Nobody signs
 the page and the document, which repeat the results.
 }

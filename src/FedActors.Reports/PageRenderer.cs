@@ -6,10 +6,10 @@ using FedActors.Learning.Models;
 using FedActors.Reports.Cards;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Layout;
-using FedActors.Reports.Manuscripts;
 using FedActors.Reports.Papers;
 using FedActors.Reports.Plots;
 using FedActors.Reports.Sections;
+using FedActors.Reports.Studies;
 using FedActors.Tables.Patients;
 using Microsoft.AspNetCore.Components;
 using Microsoft.AspNetCore.Components.Web;
@@ -31,8 +31,8 @@ public static class PageRenderer
     /// <summary>The card of a trained model.</summary>
     public static string Render(ModelCardView view) => Render<ModelCard>(view);
 
-    /// <summary>The report of a whole study.</summary>
-    public static string Render(StudyPaper view) => Render<StudyReport>(view);
+    /// <summary>The index of a study's reports.</summary>
+    public static string Render(StudyIndexView view) => Render<StudyIndex>(view);
 
     /// <summary>A figure as a file of SVG. Its colours are plain, because drawing programs know no CSS variables.
     /// </summary>

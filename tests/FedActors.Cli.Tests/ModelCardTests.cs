@@ -69,7 +69,7 @@ public sealed partial class ModelCardTests
         Assert.That(File.ReadAllText(In("out/other.model-card.html")), Does.Not.Contain("the later test"));
         const string External = "This is an external validation: no patient of h0 has trained the model.";
         Assert.That(card, Does.Contain(External));
-        Assert.That(File.ReadAllText(In("out/study.html")), Does.Contain($"the model of Table 1. {External}"));
+        Assert.That(File.ReadAllText(In("out/study.html")), Does.Contain("href=\"fit.model-card.html\""));
     }
 
     [GeneratedRegex(@"To be completed by the authors \(item (\d+)")]

@@ -59,7 +59,7 @@ public sealed partial class CultureTests
     // The files that are left out hold random keys or are compressed.
     private Dictionary<string, string> ReadFiles() =>
         Directory.EnumerateFiles(_files.Out, "*", SearchOption.AllDirectories)
-            .Where(path => Path.GetExtension(path) is not (".db" or ".result" or ".docx"))
+            .Where(path => Path.GetExtension(path) is not (".db" or ".result"))
             .ToDictionary(path => path, path => Measurement().Replace(File.ReadAllText(path), ""));
 
     private void WriteStudy()

@@ -95,8 +95,8 @@ test_that("a plan becomes files that the command line reads, and a dossier", {
                            table = list(analysis = "describe", inputs = "age")))
   folder <- tempfile()
   expect_silent(file <- fa_write_study(plan, folder, dictionary))
-  expect_true(file.exists(fa_dossier(file, file.path(folder, "from-file.docx"))))
-  expect_true(file.exists(fa_dossier(plan, file.path(folder, "from-plan.docx"), dictionary)))
+  expect_true(file.exists(fa_dossier(file, file.path(folder, "from-file.html"))))
+  expect_true(file.exists(fa_dossier(plan, file.path(folder, "from-plan.html"), dictionary)))
   plan$purpose <- "Another."
   expect_error(fa_write_study(plan, folder, dictionary), "exists already")
 })

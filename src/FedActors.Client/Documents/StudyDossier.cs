@@ -1,3 +1,4 @@
+using System.Text;
 using FedActors.Analyses;
 using FedActors.Client.Files;
 using FedActors.Client.JobFiles;
@@ -6,8 +7,8 @@ using FedActors.Core.Studies;
 using FedActors.Data.Sections;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Reports;
 using FedActors.Reports.Studies;
-using FedActors.Reports.Word;
 using FedActors.Runtime.Hocon;
 using FedActors.Tables.Formulas;
 
@@ -33,19 +34,20 @@ public static class StudyDossier
         Write(plan, columns, output);
     }
 
-    /// <exception cref="FaultException">The study has faults, or the document cannot be written.</exception>
+    /// <param name="output">The path of the HTML file to write.</param>
+    /// <exception cref="FaultException">The study is invalid, or the document cannot be written.</exception>
     public static void Write(StudyPlan plan, DataDictionary columns, string output)
     {
+        if (Path.GetExtension(output).ToLowerInvariant() is not (".html" or ".htm"))
+            throw new FaultException(new Fault(FileFaults.OutputUnwritable, "The dossier is an HTML page.", output,
+                "Choose a file name that ends in .html."));
         var planned = StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
         StudyColumns.RequireDefinitions(plan, columns);
 
         var colluders = planned.Where(job => job.Job.Privacy.IsDistributed)
             .Select(job => job.Job.Privacy.AssumedColluders).Append(DefaultColluders).Min();
         var access = new AccessLevelText(plan, planned, StudyAccess.DefaultMinCount, colluders);
-        var words = new StudyDescription(plan, planned, columns, AnalysisCatalog.BuiltIn, access);
-        var document = new WordFile(Dossier.Name(words));
-        foreach (var section in Dossier.Write(words))
-            document.Add(section);
-        OutputFile.Write(output, document.ToBytes());
+        var description = new StudyDescription(plan, planned, columns, AnalysisCatalog.BuiltIn, access);
+        OutputFile.Write(output, Encoding.UTF8.GetBytes(PageRenderer.Render<DossierPage>(description)));
     }
 }

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
 using FedActors.Client.Faults;
-using FedActors.Client.Files;
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Learning.Export;
@@ -12,11 +11,9 @@ using FedActors.Protocol.Studies;
 using FedActors.Reports;
 using FedActors.Reports.Cards;
 using FedActors.Reports.Comparisons;
-using FedActors.Reports.Manuscripts;
 using FedActors.Reports.Papers;
 using FedActors.Reports.Plots;
 using FedActors.Reports.Sections;
-using FedActors.Reports.Word;
 using FedActors.Statistics.Describe;
 using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Statistics.Regression;
@@ -30,9 +27,6 @@ namespace FedActors.Client.Results;
 /// </summary>
 public sealed class ResultFolder(string path)
 {
-    /// <summary>The reports of a whole study.</summary>
-    public const string StudyPage = "study.html", StudyDocument = "study.docx", StudySupplement = "supplement.docx";
-
     /// <summary>The card of a job's model.</summary>
     public const string ModelCard = "model-card.html";
 
@@ -128,48 +122,6 @@ public sealed class ResultFolder(string path)
             TryDelete(GetPath(OutdatedMarkerFile));
         else
             Write(OutdatedMarkerFile, Encoding.UTF8.GetBytes($"{warning}\n"));
-    }
-
-    /// <summary>Writes a study's page, statistical report and supplement beside the folders of its jobs.</summary>
-    /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
-    public void WriteStudy(StudyPaper paper)
-    {
-        Write(StudyPage, Encoding.UTF8.GetBytes(PageRenderer.Render(paper)));
-
-        var report = new WordFile($"Statistical report: {paper.Title}");
-        report.AddParagraph(paper.Purpose);
-        report.Add(paper.History);
-        report.Add(paper.About);
-        report.AddHeading("Results");
-        if (paper.Flow is { } flow)
-            report.Add(flow);
-        foreach (var section in paper.Results)
-            report.Add(section);
-        OutputFile.Write(GetPath(StudyDocument), report.ToBytes());
-
-        var supplement = new WordFile($"Supplement: {paper.Title}");
-        if (paper.Evidence is { } evidence)
-            supplement.Add(evidence);
-        if (paper.OtherJobs is { } others)
-            supplement.Add(others);
-        foreach (var section in paper.Supplement)
-        {
-            supplement.AddHeading(section.Title);
-            supplement.Add(section);
-        }
-        OutputFile.Write(GetPath(StudySupplement), supplement.ToBytes());
-    }
-
-    /// <summary>Writes the card of a study's model beside the folders of its jobs. The card in the job's own folder
-    /// cannot show the tests of other jobs, because it must follow from that job's signed result.</summary>
-    /// <param name="job">The name of the job's folder.</param>
-    /// <returns>The path of the card.</returns>
-    /// <exception cref="FaultException">FA-3001: the file could not be written.</exception>
-    public string WriteStudyCard(string job, ModelCardView card)
-    {
-        var name = $"{job}.{ModelCard}";
-        Write(name, Encoding.UTF8.GetBytes(PageRenderer.Render(card)));
-        return GetPath(name);
     }
 
     /// <summary>Adds the signatures to an export. <c>result.json</c> gets exactly the signed bytes.</summary>

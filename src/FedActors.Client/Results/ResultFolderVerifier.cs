@@ -37,8 +37,8 @@ internal sealed class ResultFolderVerifier(string path)
         if (!File.Exists(Locate(SignatureFile.Name)))
             throw new FaultException(new Fault(StudyFaults.ResultNotSigned,
                 $"The folder has no {SignatureFile.Name}.", path,
-                File.Exists(Locate(ResultFolder.StudyPage))
-                    ? "Verify the folder of each job in it. Nobody signs a study's page and its Word files."
+                File.Exists(Locate(StudyFolder.IndexFile))
+                    ? "Verify the folder of each job in it. The study's index page is not signed."
                     : "Export the job when it is done. A simulation has no signatures."));
         return SignatureFile.Parse(Read(SignatureFile.Name, File.ReadAllBytes));
     }

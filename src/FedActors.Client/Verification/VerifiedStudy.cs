@@ -3,7 +3,6 @@ using System.Text.Json;
 using FedActors.Client.Faults;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Api;
@@ -38,12 +37,6 @@ public sealed class VerifiedStudy
 
     /// <summary>The present snapshot of each hospital that has approved the study.</summary>
     public IEnumerable<SignedSnapshot> Snapshots => Uses.Select(use => use.Snapshot);
-
-    /// <summary>The signed timeline of each hospital that has approved the study, and whose answer the hub has passed
-    /// on.</summary>
-    public IReadOnlyDictionary<HospitalId, StudyTimeline> Timelines =>
-        _answers.Where(entry => entry.Answer.Use is not null)
-        .ToDictionary(entry => entry.Hospital, entry => entry.Answer.Use!.Timeline);
 
     /// <summary>Each hospital's signed answer to the newest version.</summary>
     public ImmutableArray<StudyStatus.Approval> Approvals => DisplayDetails.Hospitals;
@@ -138,7 +131,7 @@ public sealed class VerifiedStudy
     {
         var hospitals = FindVersion(job.Study)!.Plan.Hospitals.Intersect(Plan.Hospitals);
         var denials = _answers.Where(entry => entry.Answer.DeniesBeginning(job.Terms.FullName));
-        var hasOneBegun = Uses.Any(use => use.Timeline.HasBegun(job.Terms.FullName));
+        var hasOneBegun = Uses.Any(use => use.Begun.Contains(job.Terms.FullName));
         return hasOneBegun || hospitals.Except(denials.Select(entry => entry.Hospital)).Any();
     }
 
@@ -210,7 +203,7 @@ public sealed class VerifiedStudy
         var planned =
             study.Jobs.FirstOrDefault(compiledJob => compiledJob.Terms.Name == JobRun.Parse(job.Terms.Name).Job);
         var hasBegun =
-            signedEvidence.Answers.Any(entry => entry.Answer.Use?.Timeline.HasBegun(job.Terms.FullName) == true);
+            signedEvidence.Answers.Any(entry => entry.Answer.Use?.Begun.Contains(job.Terms.FullName) == true);
         return hasBegun && planned?.Rename(job.Terms.Name).Hash == job.Plan;
     }
 }

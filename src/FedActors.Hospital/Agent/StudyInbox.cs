@@ -137,7 +137,8 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         return new StudyUse(snapshot, study.CountJobsLeft(), policy?.ReviewsResults == true,
             [.. study.Jobs.Where(study.IsOutdated).Select(job => job.Name)],
             [.. study.Jobs.Where(job => job.AwaitsReview).Select(job => job.Name)],
-            study.CreateTimeline(now));
+            [.. study.Jobs.Where(job => job.Begun is not null).Select(job => job.Name)],
+            DateOnly.FromDateTime(now.UtcDateTime));
     }
 
     private void LogPendingRequest(StudyLog studyLog, RequestVerdict answer)

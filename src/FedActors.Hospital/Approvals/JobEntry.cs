@@ -22,10 +22,6 @@ public sealed record JobEntry(string Name, SignedJob Signed, DateTimeOffset Rece
     /// <summary>Whether the job has begun as one of its study's exploring jobs.</summary>
     public bool HasExplored => Begun is { IsAllowance: true } && !Signed.Outline.HasNoise;
 
-    /// <summary>The newest version of the study when the job began. The order of the study log decides, and no clock.
-    /// </summary>
-    public int VersionAtBegin { get; init; }
-
     /// <summary>The last result that the hospital has held for its officer; null if there is none.</summary>
     public StudyEvent.ResultHeld? Held { get; init; }
 

@@ -188,16 +188,6 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     public bool IsOutdated(JobEntry job) => job.Begun is { } begun
         && Approvals.LastOrDefault(approval => approval.Snapshot == begun.Snapshot)?.Number != Snapshot.Number;
 
-    /// <summary>What the hospital tells the researchers about the study's past.</summary>
-    public StudyTimeline CreateTimeline(DateTimeOffset now)
-    {
-        var versions = Versions.Select(version => new ReceivedVersion(version.Study.Hash, ToDay(version.At)));
-        var approvals =
-            Approvals.Select(approved => new GivenApproval(approved.Version, approved.Number, ToDay(approved.At)));
-        var jobs = Jobs.Where(job => job.Begun is not null).Select(DescribeBegin);
-        return new StudyTimeline(ToDay(now), [.. versions], [.. approvals], [.. jobs]);
-    }
-
     /// <summary>Whether the next approval must compare the patients with this public number, before jobs with
     /// differential privacy continue. The answer follows from public numbers alone.</summary>
     public bool NeedsPatientRecount(long nominalPatients) => nominalPatients < Approval?.NominalPatients;
@@ -249,17 +239,6 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     }
 
     private static DateOnly ToDay(DateTimeOffset time) => DateOnly.FromDateTime(time.UtcDateTime);
-
-    private BegunJob DescribeBegin(JobEntry job)
-    {
-        var begun = job.Begun!;
-        var approval = Approvals.LastOrDefault(approved => approved.Snapshot == begun.Snapshot);
-        return new BegunJob(job.Name, ToDay(begun.At), job.VersionAtBegin, approval?.Number ?? 0)
-        {
-            IsPlanned = begun.IsPlanned,
-            IsApprovedByName = job.Decision is { IsApproved: true },
-        };
-    }
 
     // A newer version of FedActors may refuse a whole study. Its jobs then fail, and all other studies go on.
     private static PlannedJobs TryReadPlannedJobs(SignedStudy version, StudyReader reader)

@@ -154,7 +154,7 @@ public sealed record StudyLog
             WithStudy(study with { Snapshots = study.Snapshots.Remove(e.Snapshot) }),
         StudyEvent.JobDecided e when FindJob(e.Job) is { } job => ReplaceJob(job, job with { Decision = e }),
         StudyEvent.JobBegun e when FindJob(e.Job) is { Begun: null } job =>
-            ReplaceJob(job, job with { Begun = e, VersionAtBegin = GetStudy(job).Newest.Plan.Version }),
+            ReplaceJob(job, job with { Begun = e }),
         _ => ApplyNodeEvent(@event),
     };
 

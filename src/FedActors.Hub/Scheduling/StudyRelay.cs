@@ -119,7 +119,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
                 continue;
             ApproveReaders(study);
             if (answer.Use is { } use)
-                scheduler.Retention.OnDateReported(use.Timeline.Today);
+                scheduler.Retention.OnDateReported(use.Today);
             if (answer.Use is { Reviews: true })
                 scheduler.Record(scheduler.State.DecideReview(study.Plan.Name, scheduler.Now));
         }

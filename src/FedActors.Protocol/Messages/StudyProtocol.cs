@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.Json.Serialization;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -56,21 +55,23 @@ public static class StudyProtocol
     /// <param name="Reviews">Whether the officer sees each result before the researchers do.</param>
     /// <param name="Outdated">The jobs that have read an earlier snapshot, as STUDY.JOB.</param>
     /// <param name="Held">The jobs whose result waits for the officer.</param>
+    /// <param name="Begun">The jobs that have begun to read patients.</param>
+    /// <param name="Today">The date of the signature in UTC, by the hospital's clock.</param>
     public sealed record StudyUse(
         SignedSnapshot Snapshot, int JobsLeft, bool Reviews, ImmutableArray<string> Outdated,
-        ImmutableArray<string> Held, [property: JsonPropertyName("diary")] StudyTimeline Timeline)
+        ImmutableArray<string> Held, ImmutableArray<string> Begun, DateOnly Today)
     {
         internal void WriteTo(CanonicalWriter writer)
         {
             Snapshot.Name.WriteTo(writer.Hospital(Snapshot.Hospital)).Bytes(Snapshot.Signature.Span);
             writer.Int32(JobsLeft).Flag(Reviews);
-            foreach (var jobs in (ImmutableArray<string>[])[Outdated, Held])
+            foreach (var jobs in (ImmutableArray<string>[])[Outdated, Held, Begun])
             {
                 writer.Int32(jobs.Length);
                 foreach (var job in jobs)
                     writer.Text(job);
             }
-            Timeline.WriteTo(writer);
+            writer.Int32(Today.DayNumber);
         }
     }
 
@@ -97,7 +98,7 @@ public static class StudyProtocol
         /// <summary>Whether the answer shows that the hospital has not begun this job. An answer about an older
         /// version shows nothing.</summary>
         /// <param name="job">STUDY.JOB.</param>
-        public bool DeniesBeginning(string job) => IsUnused || Use?.Timeline.HasBegun(job) == false;
+        public bool DeniesBeginning(string job) => IsUnused || Use?.Begun.Contains(job) == false;
 
         /// <summary>The hub shortens the reason and removes its control characters. So this is done first.</summary>
         public RequestVerdict SignedBy(SigningKey key)

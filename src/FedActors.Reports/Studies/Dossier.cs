@@ -6,11 +6,11 @@ public static class Dossier
 {
     private const string Blank = "[to be completed]";
 
-    public static string Name(StudyDescription words) =>
+    public static string GetTitle(StudyDescription words) =>
         $"Data protection dossier: "
             + $"{PageSection.Clean(words.Plan.Title.Length > 0 ? words.Plan.Title : words.Plan.Name)}";
 
-    public static IEnumerable<PageSection> Write(StudyDescription words) =>
+    public static IEnumerable<PageSection> ListSections(StudyDescription words) =>
     [
         words.Access.Describe(),
         new("About this document",

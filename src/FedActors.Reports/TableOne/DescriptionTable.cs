@@ -7,21 +7,13 @@ namespace FedActors.Reports.TableOne;
 /// <summary>The Table 1 of a description or a training: all patients, each group, and the tests.</summary>
 internal sealed class DescriptionTable
 {
-    // A variable counts as skewed if its mean is more than this many standard deviations from its median.
-    private const double MaxSkew = 0.2;
-
-    // More columns do not fit into a title.
-    private const int MaxColumnsInTitle = 3;
-
     private readonly JobResult _result;
     private readonly PatientsRow _patients;
     private readonly ILookup<string, PatientsRow> _byColumn;
     private readonly TableOneRows _rows;
-    private readonly bool _isBrief;
 
-    private DescriptionTable(JobResult result, bool isBrief)
+    private DescriptionTable(JobResult result)
     {
-        _isBrief = isBrief;
         _result = result;
         _rows = new TableOneRows(result.FormatCount);
         _byColumn = PatientsRow.Table.Read(result).ToLookup(row => row.Column);
@@ -29,24 +21,12 @@ internal sealed class DescriptionTable
     }
 
     // The tests of a trained model belong to its fit, and not to this table.
-    private bool HasTests => !_isBrief && _result.Tests is not null && DifferenceRow.Table.IsIn(_result);
+    private bool HasTests => _result.Tests is not null && DifferenceRow.Table.IsIn(_result);
 
     // The number of patients overall, followed by that of each group.
     private double[] GroupSizes => [.. _patients.Figures];
 
-    public static TextTable Create(JobResult result) => new DescriptionTable(result, isBrief: false).Write();
-
-    /// <summary>As trial reports print it: without tests, and with either the mean or the median of a number.</summary>
-    public static TextTable CreateBrief(JobResult result)
-    {
-        var writer = new DescriptionTable(result, isBrief: true);
-        var table = writer.Write();
-        var columns = writer._byColumn.Select(rows => rows.Key).Where(column => column.Length > 0).ToList();
-        var subject = columns.Count is > 0 and <= MaxColumnsInTitle
-            ? ResultText.Capitalize(ResultText.JoinWithAnd(columns.Select(result.Label)))
-            : "Characteristics of the patients";
-        return table with { Name = "brief-table-1", Title = subject + TableOneRows.NameDivision(result) };
-    }
+    public static TextTable Create(JobResult result) => new DescriptionTable(result).Write();
 
     private TextTable Write()
     {
@@ -63,8 +43,6 @@ internal sealed class DescriptionTable
         List<string> sentences = [TableOneRows.Legend];
         if (HasTests)
             sentences.Add("SMD: standardised mean difference.");
-        if (_isBrief && _byColumn.Any(column => IsSkewed(column.Key)))
-            sentences.Add("A skewed number has its median.");
         if (_result.MinimumCount > 1 && _rows.HasDash)
             sentences.Add($"A group of fewer than {_result.MinimumCount} patients has no estimate.");
         if (_result.MinimumCount > 1)
@@ -90,7 +68,7 @@ internal sealed class DescriptionTable
     {
         var nonMissing = GroupSizes.Zip(Read(column, "missing"), (patients, missing) => patients - missing);
         // The difference of two rounded counts is not the denominator of the share.
-        if (_result.MinimumCount > 1 || (_isBrief && ReadOverall(column, "missing") == 0))
+        if (_result.MinimumCount > 1)
             _rows.AddShares(title, ReadProportions(column, "yes"));
         else
             _rows.AddFractions(title, ReadProportions(column, "yes"), nonMissing);
@@ -107,34 +85,26 @@ internal sealed class DescriptionTable
 
     private void AddNumbers(string name, string title)
     {
-        if (_isBrief && IsSkewed(name))
-        {
-            AddMedians(name, $"{title}, ");
-            return;
-        }
         var means = Read(name, "mean").Zip(Read(name, "deviation"), (mean, sd) => new MeanAndDeviation(mean, sd));
         _rows.AddMeans(title, [.. means]);
         AddTest(name, FormatSmd(name), "Welch");
-        if (_isBrief || !_byColumn[name].Any(row => row.Statistic == "median"))
+        if (!_byColumn[name].Any(row => row.Statistic == "median"))
             return;
-        AddMedians(name, "  ");
+        AddMedians(name);
         AddTest(name, smd: "", "Kruskal-Wallis");
     }
 
-    private void AddMedians(string name, string prefix)
+    private void AddMedians(string name)
     {
         var quartiles = Read(name, "lower quartile").Zip(Read(name, "median"), Read(name, "upper quartile"))
             .Select(item => new Quartiles(item.First, item.Second, item.Third));
-        _rows.AddMedians(prefix, [.. quartiles], ReadOverall(name, "deviation"));
+        _rows.AddMedians("  ", [.. quartiles], ReadOverall(name, "deviation"));
     }
-
-    private bool IsSkewed(string name) =>
-        Math.Abs(ReadOverall(name, "mean") - ReadOverall(name, "median")) > MaxSkew * ReadOverall(name, "deviation");
 
     // Adds the first of these tests that the result has.
     private void AddTest(string column, string smd, params string[] names)
     {
-        var tests = _isBrief ? [] : _result.Tests ?? [];
+        var tests = _result.Tests ?? [];
         foreach (var name in names)
         {
             if (tests.FirstOrDefault(test => test.Name == $"{column}: {name}") is not { } matchingTest)

@@ -74,11 +74,7 @@ public static class ProtocolRecords
         Message<StudyProtocol.DatasetsListed>("datasets-listed/1", "Hospital", "Datasets"),
         Part<StudyProtocol.RequestVerdict>(
             "Request", "Verdict", "Reason", "Number", "IsUnused", "Readers", "Use", "Signature"),
-        Part<StudyProtocol.StudyUse>("Snapshot", "JobsLeft", "Reviews", "Outdated", "Held", "Timeline"),
-        Part<StudyTimeline>("Today", "Versions", "Approvals", "Jobs"),
-        Part<ReceivedVersion>("Hash", "Day"),
-        Part<GivenApproval>("Version", "Snapshot", "Day"),
-        Part<BegunJob>("Name", "Day", "Version", "Snapshot", "IsPlanned", "IsApprovedByName"),
+        Part<StudyProtocol.StudyUse>("Snapshot", "JobsLeft", "Reviews", "Outdated", "Held", "Begun", "Today"),
         Part<OfferedDataset>("Name", "Columns", "Signature"),
 
         Message<ResultProtocol.ResultRequested>("result-wanted/1", "Id", "Generation"),

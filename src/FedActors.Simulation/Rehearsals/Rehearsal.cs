@@ -7,6 +7,7 @@ using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Text;
+using FedActors.Reports.Studies;
 using FedActors.Reports.Wording;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
@@ -249,13 +250,10 @@ public sealed class Rehearsal : IAsyncDisposable
             await WatchAsync(hub, name, cancellationToken);
             var folder = _study.IsFromFile ? Path.Combine(parent, job.Job.ShortName) : _folder;
             var result = await ResultExport.ExportAsync(hub, name, folder, _progress, cancellationToken);
-            outcomes.Add(new PlannedOutcome(job.Job.ShortName, folder, result, Fault: null) { Run = name });
+            outcomes.Add(new PlannedOutcome(job.Job.ShortName, folder, result, Fault: null));
         }
-        if (_study.Plan is not null)
-        {
-            var study = await researcher.FetchStudyAsync(_study.Name, cancellationToken);
-            await new StudyRun(hub, _progress).ReportAsync(study, outcomes, parent, cancellationToken);
-        }
+        if (_study.Plan is { } plan)
+            StudyFolder.Write(parent, new StudyIndexView(plan, outcomes, IsSimulation: false), _progress);
         return outcomes.ConvertAll(outcome => outcome.Result!);
     }
 

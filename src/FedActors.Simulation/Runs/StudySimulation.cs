@@ -1,9 +1,8 @@
-using System.Collections.Immutable;
 using FedActors.Client.Connection;
 using FedActors.Client.JobFiles;
-using FedActors.Client.Signing;
-using FedActors.Core.Studies;
+using FedActors.Client.Results;
 using FedActors.Protocol.Faults;
+using FedActors.Reports.Studies;
 using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Patients;
 
@@ -20,7 +19,7 @@ public static class StudySimulation
         SimulationOptions options, Func<JobFile, SimulationOptions, Task<RunOutcome>> simulate, ProgressLog progress)
     {
         var study = StudyFile.ReadWithoutJobs(options.JobFile);
-        var planned = ReadPlanned(options, progress);
+        NoteIfFederationWouldRefuse(options, progress);
         var told = new HashSet<string>();
         var outcomes = new List<PlannedOutcome>();
         foreach (var path in StudyFile.SortJobFiles(StudyFile.ListJobFiles(options.JobFile)!))
@@ -43,7 +42,8 @@ public static class StudySimulation
                 outcomes.Add(new PlannedOutcome(name, Folder: "", Result: null, e.Faults[0]));
             }
         }
-        PlannedOutcome.Report(study, planned, outcomes, history: null, options.FolderOf(study.Name), progress);
+        var index = new StudyIndexView(study, outcomes, IsSimulation: true);
+        StudyFolder.Write(options.FolderOf(study.Name), index, progress);
         return outcomes;
     }
 
@@ -61,16 +61,15 @@ public static class StudySimulation
     }
 
     // A simulation needs no dictionary, and no list of columns.
-    private static ImmutableArray<StudyJob> ReadPlanned(SimulationOptions options, ProgressLog progress)
+    private static void NoteIfFederationWouldRefuse(SimulationOptions options, ProgressLog progress)
     {
         try
         {
-            return StudyFile.Check(StudyFile.Read(options.JobFile, options.Catalog), options.Catalog);
+            StudyFile.Check(StudyFile.Read(options.JobFile, options.Catalog), options.Catalog);
         }
         catch (FaultException e)
         {
             progress.Note($"A federation would refuse this study. {e.Faults[0]}");
-            return [];
         }
     }
 }

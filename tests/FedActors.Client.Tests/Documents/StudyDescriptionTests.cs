@@ -1,8 +1,7 @@
 using System.Collections;
 using System.Collections.Immutable;
 using System.Text.Json;
-using DocumentFormat.OpenXml.Packaging;
-using DocumentFormat.OpenXml.Validation;
+using System.Text.RegularExpressions;
 using FedActors.Analyses;
 using FedActors.Client.Documents;
 using FedActors.Client.JobFiles;
@@ -152,18 +151,19 @@ public sealed class StudyDescriptionTests
         Assert.That((Quotation.Quote(text), Quotation.QuoteProse(text)), Is.EqualTo((name, prose)));
 
     [Test]
-    public void The_dossier_is_a_valid_Word_file_that_leaves_the_judgements_blank()
+    public void The_dossier_is_an_HTML_page_that_leaves_the_judgements_blank()
     {
-        var file = Path.GetTempFileName();
+        var study = Path.Combine(Checkout.Root, "samples", "stroke-trial", "study.conf");
+        var file = Path.Combine(Path.GetTempPath(), $"{Guid.NewGuid()}.html");
         try
         {
-            StudyDossier.Write(Path.Combine(Checkout.Root, "samples", "stroke-trial", "study.conf"), null, file);
+            StudyDossier.Write(study, null, file);
 
-            using var document = WordprocessingDocument.Open(file, isEditable: false);
-            Assert.That(new OpenXmlValidator().Validate(document).Select(error => error.Description), Is.Empty);
-            Assert.That(document.MainDocumentPart!.Document!.InnerText, Does.Contain("as [Age] is at least 80.")
+            var text = Regex.Replace(File.ReadAllText(file), "<[^>]*>", "").Replace("&quot;", "\"");
+            Assert.That(text, Does.Contain("as [Age] is at least 80.")
                 .And.Contain("This applies to jobs \"adjusted\" and \"centres\".")
-                .And.Contain("Legal basis for health data[to be completed]"));
+                .And.Match(@"Legal basis for health data\s*\[to be completed]"));
+            Assert.Throws<FaultException>(() => StudyDossier.Write(study, null, Path.ChangeExtension(file, "docx")));
         }
         finally
         {
@@ -178,7 +178,7 @@ public sealed class StudyDescriptionTests
         var access = new AccessLevelText(plan, [], StudyPlan.DefaultMinimumCount, colluders: 1);
         var words = new StudyDescription(plan, [], new DataDictionary(), AnalysisCatalog.BuiltIn, access);
 
-        var risks = Dossier.Write(words).Single(section => section.Heading == "Risks at access level private");
+        var risks = Dossier.ListSections(words).Single(section => section.Heading == "Risks at access level private");
 
         Assert.That(PageSection.Clean($"{risks}"), Does.Contain("neither the duration nor the failure"));
     }

@@ -185,7 +185,7 @@ public sealed class VerifiedStudyTests
     {
         var use = new StudyProtocol.StudyUse(
             new SignedSnapshot(hospital, SnapshotName.None), JobsLeft: 0, Reviews: false, Outdated: [], Held: [],
-            new StudyTimeline(default, [], [], hasBegun ? [new BegunJob(Planned.Terms.FullName, default, 1, 1)] : []));
+            hasBegun ? [Planned.Terms.FullName] : [], Today: default);
         var answer = new StudyProtocol.RequestVerdict(study.Hash, Verdict.Approved) { Use = use };
         return new StudyEvidence.Entry(hospital, answer.SignedBy(_keys[$"{hospital}"]));
     }

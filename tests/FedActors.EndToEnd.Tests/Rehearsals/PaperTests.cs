@@ -49,9 +49,9 @@ public sealed class PaperTests
             RecordedResult.Compare($"stroke-trial-{name}", job.PathOf("out", "results", name));
         var centres = Read(job.PathOf("out", "results", "centres")).FindTable("fit")!.Rows[0].Values[0];
         Assert.That(readme, Does.Contain(FormattableString.Invariant($"between hospitals | {centres:F4} ")));
-        Assert.That(File.ReadAllText(job.PathOf("out", "results", "study.html")),
-            Does.Contain("Number needed to treat").And.Contain("p for interaction").And.Contain("Imputed values"));
-        Assert.That(job.PathOf("out", "results", "study.docx"), Does.Exist);
+        var index = File.ReadAllText(job.PathOf("out", "results", "study.html"));
+        foreach (var folder in Directory.GetDirectories(job.PathOf("out", "results")))
+            Assert.That(index, Does.Contain($"href=\"{Path.GetFileName(folder)}/report.html\""));
         Assert.That(Directory.GetDirectories(job.PathOf("out", "results")), Has.Length.EqualTo(12));
         var warnings = Directory.GetDirectories(job.PathOf("out", "results")).SelectMany(one => Read(one).Warnings);
         Assert.That(warnings.Where(warning => warning.Code is "FA-4086" or "FA-4108" or "FA-4112"), Is.Empty);

@@ -133,11 +133,11 @@ public sealed class ModelRetentionTests : IDisposable
     private Reaction ReportDate(int hubDays, int hospitalDays)
     {
         var hospital = _study.Plan.Hospitals[0];
-        var timeline = new StudyTimeline(ToDate(LastDay.AddDays(hospitalDays)), [], [], []);
+        var today = ToDate(LastDay.AddDays(hospitalDays));
         var snapshot = new SignedSnapshot(hospital, SnapshotName.None);
         var answer = new StudyProtocol.RequestVerdict(_study.Hash, Verdict.Ended)
         {
-            Use = new StudyProtocol.StudyUse(snapshot, JobsLeft: 0, Reviews: false, [], [], timeline),
+            Use = new StudyProtocol.StudyUse(snapshot, JobsLeft: 0, Reviews: false, [], [], [], today),
         };
         return _scheduler.Handle(
             new StudyProtocol.Answered(hospital, Number: 1, [answer]), Peer.Nobody, LastDay.AddDays(hubDays));

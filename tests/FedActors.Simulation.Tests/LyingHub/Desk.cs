@@ -94,14 +94,13 @@ internal sealed partial class Desk(TimeProvider clock, string? folder = null) : 
         Dictionary<string, byte[]> before, Dictionary<string, byte[]> after) =>
         after.Where(file => before.GetValueOrDefault(file.Key)?.SequenceEqual(file.Value) != true);
 
-    // An archive holds the times of its files, and a Word file links its parts by random names.
+    // An archive holds the times of its files.
     private static string Describe(string name, byte[] content)
     {
         if (!content.AsSpan().StartsWith("PK"u8))
             return $"{name} {Protocol.Cryptography.Digest.Of(content)}";
         using var archive = new ZipArchive(new MemoryStream(content));
-        var parts = archive.Entries.Where(entry => !entry.Name.EndsWith(".rels", StringComparison.Ordinal));
-        return $"{name} {string.Join(' ', parts.Select(entry => $"{entry.FullName}={entry.Crc32}").Order())}";
+        return $"{name} {string.Join(' ', archive.Entries.Select(entry => $"{entry.FullName}={entry.Crc32}").Order())}";
     }
 
     private Task<HubEndpoint> ConnectAsync(CancellationToken cancellationToken) => HubEndpoint.ConnectAsync(

@@ -125,9 +125,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
             var outcomes = await ResearcherCommands.AwaitHubWorkAsync(name, run);
             return new
             {
-                Page = Path.Combine(folder, ResultFolder.StudyPage),
-                Document = Path.Combine(folder, ResultFolder.StudyDocument),
-                Supplement = Path.Combine(folder, ResultFolder.StudySupplement),
+                Page = Path.Combine(folder, StudyFolder.IndexFile),
                 Results = outcomes.Where(outcome => outcome.Result is not null)
                     .ToDictionary(outcome => outcome.Job, outcome => ToDocument(new(outcome.Result!, outcome.Folder))),
                 Failures = outcomes.Where(outcome => outcome.Fault is not null)

@@ -6,6 +6,7 @@ using FedActors.Client.Documents;
 using FedActors.Client.Files;
 using FedActors.Client.Signing;
 using FedActors.Protocol.Faults;
+using FedActors.Reports.Studies;
 using FedActors.Runtime.Commands;
 using static FedActors.CommandLine.CommandOptions;
 
@@ -51,9 +52,11 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
     {
         var output = Required("--out", "DIR", "Gets one folder for each job.");
         var command = new CommandWithExample("run",
-            "Runs all planned jobs, and fetches their results. After an interruption, the same command continues. "
-                + "After a hospital has renewed its data, it repeats the jobs without differential privacy.",
+            "Runs all planned jobs, fetches their results, and writes an index of their reports. Run it again to "
+                + "continue after an interruption, or to repeat the jobs without differential privacy after a "
+                + "hospital has renewed its data. The command is also available as 'study report'.",
             "fedactors study run heparin --out results") { _name, output };
+        command.Aliases.Add("report");
         var hub = new HubOptions(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {
@@ -69,13 +72,13 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
 
     public Command CreateDossier()
     {
-        var output = Required("--out", "FILE.docx", "The new Word file.");
+        var output = Required("--out", "FILE.html", "The HTML file to create.");
         var dictionary = Optional<string?>("--dictionary", "FILE",
             "Default: the dictionary of the planned jobs, or else dictionary.conf beside the study.");
         var command = new CommandWithExample("dossier",
             "Writes the facts that a data protection impact assessment and a record of processing need. It needs no "
                 + "node.",
-            "fedactors study dossier study.conf --out dossier.docx") { _file, output, dictionary };
+            "fedactors study dossier study.conf --out dossier.html") { _file, output, dictionary };
         command.SetAction(parsed =>
         {
             var file = parsed.GetValue(output)!;
