@@ -4,7 +4,6 @@ using FedActors.Core.Results;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Data;
 
@@ -68,10 +67,10 @@ public sealed class SnapshotStore(SnapshotFolder folder)
 
     /// <summary>Saves the evaluation of a job's final model on this hospital's patients.</summary>
     /// <exception cref="IOException">The folder cannot be written.</exception>
-    public void SaveEvaluation(string job, LocalEvaluation evaluation) => WriteJson(GetEvaluationPath(job), evaluation);
+    public void SaveEvaluation<T>(string job, T evaluation) => WriteJson(GetEvaluationPath(job), evaluation);
 
     /// <summary>Null if the job has tested no model here, or if the file is damaged.</summary>
-    public LocalEvaluation? FindEvaluation(string job) => ReadJson<LocalEvaluation>(GetEvaluationPath(job));
+    public T? FindEvaluation<T>(string job) where T : class => ReadJson<T>(GetEvaluationPath(job));
 
     /// <summary>Writes a new snapshot. No job can open it before <see cref="Draft.Publish"/>.</summary>
     /// <exception cref="IOException">The folder cannot be written.</exception>

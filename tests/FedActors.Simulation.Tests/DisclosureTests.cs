@@ -158,7 +158,7 @@ public sealed class DisclosureTests : IDisposable
 
         foreach (var refusal in (FaultException[])[Fail(Job), simulated])
             Assert.That((refusal.Faults[0].Number, refusal.ExitCode),
-                Is.EqualTo((AnalysisFaults.TableTooLarge, ExitCode.Refused)));
+                Is.EqualTo((JobFaults.TableTooLarge, ExitCode.Refused)));
         Assert.That(_hospitals.Answers, Is.Empty);
     }
 

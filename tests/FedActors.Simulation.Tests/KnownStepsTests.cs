@@ -6,7 +6,7 @@ using FedActors.Core.Results;
 using FedActors.Hub.Scheduling;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
-using FedActors.Learning.Training;
+using FedActors.Protocol.Faults;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
 using FedActors.Tables.Inputs;
@@ -71,7 +71,7 @@ public sealed class KnownStepsTests
     {
         var outcome = await RunAsync(stepOfTemperature: "100");
 
-        Assert.That(outcome.Warning?.Number, Is.EqualTo(TrainingFaults.UpdatesShortened));
+        Assert.That(outcome.Warning?.Number, Is.EqualTo(JobFaults.UpdatesShortened));
         Assert.That(ReadResult().Warnings.Single(warning => warning.Code == "FA-4031").Text,
             Does.Contain("Beyond the range: 'temperature'.").And.Not.Contain("learning-rate"));
     }

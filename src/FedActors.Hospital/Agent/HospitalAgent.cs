@@ -23,8 +23,10 @@ public sealed class HospitalAgent : JournalingActor
 
     /// <param name="journalPlugin">The journal for the agent's events; empty for the configured one. Only that one has
     /// snapshots.</param>
-    public HospitalAgent(HospitalSite site, string journalPlugin)
-        : base(new HospitalMachine(site), site.Privacy?.Clock ?? TimeProvider.System, new MachineHost(Context))
+    public HospitalAgent(HospitalSite site, string journalPlugin, Func<ISumProtection>? createSumProtection)
+        : base(
+            new HospitalMachine(site, createSumProtection), site.Privacy?.Clock ?? TimeProvider.System,
+            new MachineHost(Context))
     {
         _site = site;
         JournalPluginId = journalPlugin;
@@ -33,8 +35,9 @@ public sealed class HospitalAgent : JournalingActor
 
     public override string PersistenceId => $"hospital-{_site.Hospital.FileName}";
 
-    public static Props Props(HospitalSite site, string journalPlugin = "") =>
-        Akka.Actor.Props.Create<HospitalAgent>(site, journalPlugin);
+    public static Props Props(
+        HospitalSite site, string journalPlugin = "", Func<ISumProtection>? createSumProtection = null) =>
+        Akka.Actor.Props.Create<HospitalAgent>(site, journalPlugin, createSumProtection);
 
     protected override void OnCommand(object message)
     {

@@ -68,9 +68,11 @@ public sealed class HospitalMachine : StateMachine
     private DateTime _approvalsCheckedOn;
     private Peer.Child? _inbox;
 
-    public HospitalMachine(HospitalSite site)
+    /// <param name="createSumProtection">Replaces secure aggregation. Only a large simulation does so.</param>
+    public HospitalMachine(HospitalSite site, Func<ISumProtection>? createSumProtection = null)
     {
         Site = site;
+        CreateSumProtection = createSumProtection ?? (() => new SecureAggregationClient());
         _awaitsWitnesses = site.RollbackDetector is { HasReceivedAllHeads: false };
         Trainers = new StepExecutors(site.Hospital, site.ProgramsAtOnce, Effects);
         _sessions = new SessionWorkers(Effects);
@@ -78,6 +80,8 @@ public sealed class HospitalMachine : StateMachine
 
     /// <summary>The site with the rules and the members for which all open jobs are approved.</summary>
     internal HospitalSite Site { get; private set; }
+
+    internal Func<ISumProtection> CreateSumProtection { get; }
 
     internal HospitalId Id => Site.Hospital;
 

@@ -7,7 +7,6 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Protocol.Text;
-using FedActors.Tables.Formulas;
 
 namespace FedActors.Hospital.Agent;
 
@@ -64,7 +63,7 @@ internal sealed class RequestThrottle(HospitalStudies studies)
         var datasets = ListDatasets(study);
         var dictionary = SettingsJson.Write(datasets.ConvertAll(dataset => dataset.Columns));
         var key = new CanonicalWriter("FA/obstacle/v1").Digest(study.Hash).Text(dictionary).Seal();
-        return _obstacles.GetOrAdd(key, () => StudyColumns.FindObstacle(study.Plan, datasets, trial.CreateBudget()));
+        return _obstacles.GetOrAdd(key, () => trial.FindObstacle(study.Plan, datasets));
     }
 
     private static FaultException Postpone(string what) => new(new Fault(JobFaults.ApprovalPending, what, "", ""));

@@ -76,7 +76,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
 
     private ReactionBuilder Effects => hospital.Effects;
 
-    private JobSession Session => field ??= new(hospital.Site.CreateSumProtection(), _buffers);
+    private JobSession Session => field ??= new(hospital.CreateSumProtection(), _buffers);
 
     /// <summary>Takes a message of the hub.</summary>
     public void Receive(IRoundMessage message, Peer sender)

@@ -8,7 +8,6 @@ using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Releases;
 using FedActors.Hospital.Sessions;
-using FedActors.Learning.Training;
 using FedActors.Protocol.Buffers;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
@@ -411,7 +410,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     private void LogShortened(RoundId id, string tensor) => Log(Severity.Warning,
         "{Number}: {Hospital} shortened its update for {RoundId}, because the tensor '{Tensor}' exceeded "
             + "job.secure-aggregation.range. The job has noise, so the researcher does not get this warning",
-        TrainingFaults.UpdatesShortened.Code(), site.Hospital, id, UntrustedText.Safe(tensor));
+        JobFaults.UpdatesShortened.Code(), site.Hospital, id, UntrustedText.Safe(tensor));
 
     private void LogCharge(RoundOffer offer, PrivacyLedger ledger)
     {

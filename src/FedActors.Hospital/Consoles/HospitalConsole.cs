@@ -4,6 +4,7 @@ using FedActors.Hospital.Officer;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
+using FedActors.Statistics.Evaluation;
 using FedActors.Web.Components;
 using FedActors.Web.Server;
 using Microsoft.AspNetCore.Builder;
@@ -190,7 +191,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         var review = Look(request, study);
         var name = $"{study}.{job}";
         var result = _results.Find(name);
-        var test = Snapshots.FindEvaluation(name);
+        var test = Snapshots.FindEvaluation<LocalEvaluation>(name);
         var model = new HospitalJobPage.Model(review, review.Read(job), result, test)
         {
             Failure = _results.FindFailure(name),

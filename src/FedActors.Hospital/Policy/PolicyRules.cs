@@ -7,7 +7,6 @@ using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Protocol.Text;
-using FedActors.Tables.Faults;
 
 namespace FedActors.Hospital.Policy;
 
@@ -64,11 +63,11 @@ public static class PolicyRules
     public static RuleVerdict CheckSize(UpdateLimits limits, AnalysisLimits analysis)
     {
         if (analysis.PatientsPerCoefficient < limits.PatientsPerCoefficient)
-            return RuleVerdict.Judge("patients-per-coefficient", holds: false, AnalysisFaults.TableTooLarge,
+            return RuleVerdict.Judge("patients-per-coefficient", holds: false, JobFaults.TableTooLarge,
                 $"patients-per-coefficient {analysis.PatientsPerCoefficient}",
                 $"at least {limits.PatientsPerCoefficient}");
         return RuleVerdict.Judge("maximum-cells", analysis.MaxCells <= limits.MaximumCells,
-            AnalysisFaults.TableTooLarge,
+            JobFaults.TableTooLarge,
             $"a table of up to {analysis.MaxCells} cells", $"at most {limits.MaximumCells}");
     }
 

@@ -1,6 +1,5 @@
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
-using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 
@@ -9,7 +8,7 @@ namespace FedActors.Hospital.Policy;
 /// <summary>A hospital's limits on what a job may compute and publish. They hold with and without a policy file.
 /// </summary>
 /// <param name="Training">The limits on the settings that shape an update.</param>
-public sealed record UpdateLimits(TrainingLimits Training)
+public sealed record UpdateLimits(IModelLimits Training)
 {
     /// <summary>The highest level of a study that the officer can approve.</summary>
     public AccessLevel MaximumAccess { get; init; } = AccessLevel.Private;

@@ -25,9 +25,6 @@ public sealed record HospitalSite(
     /// <summary>Keeps each job's keys, state and result.</summary>
     public IJobStore Store { get; init; } = new MemoryJobStore();
 
-    /// <summary>Makes the protection of one job's vectors. Only a large simulation sets another one.</summary>
-    public Func<ISumProtection> CreateSumProtection { get; init; } = () => new SecureAggregationClient();
-
     /// <summary>
     /// Lets the hospitals of one process share a job history, so that each aggregate is applied only once. Only a
     /// simulation sets this.

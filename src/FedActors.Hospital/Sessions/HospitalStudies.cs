@@ -4,7 +4,6 @@ using FedActors.Hospital.Approvals;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
-using FedActors.Reports.Studies;
 
 namespace FedActors.Hospital.Sessions;
 
@@ -17,7 +16,7 @@ public sealed record HospitalStudies(IStoredStudyLog StudyLog, StudyReader Reade
 
     /// <summary>Tries each request before the hospital keeps it. Null in a simulation, which has no strangers.
     /// </summary>
-    public RequestCostCheck? Trial { get; init; }
+    public IRequestCostCheck? Trial { get; init; }
 
     /// <summary>Hears the jobs of a valid request, before the study log has it.</summary>
     public Action<ImmutableArray<CompiledJob>> OnAdmitted { get; init; } = _ => { };

@@ -134,12 +134,12 @@ internal static class ConvergenceCheck
             + "job.secure-aggregation.range and was shortened. "
             + $"Beyond the range: {FormatOutOfRangeTensors(job, rounds, areStatistics: false)}.";
         if (job.Model.IsScript)
-            return new Fault(TrainingFaults.UpdatesShortened, what, "job.secure-aggregation.range",
+            return new Fault(JobFaults.UpdatesShortened, what, "job.secure-aggregation.range",
                 "If such a tensor holds running statistics, add it to job.model.statistics. Else check the scale of "
                     + "the script's inputs, or raise job.secure-aggregation.range.");
         if (rounds.Count < MinRounds || clippedRounds <= rounds.Count / 2)
             return null;
-        return new Fault(TrainingFaults.UpdatesShortened, what, "job.training",
+        return new Fault(JobFaults.UpdatesShortened, what, "job.training",
             $"{DivergenceAdvice.Checks} 3. Only if both are right, raise job.secure-aggregation.range.");
     }
 

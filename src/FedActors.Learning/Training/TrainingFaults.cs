@@ -16,16 +16,6 @@ public static class TrainingFaults
     /// <c>job.secure-aggregation.range</c>; a larger range makes the problem worse.</remedy>
     public static readonly FaultNumber TrainingRanAway = new(4030, ExitCode.Done);
 
-    /// <summary>In more than half of the rounds, a hospital's update was longer than
-    /// <c>job.secure-aggregation.range</c>, and the hospital shortened it. The training loss did not rise. For a
-    /// script, one such round is enough. The warning names the tensors. In a job with differential privacy, only the
-    /// hospital's own log has it.</summary>
-    /// <remedy>First check the inputs, placeholder values and learning rate as for FA-4030. Raise
-    /// <c>job.secure-aggregation.range</c> only if all three are correct. If a script measures the tensor instead of
-    /// training it, add its name to <c>job.model.statistics</c>. A hospital with far more patients than the others has
-    /// a [smaller range](../research/scripts.md#numbers).</remedy>
-    public static readonly FaultNumber UpdatesShortened = new(4031, ExitCode.Done);
-
     /// <summary>A hospital counts for at most <c>job.secure-aggregation.weight-cap</c> patients, 4,096 by default. The
     /// rounds of this job counted fewer patients than the job has, although no hospital dropped out. So a large
     /// hospital probably has too little weight, and the model differs from that of pooled data. The same warning

@@ -36,7 +36,7 @@ public sealed record TrainingLimits(
     double MaximumProximalMu,
     long MinimumBatchSize,
     long MaximumWeights,
-    long MinimumWeightCap)
+    long MinimumWeightCap) : IModelLimits
 {
     /// <summary>The names that <see cref="Algorithms"/> can have.</summary>
     public static IEnumerable<string> AlgorithmNames => TrainingAlgorithm.Names.Prepend(TrainingAlgorithm.OnlySums);

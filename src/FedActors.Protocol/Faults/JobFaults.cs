@@ -206,4 +206,20 @@ public static class JobFaults
     /// Lower <c>job.participation.minimum</c> or raise <c>job.participation.deadline</c> only if all hospitals in the
     /// job agree.</remedy>
     public static readonly FaultNumber TooFewHospitals = new(4001, ExitCode.Failed);
+
+    /// <summary>In more than half of the rounds, a hospital's update was longer than
+    /// <c>job.secure-aggregation.range</c>, and the hospital shortened it. The training loss did not rise. For a
+    /// script, one such round is enough. The warning names the tensors. In a job with differential privacy, only the
+    /// hospital's own log has it.</summary>
+    /// <remedy>First check the inputs, placeholder values and learning rate as for FA-4030. Raise
+    /// <c>job.secure-aggregation.range</c> only if all three are correct. If a script measures the tensor instead of
+    /// training it, add its name to <c>job.model.statistics</c>. A hospital with far more patients than the others has
+    /// a [smaller range](../research/scripts.md#numbers).</remedy>
+    public static readonly FaultNumber UpdatesShortened = new(4031, ExitCode.Done);
+
+    /// <summary>The job's table can have more cells than a hospital's <c>maximum-cells</c> allows. A simulation uses
+    /// the default, 10,000. Or an exact fit has fewer patients for each coefficient than
+    /// <c>patients-per-coefficient</c>. The exit code is 2.</summary>
+    /// <remedy>List fewer inputs, terms or times, or leave out categories with many values.</remedy>
+    public static readonly FaultNumber TableTooLarge = new(4100, ExitCode.Refused);
 }

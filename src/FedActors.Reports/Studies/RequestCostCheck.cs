@@ -13,15 +13,16 @@ namespace FedActors.Reports.Studies;
 /// discards it. It uses no cache, so a request that passes is also cheap after a restart. The client makes the same
 /// trial before it signs.
 /// </summary>
-public sealed class RequestCostCheck(AnalysisCatalog analyses, ParsingLimit limit)
+public sealed class RequestCostCheck(AnalysisCatalog analyses, ParsingLimit limit) : IRequestCostCheck
 {
-    /// <summary>The budget for one trial.</summary>
+    /// <inheritdoc/>
     public ParsingBudget CreateBudget() => new(limit);
 
-    /// <summary>Tries a study with its definitions and its planned jobs, or one job of it.</summary>
-    /// <param name="job">Null to try the study.</param>
-    /// <param name="columns">The hospital's dictionary; null to take those of the jobs.</param>
-    /// <exception cref="FaultException">FA-8134: the request is too costly. Or it has other faults.</exception>
+    /// <inheritdoc/>
+    public Fault? FindObstacle(StudyPlan study, IEnumerable<OfferedDataset> datasets) =>
+        StudyColumns.FindObstacle(study, datasets, CreateBudget());
+
+    /// <inheritdoc/>
     public void Read(SignedStudy study, CompiledJob? job = null, IEnumerable<DeclaredColumn>? columns = null)
     {
         try

@@ -165,9 +165,10 @@ internal sealed class InProcessFederation : IAsyncDisposable
         else
         {
             var authorization = new JobAuthorization(_study.Study, _study.Job, Snapshot: default);
-            site = site with { FixedAuthorization = authorization, CreateSumProtection = () => new NoProtection() };
+            site = site with { FixedAuthorization = authorization };
         }
-        return _system.ActorOf(HospitalAgent.Props(site, MemoryJournal), actorName);
+        var props = HospitalAgent.Props(site, MemoryJournal, _usesMasks ? null : () => new NoProtection());
+        return _system.ActorOf(props, actorName);
     }
 
     private void Restart(HospitalId hospital)

@@ -1,7 +1,6 @@
 using FedActors.Core.Studies;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
-using FedActors.Tables.Faults;
 
 namespace FedActors.Simulation.Patients;
 
@@ -22,7 +21,7 @@ internal static class DefaultLimits
                 + $"default policy refuses less than {limits.PatientsPerCoefficient}.");
         var cells = PolicyRules.CheckSize(limits, analysis with { PatientsPerCoefficient = null });
         if (cells.Refusal is not null)
-            throw new FaultException(new Fault(AnalysisFaults.TableTooLarge,
+            throw new FaultException(new Fault(JobFaults.TableTooLarge,
                 $"The job publishes {cells.Asked}. A hospital with the default policy allows {cells.Allowed}.",
                 $"{job.File.Path}: job.inputs",
                 "List fewer inputs or times, or leave out categories with many values."));

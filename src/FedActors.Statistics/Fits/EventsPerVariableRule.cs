@@ -1,5 +1,4 @@
 using FedActors.Protocol.Faults;
-using FedActors.Tables.Faults;
 
 namespace FedActors.Statistics.Fits;
 
@@ -17,7 +16,7 @@ public static class EventsPerVariableRule
     {
         if (patients >= (double)coefficients * patientsPerCoefficient)
             return;
-        throw new FaultException(new Fault(AnalysisFaults.TableTooLarge,
+        throw new FaultException(new Fault(JobFaults.TableTooLarge,
             $"The model has {coefficients} coefficients, but the job has fewer than {patientsPerCoefficient} "
             + "patients for each.", where, "Use fewer terms, or select more patients."));
     }

@@ -34,7 +34,7 @@ internal sealed class ParallelFitStage(
     public static void CheckSize(int fits, int parameters, string key)
     {
         if (parameters >= Derivatives.MaxForHessian || (long)fits * Derivatives.GetLength(parameters) > MaxNumbers)
-            throw SettingFault.Refuse(AnalysisFaults.TableTooLarge, key,
+            throw SettingFault.Refuse(JobFaults.TableTooLarge, key,
                 $"The job needs {fits} fits of {parameters} coefficients at once.", "Use fewer terms, or fewer fits.");
     }
 

@@ -138,12 +138,6 @@ public static class AnalysisFaults
     /// publish it.</remedy>
     public static readonly FaultNumber MetricIncomplete = new(4095, ExitCode.Done);
 
-    /// <summary>The job's table can have more cells than a hospital's <c>maximum-cells</c> allows. A simulation uses
-    /// the default, 10,000. Or an exact fit has fewer patients for each coefficient than
-    /// <c>patients-per-coefficient</c>. The exit code is 2.</summary>
-    /// <remedy>List fewer inputs, terms or times, or leave out categories with many values.</remedy>
-    public static readonly FaultNumber TableTooLarge = new(4100, ExitCode.Refused);
-
     /// <summary>A warning in a result. The figures are those that R gives, but the patients do not fit an assumption of
     /// the method: independent rows, proportional hazards, Poisson's variance, balanced arms, a fine grid, or enough
     /// patients in each cell.</summary>

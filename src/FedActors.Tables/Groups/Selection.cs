@@ -266,7 +266,7 @@ public sealed class Selection
         if (!_countedGroupingKeys.Add($"{grouping.Key} {grouping.Role} {grouping.Signature}"))
             return;
         if (Cells + grouping.Cells > MaxCells)
-            throw new FaultException(new Fault(AnalysisFaults.TableTooLarge,
+            throw new FaultException(new Fault(JobFaults.TableTooLarge,
                 $"The formula divides the patients into more than {MaxCells} groups.", $"job.{grouping.Key}",
                 "Use fewer interactions, or categories with fewer values."));
         _groupings.Add(grouping);

@@ -64,7 +64,7 @@ public sealed class ConvergenceCheckTests
         var falling = Healthy["the breast tumour job"];
         var fault = Of(Rounds(falling, shortened: 2))!;
 
-        Assert.That(fault.Number, Is.EqualTo(TrainingFaults.UpdatesShortened));
+        Assert.That(fault.Number, Is.EqualTo(JobFaults.UpdatesShortened));
         Assert.That(fault.What, Does.EndWith("Beyond the range: 'bias'."));
         Assert.That(fault.Fix,
             Does.Match("999999.*learning-rate.*Only if.*raise job.secure-aggregation.range"));

@@ -126,7 +126,7 @@ public sealed class NetworkTrainingTests
         });
 
         var warnings = federation.ListWarnings().ToDictionary(fault => fault.Number, fault => $"{fault}");
-        Assert.That(warnings[TrainingFaults.UpdatesShortened], Does.Contain("Beyond the range: 'temperature'."));
+        Assert.That(warnings[JobFaults.UpdatesShortened], Does.Contain("Beyond the range: 'temperature'."));
         Assert.That(warnings[TrainingFaults.StatisticsBeyondRange], Does.Contain(": 'bn.running_var'."));
         Assert.That(warnings.Values, Has.None.Contain("learning-rate"));
         Assert.That(federation[Variance], Is.EqualTo(1e9).Within(64));

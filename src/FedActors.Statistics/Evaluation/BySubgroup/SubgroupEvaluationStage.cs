@@ -45,7 +45,7 @@ public sealed class SubgroupEvaluationStage : IAnalysis
         _target = target;
         _getModel = getModel;
         if (GetMaxPredictionVectorLength() > MaxVectorLength)
-            throw SettingFault.Refuse(AnalysisFaults.TableTooLarge, subgroups.Key,
+            throw SettingFault.Refuse(JobFaults.TableTooLarge, subgroups.Key,
                 "The subgroups have too many levels for so many classes.", "Choose subgroups with fewer levels.");
     }
 
