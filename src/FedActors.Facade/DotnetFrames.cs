@@ -4,7 +4,7 @@ using System.Data;
 using System.Globalization;
 using System.Reflection;
 using System.Runtime.InteropServices;
-using FedActors.Data.Queries;
+using FedActors.Datasets.Queries;
 using FedActors.Tables.Patients;
 
 namespace FedActors;

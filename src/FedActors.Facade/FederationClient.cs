@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 using FedActors.Analyses;
 using FedActors.Client.Connection;
 using FedActors.Client.Notebooks;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Membership;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Membership;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 

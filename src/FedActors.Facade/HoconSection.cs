@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Hocon;
 
 namespace FedActors;
 

@@ -1,6 +1,6 @@
+using FedActors.Infrastructure.Api;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
-using FedActors.Runtime.Api;
 
 namespace FedActors;
 

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 using System.Data;
 using FedActors.Analyses;
 using FedActors.Core.Steps;
-using FedActors.Data.Queries;
+using FedActors.Datasets.Queries;
 using FedActors.Protocol.Identity;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;

@@ -1,9 +1,9 @@
-using FedActors.Runners.Jobs;
 using System.CommandLine;
+using FedActors.Infrastructure.Logs;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Logs;
+using FedActors.Runners.Jobs;
 using Microsoft.Extensions.Logging;
 
 var config = new Option<string>("--config")

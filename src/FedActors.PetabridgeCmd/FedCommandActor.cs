@@ -1,8 +1,8 @@
 using Akka.Actor;
 using FedActors.Hub.Api;
 using FedActors.Hub.Faults;
+using FedActors.Infrastructure.Commands;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Commands;
 using Petabridge.Cmd;
 using Petabridge.Cmd.Host;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Runtime.Commands;
+using FedActors.Infrastructure.Commands;
 using Petabridge.Cmd;
 
 namespace FedActors.PetabridgeCmd;

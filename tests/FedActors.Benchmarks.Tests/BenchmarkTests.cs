@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using FedActors.Benchmarks.Floors;
-using FedActors.CommandLine;
+using FedActors.Cli.Shell;
 using FedActors.Simulation.Rehearsals;
 using FedActors.TestKit;
 

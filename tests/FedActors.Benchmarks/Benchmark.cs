@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using FedActors.CommandLine;
+using FedActors.Cli.Shell;
 using FedActors.Core.Results;
 using FedActors.Reports.Wording;
 

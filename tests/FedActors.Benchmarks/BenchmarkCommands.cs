@@ -1,11 +1,11 @@
 using System.CommandLine;
-using FedActors.CommandLine;
+using FedActors.Cli.Shell;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Hocon;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Benchmarks;
 

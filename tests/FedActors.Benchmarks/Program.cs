@@ -1,6 +1,6 @@
 using FedActors.Benchmarks;
 using FedActors.Benchmarks.Floors;
-using FedActors.CommandLine;
+using FedActors.Cli.Shell;
 
 // A benchmark starts its floor as a process of this program.
 if (args is [FloorProcess.Command, .. var floor])

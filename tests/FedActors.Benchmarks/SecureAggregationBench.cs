@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Exchanges;
 using FedActors.Protocol.Identity;
@@ -7,7 +8,6 @@ using FedActors.Protocol.Keys;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
-using FedActors.Runtime.Transport;
 using FedActors.Simulation.Federation;
 using static FedActors.Protocol.Messages.RoundProtocol;
 

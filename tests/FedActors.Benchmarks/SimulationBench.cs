@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Randomness;
-using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Federation;
 using FedActors.Tables.Patients;
 

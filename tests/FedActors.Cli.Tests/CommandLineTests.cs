@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Cli.Commands;
 using FedActors.Cli.Output;
-using FedActors.CommandLine;
+using FedActors.Cli.Shell;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;

@@ -1,8 +1,8 @@
 using Akka.Configuration.Hocon;
 using FedActors.Client.JobFiles;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Hocon;
 
 namespace FedActors.Cli.Tests;
 

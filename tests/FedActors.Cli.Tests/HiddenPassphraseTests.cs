@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using FedActors.Cli.Commands.Options;
-using FedActors.CommandLine;
+using FedActors.Cli.Shell;
 
 namespace FedActors.Cli.Tests;
 

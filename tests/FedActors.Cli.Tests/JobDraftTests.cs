@@ -1,7 +1,7 @@
-using FedActors.Data.Sections;
+using FedActors.Datasets.Sections;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Patients;
 
 namespace FedActors.Cli.Tests;

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Text.RegularExpressions;
 using FedActors.Cli.Commands;
-using FedActors.CommandLine;
+using FedActors.Cli.Shell;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
 using FedActors.Simulation.Runs;

@@ -3,9 +3,9 @@ using FedActors.Client.Connection;
 using FedActors.Client.Signing;
 using FedActors.Client.Tracking;
 using FedActors.Core.Results;
+using FedActors.Infrastructure.Api;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
-using FedActors.Runtime.Api;
 
 namespace FedActors.Client.Tests;
 

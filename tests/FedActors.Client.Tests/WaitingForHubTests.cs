@@ -3,10 +3,10 @@ using System.Net.Sockets;
 using System.Text;
 using FedActors.Client.Connection;
 using FedActors.Client.Signing;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
+using FedActors.Infrastructure.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
-using FedActors.Runtime.Faults;
 
 namespace FedActors.Client.Tests;
 

@@ -4,14 +4,14 @@ using System.Text.Json.Nodes;
 using Akka.Actor;
 using FedActors.Hub.Api;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Commands;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Transport;
 using FedActors.Node.Configuration;
 using FedActors.Node.Diagnostics;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Faults;
 using FedActors.Runners.Jobs;
-using FedActors.Runtime.Commands;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Transport;
 using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Node.Tests;

@@ -1,13 +1,13 @@
 using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Studies;
-using FedActors.Data.Faults;
+using FedActors.Datasets.Faults;
+using FedActors.Hospital.Admin.Consoles;
+using FedActors.Hospital.Admin.Officer;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Approvals;
-using FedActors.Hospital.Consoles;
 using FedActors.Hospital.Faults;
-using FedActors.Hospital.Officer;
 using FedActors.Hospital.Records;
-using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;

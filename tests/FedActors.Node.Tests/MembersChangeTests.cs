@@ -1,17 +1,17 @@
 using System.Runtime.Versioning;
 using Akka.Actor;
 using FedActors.Core.Studies;
-using FedActors.Hospital.Policy;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hub.Cluster;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Monitoring;
 using FedActors.Node.Configuration;
 using FedActors.Node.Diagnostics;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Identity;
 using FedActors.Runners.Jobs;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Monitoring;
 
 namespace FedActors.Node.Tests;
 

@@ -1,8 +1,8 @@
 using Akka.Actor;
 using FedActors.Analyses;
 using FedActors.Client.JobFiles;
-using FedActors.Hospital.Officer;
-using FedActors.Hospital.Setup;
+using FedActors.Hospital.Admin.Officer;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Faults;

@@ -3,10 +3,10 @@ using FedActors.Core.Faults;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Records;
+using FedActors.Infrastructure.Faults;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Faults;
 
 namespace FedActors.Node.Tests;
 

@@ -5,13 +5,13 @@ using System.Text.RegularExpressions;
 using Akka.Actor;
 using FedActors.Hospital.Connection;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Storage;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
 using FedActors.Node.Roles;
 using FedActors.Node.Tests.Management;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Storage;
 using FedActors.Simulation.Rehearsals;
 using Microsoft.Extensions.DependencyInjection;
 

@@ -1,7 +1,7 @@
 using Akka.Actor;
+using FedActors.Hospital.Admin.Officer;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Faults;
-using FedActors.Hospital.Officer;
-using FedActors.Hospital.Setup;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;
 using FedActors.Node.Diagnostics;

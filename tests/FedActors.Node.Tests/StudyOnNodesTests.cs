@@ -2,9 +2,9 @@ using System.Text.Json;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Privacy.Accounting;
 using FedActors.Hospital.Records;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Storage;
 using FedActors.Simulation.Rehearsals;
 using Microsoft.Data.Sqlite;
 

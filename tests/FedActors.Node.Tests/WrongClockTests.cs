@@ -1,9 +1,10 @@
+using FedActors.Hospital.Admin.Officer;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Approvals;
-using FedActors.Hospital.Officer;
 using FedActors.Hospital.Records;
+using FedActors.Infrastructure.Membership;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Membership;
 
 namespace FedActors.Node.Tests;
 

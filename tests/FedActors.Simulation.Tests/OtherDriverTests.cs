@@ -1,4 +1,4 @@
-using FedActors.Data.Queries;
+using FedActors.Datasets.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Patients;
 

@@ -47,7 +47,7 @@ public sealed class ActorTests
         select type.Name;
 
     private static bool HostsMachine(INamedTypeSymbol actor, IEnumerable<IFieldSymbol> fields) =>
-        Inherits(actor, nameof(Runtime.Actors.MachineActor)) || Inherits(actor, "JournalingActor")
+        Inherits(actor, nameof(Infrastructure.Actors.MachineActor)) || Inherits(actor, "JournalingActor")
         || fields.Any(field => Inherits(field.Type, nameof(StateMachine)));
 
     // Akka sets these once.

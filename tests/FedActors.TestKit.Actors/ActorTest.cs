@@ -50,7 +50,7 @@ public abstract class ActorTest : TestKitBase, IDisposable
                 """))
             .WithFallback(FindJournal("FedActors.Hub.Scheduling.HubJournal, FedActors.Hub"))
             .WithFallback(FindJournal("FedActors.Hospital.Agent.HospitalJournal, FedActors.Hospital"))
-            .WithFallback(Runtime.Hocon.ReferenceConfig.Config)
+            .WithFallback(Infrastructure.Hocon.ReferenceConfig.Config)
             .WithFallback(DefaultConfig);
 
     // A test project has the hub's events, the hospital's, both or neither.

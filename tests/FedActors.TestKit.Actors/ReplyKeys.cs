@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using FedActors.Runtime.Api;
+using FedActors.Infrastructure.Api;
 
 namespace FedActors.TestKit;
 

@@ -5,11 +5,11 @@ using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Remote;
 using Akka.Remote.Transport.DotNetty;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Storage;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Storage;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.TestKit;
 
@@ -35,7 +35,7 @@ public sealed class Attacker : IAsyncDisposable
               coordinated-shutdown.exit-clr = off
               actor {
                 provider = remote
-                serializers.wire = "FedActors.Runtime.Transport.WireSerializer, FedActors.Runtime"
+                serializers.wire = "FedActors.Infrastructure.Transport.WireSerializer, FedActors.Infrastructure"
                 serialization-bindings { "FedActors.Protocol.Identity.IWireMessage, FedActors.Protocol" = wire }
               }
               remote {

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text;
 using FedActors.Cli.Commands;
-using FedActors.CommandLine;
+using FedActors.Cli.Shell;
 using FedActors.Simulation.Runs;
 
 namespace FedActors.TestKit;

@@ -1,8 +1,8 @@
+using FedActors.Infrastructure.Faults;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Faults;
 using FedActors.Runners.Jobs;
-using FedActors.Runtime.Faults;
 using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.TestKit;

@@ -2,12 +2,12 @@ using Akka.Actor;
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Faults;
 using FedActors.Hub.Gateway;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Randomness;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.TestKit;
 

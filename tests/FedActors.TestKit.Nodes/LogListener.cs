@@ -1,4 +1,4 @@
-using FedActors.Runtime.Logs;
+using FedActors.Infrastructure.Logs;
 using Microsoft.Extensions.Logging;
 
 namespace FedActors.TestKit;

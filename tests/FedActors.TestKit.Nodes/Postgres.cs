@@ -4,7 +4,7 @@ using System.Net;
 using System.Runtime.Versioning;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using FedActors.Runtime.Hocon;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Simulation.Rehearsals;
 using Npgsql;
 

@@ -1,9 +1,9 @@
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Sessions;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Storage;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Storage;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.TestKit;
 

@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
 using FedActors.Hospital.Connection;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Storage;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Storage;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.TestKit;
 

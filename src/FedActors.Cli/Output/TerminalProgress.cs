@@ -1,5 +1,5 @@
 using FedActors.Client.Connection;
-using FedActors.Runtime.Hocon;
+using FedActors.Infrastructure.Hocon;
 
 namespace FedActors.Cli.Output;
 

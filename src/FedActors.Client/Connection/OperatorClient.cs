@@ -3,13 +3,13 @@ using System.Text;
 using FedActors.Client.Tracking;
 using FedActors.Client.Verification;
 using FedActors.Core.Quantization;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Protocol.Text;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Client.Connection;
 

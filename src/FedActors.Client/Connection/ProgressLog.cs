@@ -1,4 +1,4 @@
-using FedActors.Runtime.Transport;
+using FedActors.Infrastructure.Transport;
 
 namespace FedActors.Client.Connection;
 

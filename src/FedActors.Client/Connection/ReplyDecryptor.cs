@@ -1,10 +1,10 @@
 using FedActors.Client.Tracking;
 using FedActors.Client.Verification;
 using FedActors.Core.Results;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
 using FedActors.Protocol.Buffers;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
 
 namespace FedActors.Client.Connection;
 

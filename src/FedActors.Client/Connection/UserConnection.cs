@@ -1,7 +1,7 @@
 using System.Net;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Transport;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Transport;
 
 namespace FedActors.Client.Connection;
 

@@ -1,9 +1,9 @@
 using FedActors.Client.Connection;
 using FedActors.Client.Tracking;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
 
 namespace FedActors.Client.Consoles;
 

@@ -4,16 +4,16 @@ using System.Text;
 using FedActors.Client.Connection;
 using FedActors.Client.Results;
 using FedActors.Client.Verification;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
 using FedActors.Tables.Patients;
 using FedActors.Web.Components;
 using FedActors.Web.Server;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using static FedActors.Runtime.Commands.OperatorRequest;
+using static FedActors.Infrastructure.Commands.OperatorRequest;
 
 namespace FedActors.Client.Consoles;
 

@@ -1,4 +1,4 @@
-using FedActors.Runtime.Membership;
+using FedActors.Infrastructure.Membership;
 using FedActors.Tables.Patients;
 using FedActors.Web.Server;
 

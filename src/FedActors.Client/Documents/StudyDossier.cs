@@ -4,12 +4,12 @@ using FedActors.Client.Files;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Studies;
-using FedActors.Data.Sections;
+using FedActors.Datasets.Sections;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Reports;
 using FedActors.Reports.Studies;
-using FedActors.Runtime.Hocon;
 using FedActors.Tables.Formulas;
 
 namespace FedActors.Client.Documents;

@@ -1,14 +1,14 @@
 using FedActors.Client.Connection;
 using FedActors.Client.Files;
 using FedActors.Core.Dictionaries;
-using FedActors.Data.Drafting;
-using FedActors.Data.Queries;
+using FedActors.Datasets.Drafting;
+using FedActors.Datasets.Queries;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Runners.Scripts.Folders;
-using FedActors.Runtime.Hocon;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Client.Drafts;

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
 using FedActors.Learning.Validation;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Hocon;
 using FedActors.Statistics.Effects;
 using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Inputs;

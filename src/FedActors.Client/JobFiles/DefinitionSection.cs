@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Dictionaries;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
 

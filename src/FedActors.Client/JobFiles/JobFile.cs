@@ -3,16 +3,16 @@ using FedActors.Analyses;
 using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Data.Queries;
-using FedActors.Data.Sections;
+using FedActors.Datasets.Queries;
+using FedActors.Datasets.Sections;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Monitoring;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
 using FedActors.Runners.Processes;
 using FedActors.Runners.Scripts.Folders;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Monitoring;
 
 namespace FedActors.Client.JobFiles;
 

@@ -2,13 +2,13 @@ using System.Collections.Immutable;
 using FedActors.Analyses;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Data.Sections;
+using FedActors.Datasets.Sections;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
 using FedActors.Protocol.Text;
-using FedActors.Runtime.Hocon;
 using FedActors.Tables.Designs;
 
 namespace FedActors.Client.JobFiles;

@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using FedActors.Analyses;
 using FedActors.Client.Faults;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
 

@@ -1,6 +1,6 @@
 using Akka.Configuration;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
 

@@ -2,12 +2,12 @@ using System.Text.Json;
 using FedActors.Client.Results;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Learning.Export;
 using FedActors.Learning.Validation;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
 

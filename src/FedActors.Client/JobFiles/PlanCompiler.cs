@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Analyses;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
 

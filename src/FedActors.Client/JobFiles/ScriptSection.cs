@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Protocol.Text;
-using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
 

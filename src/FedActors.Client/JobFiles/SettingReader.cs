@@ -4,11 +4,11 @@ using System.Globalization;
 using System.Reflection;
 using System.Runtime.InteropServices;
 using FedActors.Core.Settings;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Settings;
 using FedActors.Protocol.Text;
-using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
 

@@ -6,13 +6,13 @@ using FedActors.Analyses;
 using FedActors.Client.Faults;
 using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Studies;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Monitoring;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Studies;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Monitoring;
 
 namespace FedActors.Client.JobFiles;
 

@@ -1,5 +1,5 @@
+using FedActors.Infrastructure.Hocon;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Hocon;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Client.JobFiles;

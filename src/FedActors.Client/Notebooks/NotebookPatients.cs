@@ -5,7 +5,7 @@ using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Results;
-using FedActors.Data.Drafting;
+using FedActors.Datasets.Drafting;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;

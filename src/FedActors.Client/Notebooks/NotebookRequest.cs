@@ -2,11 +2,11 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Dictionaries;
-using FedActors.Data.Queries;
-using FedActors.Data.Sections;
+using FedActors.Datasets.Queries;
+using FedActors.Datasets.Sections;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.Notebooks;
 

@@ -6,11 +6,11 @@ using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
 using FedActors.Client.Signing;
 using FedActors.Client.Verification;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
-using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.Notebooks;
 

@@ -5,10 +5,10 @@ using FedActors.Client.Connection;
 using FedActors.Client.Files;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.Notebooks;
 

@@ -1,12 +1,12 @@
 using FedActors.Client.Connection;
 using FedActors.Client.Files;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Client.Office;
 

@@ -1,10 +1,10 @@
 using FedActors.Client.Connection;
 using FedActors.Client.Files;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
+using FedActors.Infrastructure.Membership;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
-using FedActors.Runtime.Membership;
 
 namespace FedActors.Client.Office;
 

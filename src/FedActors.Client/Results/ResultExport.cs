@@ -1,10 +1,10 @@
 using FedActors.Client.Connection;
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
+using FedActors.Infrastructure.Api;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Protocol.Text;
-using FedActors.Runtime.Api;
 
 namespace FedActors.Client.Results;
 

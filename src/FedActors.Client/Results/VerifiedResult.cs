@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using FedActors.Client.Faults;
+using FedActors.Infrastructure.Membership;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Protocol.Text;
-using FedActors.Runtime.Membership;
 
 namespace FedActors.Client.Results;
 

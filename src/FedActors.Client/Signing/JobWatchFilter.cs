@@ -1,8 +1,8 @@
 using FedActors.Client.Connection;
 using FedActors.Client.Tracking;
 using FedActors.Client.Verification;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
 
 namespace FedActors.Client.Signing;
 

@@ -6,14 +6,14 @@ using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
 using FedActors.Client.Verification;
 using FedActors.Core.Studies;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Monitoring;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Studies;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Monitoring;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Client.Signing;
 

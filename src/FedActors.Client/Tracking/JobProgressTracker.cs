@@ -1,6 +1,6 @@
 using FedActors.Core.Results;
+using FedActors.Infrastructure.Api;
 using FedActors.Protocol.Text;
-using FedActors.Runtime.Api;
 
 namespace FedActors.Client.Tracking;
 

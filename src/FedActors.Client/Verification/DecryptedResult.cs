@@ -1,5 +1,7 @@
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Membership;
 using FedActors.Learning.Models;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Cryptography;
@@ -7,8 +9,6 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Membership;
 
 namespace FedActors.Client.Verification;
 

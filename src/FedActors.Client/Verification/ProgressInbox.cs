@@ -1,10 +1,10 @@
 using FedActors.Core.Results;
+using FedActors.Infrastructure.Api;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Studies;
 using FedActors.Protocol.Text;
-using FedActors.Runtime.Api;
 
 namespace FedActors.Client.Verification;
 

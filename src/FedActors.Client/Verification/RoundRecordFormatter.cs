@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using FedActors.Core.Results;
+using FedActors.Infrastructure.Api;
 using FedActors.Protocol.Text;
-using FedActors.Runtime.Api;
 
 namespace FedActors.Client.Verification;
 

@@ -1,9 +1,9 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using FedActors.Infrastructure.Api;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
-using FedActors.Runtime.Api;
 
 namespace FedActors.Client.Verification;
 

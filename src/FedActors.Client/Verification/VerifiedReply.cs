@@ -1,4 +1,4 @@
-using FedActors.Runtime.Api;
+using FedActors.Infrastructure.Api;
 
 namespace FedActors.Client.Verification;
 

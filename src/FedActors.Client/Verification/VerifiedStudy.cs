@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using FedActors.Client.Faults;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Membership;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Membership;
 
 namespace FedActors.Client.Verification;
 

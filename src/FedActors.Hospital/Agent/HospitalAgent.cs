@@ -1,9 +1,9 @@
 using Akka.Actor;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Sessions;
+using FedActors.Infrastructure.Actors;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Machines;
-using FedActors.Runtime.Actors;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Agent;
 

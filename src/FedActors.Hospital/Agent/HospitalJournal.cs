@@ -1,8 +1,8 @@
 using Akka.Actor;
 using Akka.Configuration;
 using FedActors.Hospital.Sessions;
-using FedActors.Runtime.Storage;
-using static FedActors.Runtime.Storage.RecordSchema;
+using FedActors.Infrastructure.Storage;
+using static FedActors.Infrastructure.Storage.RecordSchema;
 
 namespace FedActors.Hospital.Agent;
 

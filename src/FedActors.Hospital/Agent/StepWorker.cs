@@ -2,10 +2,10 @@ using Akka.Actor;
 using Akka.Event;
 using FedActors.Core.Steps;
 using FedActors.Hospital.Sessions;
+using FedActors.Infrastructure.Actors;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
-using FedActors.Runtime.Actors;
 
 namespace FedActors.Hospital.Agent;
 

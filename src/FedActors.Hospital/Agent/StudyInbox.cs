@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Sessions;
+using FedActors.Infrastructure.Logs;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -9,7 +10,6 @@ using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
 using FedActors.Protocol.Text;
-using FedActors.Runtime.Logs;
 using static FedActors.Protocol.Messages.StudyProtocol;
 
 namespace FedActors.Hospital.Agent;

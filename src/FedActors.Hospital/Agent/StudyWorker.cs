@@ -1,8 +1,8 @@
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Hospital.Sessions;
+using FedActors.Infrastructure.Actors;
 using FedActors.Protocol.Messages;
-using FedActors.Runtime.Actors;
 
 namespace FedActors.Hospital.Agent;
 

@@ -11,7 +11,7 @@ namespace FedActors.Hospital.Approvals;
 /// but its hospitals. So nobody gains by naming an old one.
 /// </summary>
 /// <param name="roster">Null if the members are unknown. Then no other hospital's renewal counts.</param>
-internal sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobEntry entry, Roster? roster)
+public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobEntry entry, Roster? roster)
 {
     private readonly StudyJob _job = study.Read(entry, reader);
 

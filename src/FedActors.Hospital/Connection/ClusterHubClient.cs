@@ -1,11 +1,11 @@
 using Akka.Actor;
 using Akka.Cluster;
 using FedActors.Hospital.Faults;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Hospital.Connection;
 

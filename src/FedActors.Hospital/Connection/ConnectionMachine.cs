@@ -1,4 +1,7 @@
 using FedActors.Hospital.Faults;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -6,9 +9,6 @@ using FedActors.Protocol.Keys;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Randomness;
 using FedActors.Protocol.Text;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Hospital.Connection;
 

@@ -1,6 +1,6 @@
 using FedActors.Core.Quantization;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Cryptography;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Hospital.Connection;
 

@@ -1,13 +1,13 @@
 using Akka.Actor;
 using FedActors.Hospital.Agent;
+using FedActors.Infrastructure.Actors;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Randomness;
-using FedActors.Runtime.Actors;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Hospital.Connection;
 

@@ -4,13 +4,13 @@ using FedActors.Core.Quantization;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Sessions;
+using FedActors.Infrastructure.Logs;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Payloads;
 using FedActors.Protocol.SecureSum;
-using FedActors.Runtime.Logs;
-using FedActors.Runtime.Transport;
 using InboxMessage = FedActors.Hospital.Connection.ConnectionMachine.InboxMessage;
 
 namespace FedActors.Hospital.Connection;

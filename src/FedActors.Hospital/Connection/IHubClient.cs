@@ -1,7 +1,7 @@
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Hospital.Connection;
 

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text.Json;
-using FedActors.Runtime.Storage;
+using FedActors.Infrastructure.Storage;
 
 namespace FedActors.Hospital.Records;
 

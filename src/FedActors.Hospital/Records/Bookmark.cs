@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using FedActors.Runtime.Storage;
+using FedActors.Infrastructure.Storage;
 
 namespace FedActors.Hospital.Records;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using FedActors.Hospital.Agent;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Storage;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Storage;
 
 namespace FedActors.Hospital.Records;
 

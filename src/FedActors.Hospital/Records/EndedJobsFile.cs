@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Hospital.Approvals;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Cryptography;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Records;
 

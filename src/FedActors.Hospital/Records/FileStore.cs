@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
 using System.Text.Json;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Records;
 

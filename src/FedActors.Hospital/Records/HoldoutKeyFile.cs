@@ -2,8 +2,8 @@ using System.Security.Cryptography;
 using System.Text;
 using FedActors.Core.Privacy.Sampling;
 using FedActors.Hospital.Faults;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Records;
 

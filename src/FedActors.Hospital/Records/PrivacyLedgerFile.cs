@@ -1,10 +1,10 @@
 using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Privacy.Ledgers;
 using FedActors.Hospital.Policy;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Records;
 

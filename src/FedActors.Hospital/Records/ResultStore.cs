@@ -1,9 +1,9 @@
 using System.Text;
 using System.Text.Json;
 using FedActors.Core.Results;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Records;
 

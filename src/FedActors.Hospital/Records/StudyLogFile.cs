@@ -4,10 +4,10 @@ using System.Text.Json.Serialization.Metadata;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Sessions;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Records;
 

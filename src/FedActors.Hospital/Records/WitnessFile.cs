@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.SecureSum;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Records;
 

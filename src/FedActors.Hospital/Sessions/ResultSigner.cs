@@ -3,6 +3,7 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Releases;
+using FedActors.Infrastructure.Logs;
 using FedActors.Protocol.Buffers;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
@@ -12,7 +13,6 @@ using FedActors.Protocol.Messages;
 using FedActors.Protocol.Payloads;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Logs;
 
 namespace FedActors.Hospital.Sessions;
 

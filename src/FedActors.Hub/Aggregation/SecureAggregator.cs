@@ -1,5 +1,5 @@
 using Akka.Actor;
-using FedActors.Runtime.Actors;
+using FedActors.Infrastructure.Actors;
 
 namespace FedActors.Hub.Aggregation;
 

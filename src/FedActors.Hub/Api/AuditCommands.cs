@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Api;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Api;
-using static FedActors.Runtime.Commands.OperatorRequest;
+using static FedActors.Infrastructure.Commands.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Data.Common;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Storage;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Storage;
 
 namespace FedActors.Hub.Api;
 

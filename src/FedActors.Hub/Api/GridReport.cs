@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using FedActors.Hub.Jobs;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
-using static FedActors.Runtime.Api.RoundGrid;
+using static FedActors.Infrastructure.Api.RoundGrid;
 
 namespace FedActors.Hub.Api;
 

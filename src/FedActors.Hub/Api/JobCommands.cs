@@ -1,11 +1,11 @@
 using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Api;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Protocol.Text;
-using FedActors.Runtime.Api;
 using static FedActors.Hub.Api.Replies;
-using static FedActors.Runtime.Commands.OperatorRequest;
+using static FedActors.Infrastructure.Commands.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 

@@ -1,12 +1,12 @@
 using System.Globalization;
 using System.Text;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Membership;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Membership;
-using static FedActors.Runtime.Commands.OperatorRequest;
+using static FedActors.Infrastructure.Commands.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Api;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Text;
-using FedActors.Runtime.Api;
 
 namespace FedActors.Hub.Api;
 

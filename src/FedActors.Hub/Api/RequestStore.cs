@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Data.Common;
-using FedActors.Runtime.Storage;
+using FedActors.Infrastructure.Storage;
 
 namespace FedActors.Hub.Api;
 

@@ -1,8 +1,8 @@
 using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Commands;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Commands;
 
 namespace FedActors.Hub.Api;
 

@@ -2,9 +2,9 @@ using System.Runtime.CompilerServices;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Api;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Api;
-using static FedActors.Runtime.Commands.OperatorRequest;
+using static FedActors.Infrastructure.Commands.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 

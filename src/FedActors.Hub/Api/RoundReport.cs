@@ -2,11 +2,11 @@ using System.Collections.Immutable;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Rounds;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
 
 namespace FedActors.Hub.Api;
 

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Data.Common;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using FedActors.Runtime.Membership;
+using FedActors.Infrastructure.Membership;
 
 namespace FedActors.Hub.Api;
 

@@ -3,10 +3,10 @@ using System.Data.Common;
 using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Event;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Buffers;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Storage;
 using static FedActors.Hub.Blobs.BlobProtocol;
 
 namespace FedActors.Hub.Blobs;

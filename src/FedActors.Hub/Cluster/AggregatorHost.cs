@@ -3,11 +3,11 @@ using Akka.Event;
 using FedActors.Hub.Aggregation;
 using FedActors.Hub.Gateway;
 using FedActors.Hub.Services;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Randomness;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Hub.Cluster;
 

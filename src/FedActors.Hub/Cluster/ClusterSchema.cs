@@ -1,9 +1,9 @@
 using FedActors.Hub.Aggregation;
+using FedActors.Infrastructure.Storage;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Exchanges;
-using FedActors.Runtime.Storage;
-using FedActors.Runtime.Transport;
 using static FedActors.Hub.Aggregation.AggregationProtocol;
-using static FedActors.Runtime.Storage.RecordSchema;
+using static FedActors.Infrastructure.Storage.RecordSchema;
 
 namespace FedActors.Hub.Cluster;
 

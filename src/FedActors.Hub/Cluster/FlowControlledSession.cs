@@ -1,8 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using FedActors.Hub.Aggregation;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Hub.Cluster;
 

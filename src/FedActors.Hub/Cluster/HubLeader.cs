@@ -6,11 +6,11 @@ using FedActors.Hub.Blobs;
 using FedActors.Hub.Gateway;
 using FedActors.Hub.Scheduling;
 using FedActors.Hub.Services;
+using FedActors.Infrastructure.Actors;
+using FedActors.Infrastructure.Storage;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Randomness;
-using FedActors.Runtime.Actors;
-using FedActors.Runtime.Storage;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Hub.Cluster;
 

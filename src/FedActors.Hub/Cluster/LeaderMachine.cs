@@ -1,7 +1,7 @@
 using FedActors.Hub.Gateway;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Logs;
 using FedActors.Protocol.Machines;
-using FedActors.Runtime.Logs;
 
 namespace FedActors.Hub.Cluster;
 

@@ -2,10 +2,10 @@ using Akka.Actor;
 using Akka.Event;
 using FedActors.Hub.Aggregation;
 using FedActors.Hub.Services;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Randomness;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Hub.Cluster;
 

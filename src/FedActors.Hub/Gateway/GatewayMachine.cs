@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Hub.Scheduling;
 using FedActors.Hub.Services;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -9,7 +10,6 @@ using FedActors.Protocol.Messages;
 using FedActors.Protocol.Payloads;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Text;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Hub.Gateway;
 

@@ -1,8 +1,8 @@
 using Akka.Actor;
 using FedActors.Hub.Services;
+using FedActors.Infrastructure.Actors;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Machines;
-using FedActors.Runtime.Actors;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Hub.Gateway;
 

@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Buffers;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Payloads;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Hub.Gateway;
 

@@ -1,6 +1,6 @@
 using FedActors.Hub.Api;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Keys;
-using FedActors.Runtime.Transport;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 

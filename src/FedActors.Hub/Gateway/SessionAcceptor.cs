@@ -1,6 +1,6 @@
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Hub.Gateway;
 

@@ -1,8 +1,8 @@
 using Akka.Actor;
 using FedActors.Hub.Rounds;
 using FedActors.Hub.Services;
+using FedActors.Infrastructure.Actors;
 using FedActors.Protocol.Machines;
-using FedActors.Runtime.Actors;
 
 namespace FedActors.Hub.Jobs;
 

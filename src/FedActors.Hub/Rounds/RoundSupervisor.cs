@@ -1,8 +1,8 @@
 using Akka.Actor;
 using FedActors.Hub.Services;
+using FedActors.Infrastructure.Actors;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
-using FedActors.Runtime.Actors;
 
 namespace FedActors.Hub.Rounds;
 

@@ -2,8 +2,8 @@ using Akka.Actor;
 using Akka.Configuration;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Rounds;
-using FedActors.Runtime.Storage;
-using static FedActors.Runtime.Storage.RecordSchema;
+using FedActors.Infrastructure.Storage;
+using static FedActors.Infrastructure.Storage.RecordSchema;
 
 namespace FedActors.Hub.Scheduling;
 

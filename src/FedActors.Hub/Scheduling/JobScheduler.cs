@@ -2,9 +2,9 @@ using Akka.Actor;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Rounds;
 using FedActors.Hub.Services;
+using FedActors.Infrastructure.Actors;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Machines;
-using FedActors.Runtime.Actors;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Hub.Scheduling;
 

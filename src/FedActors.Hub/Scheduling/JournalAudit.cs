@@ -2,9 +2,9 @@ using Akka.Actor;
 using Akka.Persistence;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
+using FedActors.Infrastructure.Actors;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Actors;
 
 namespace FedActors.Hub.Scheduling;
 

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using FedActors.Hub.Aggregation;
+using FedActors.Infrastructure.Actors;
 using FedActors.Protocol.Machines;
-using FedActors.Runtime.Actors;
 
 namespace FedActors.Hub.Services;
 

@@ -1,8 +1,8 @@
 using System.IO.Compression;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Storage;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Node.Backups;
 

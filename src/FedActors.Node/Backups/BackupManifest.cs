@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Membership;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Membership;
 
 namespace FedActors.Node.Backups;
 

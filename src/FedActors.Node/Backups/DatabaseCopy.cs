@@ -1,8 +1,8 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Storage;
 using FedActors.Node.Configuration;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Storage;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Node.Backups;

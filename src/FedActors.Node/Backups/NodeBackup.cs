@@ -1,10 +1,10 @@
 using FedActors.Hospital.Records;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Storage;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Storage;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Node.Backups;

@@ -3,13 +3,13 @@ using FedActors.Core.Privacy.Ledgers;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Releases;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Storage;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Node.Backups;
 

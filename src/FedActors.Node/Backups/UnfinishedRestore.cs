@@ -1,6 +1,6 @@
+using FedActors.Infrastructure.Storage;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Node.Backups;
 

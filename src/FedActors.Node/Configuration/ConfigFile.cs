@@ -1,9 +1,9 @@
-using FedActors.Data.Sections;
-using FedActors.Hospital.Policy;
+using FedActors.Datasets.Sections;
+using FedActors.Hospital.Admin.Setup;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Hocon;
 
 namespace FedActors.Node.Configuration;
 

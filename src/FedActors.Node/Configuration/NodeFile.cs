@@ -1,13 +1,13 @@
 using System.Net;
 using System.Text.Json.Nodes;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Faults;
-using FedActors.Hospital.Setup;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Logs;
+using FedActors.Infrastructure.Transport;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Logs;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Node.Configuration;
 

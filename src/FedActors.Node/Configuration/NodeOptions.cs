@@ -1,13 +1,13 @@
 using System.Net;
 using FedActors.Analyses;
-using FedActors.Hospital.Setup;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hub.Services;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Logs;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Transport;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Logs;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Node.Configuration;
 

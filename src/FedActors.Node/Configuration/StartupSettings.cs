@@ -1,5 +1,5 @@
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Node.Configuration;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using FedActors.Hospital.Faults;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Monitoring;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Monitoring;
 
 namespace FedActors.Node.Diagnostics;
 

@@ -1,11 +1,11 @@
 using System.Globalization;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Monitoring;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Runners.Jobs;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Monitoring;
 
 namespace FedActors.Node.Diagnostics;
 

@@ -1,5 +1,5 @@
+using FedActors.Infrastructure.Monitoring;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Monitoring;
 
 namespace FedActors.Node.Diagnostics;
 

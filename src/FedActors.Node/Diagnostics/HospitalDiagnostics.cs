@@ -1,16 +1,16 @@
 using FedActors.Core.Privacy.Ledgers;
-using FedActors.Data.Faults;
+using FedActors.Datasets.Faults;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
-using FedActors.Hospital.Setup;
+using FedActors.Infrastructure.Monitoring;
 using FedActors.Learning.Networks;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
 using FedActors.Runners.Jobs;
 using FedActors.Runners.Networks;
 using FedActors.Runners.Processes;
-using FedActors.Runtime.Monitoring;
 
 namespace FedActors.Node.Diagnostics;
 

@@ -1,15 +1,15 @@
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Faults;
-using FedActors.Hospital.Setup;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Monitoring;
+using FedActors.Infrastructure.Transport;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Monitoring;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Node.Diagnostics;
 

@@ -1,13 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
-using FedActors.Hospital.Setup;
+using FedActors.Hospital.Admin.Setup;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Monitoring;
+using FedActors.Infrastructure.Transport;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Monitoring;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Node.Diagnostics;
 

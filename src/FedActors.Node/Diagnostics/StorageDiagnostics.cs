@@ -1,12 +1,12 @@
 using System.Data.Common;
 using System.Globalization;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Monitoring;
+using FedActors.Infrastructure.Storage;
+using FedActors.Infrastructure.Transport;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Monitoring;
-using FedActors.Runtime.Storage;
-using FedActors.Runtime.Transport;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Node.Diagnostics;

@@ -1,8 +1,8 @@
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Transport;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Transport;
 using Microsoft.Extensions.Logging;
 
 namespace FedActors.Node.Hosting;

@@ -1,7 +1,7 @@
-using FedActors.Hospital.Consoles;
+using FedActors.Hospital.Admin.Consoles;
+using FedActors.Infrastructure.Membership;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Membership;
 using FedActors.Web.Server;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

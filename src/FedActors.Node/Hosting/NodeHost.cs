@@ -1,14 +1,14 @@
 using Akka.Actor;
 using Akka.Hosting;
 using FedActors.Hub.Api;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Logs;
+using FedActors.Infrastructure.Transport;
 using FedActors.Node.Configuration;
 using FedActors.Node.Monitoring;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
 using FedActors.Runners.Jobs;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Logs;
-using FedActors.Runtime.Transport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

@@ -1,16 +1,16 @@
 using System.Collections.Immutable;
+using FedActors.Hospital.Admin.Consoles;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Connection;
-using FedActors.Hospital.Consoles;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Sessions;
-using FedActors.Hospital.Setup;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Monitoring;
 using FedActors.Node.Diagnostics;
 using FedActors.Node.Monitoring;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
 using FedActors.Runners.Jobs;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Monitoring;
 
 namespace FedActors.Node.Hosting;
 

@@ -1,4 +1,4 @@
-using FedActors.Hospital.Officer;
+using FedActors.Hospital.Admin.Officer;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
 using Microsoft.Extensions.Hosting;

@@ -1,5 +1,5 @@
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Approvals;
-using FedActors.Hospital.Records;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;

@@ -1,12 +1,12 @@
 using System.Net;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Logs;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Transport;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Logs;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Transport;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;

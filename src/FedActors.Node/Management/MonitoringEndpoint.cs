@@ -1,9 +1,9 @@
 using System.Net;
+using FedActors.Infrastructure.Transport;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Transport;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;

@@ -1,10 +1,10 @@
 using System.Net;
 using FedActors.Hub.Faults;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Keys;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 

@@ -1,7 +1,7 @@
 using System.Data.Common;
 using Akka.Actor;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Node.Monitoring;
 

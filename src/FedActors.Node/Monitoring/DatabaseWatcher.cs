@@ -1,10 +1,10 @@
 using System.Data.Common;
 using Akka.Actor;
 using Akka.Event;
+using FedActors.Infrastructure.Storage;
+using FedActors.Infrastructure.Transport;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Storage;
-using FedActors.Runtime.Transport;
 using Microsoft.Extensions.Hosting;
 
 namespace FedActors.Node.Monitoring;

@@ -1,7 +1,7 @@
+using FedActors.Infrastructure.Faults;
 using FedActors.Node.Configuration;
 using FedActors.Node.Diagnostics;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Faults;
 
 namespace FedActors.Node.Monitoring;
 

@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Runtime.Membership;
+using FedActors.Infrastructure.Membership;
 using Microsoft.Extensions.Hosting;
 
 namespace FedActors.Node.Monitoring;

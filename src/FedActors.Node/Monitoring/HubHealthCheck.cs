@@ -3,10 +3,10 @@ using System.Net.NetworkInformation;
 using Akka.Actor;
 using FedActors.Hub.Scheduling;
 using FedActors.Hub.Services;
+using FedActors.Infrastructure.Faults;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Faults;
 
 namespace FedActors.Node.Monitoring;
 

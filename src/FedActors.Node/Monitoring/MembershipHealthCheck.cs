@@ -1,5 +1,5 @@
+using FedActors.Infrastructure.Membership;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Membership;
 
 namespace FedActors.Node.Monitoring;
 

@@ -3,13 +3,13 @@ using System.Diagnostics.Metrics;
 using System.Globalization;
 using FedActors.Hub.Rounds;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Membership;
 using FedActors.Node.Configuration;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Text;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Membership;
 using Microsoft.Extensions.Hosting;
 
 namespace FedActors.Node.Monitoring;

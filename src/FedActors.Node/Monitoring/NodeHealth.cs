@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Hospital.Faults;
+using FedActors.Infrastructure.Faults;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Faults;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace FedActors.Node.Monitoring;

@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Faults;
 using FedActors.Node.Configuration;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Faults;
 
 namespace FedActors.Node.Monitoring;
 

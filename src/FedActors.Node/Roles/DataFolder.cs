@@ -1,9 +1,9 @@
 using FedActors.Hospital.Faults;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Storage;
 using FedActors.Node.Backups;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Node.Roles;
 

@@ -8,12 +8,12 @@ using FedActors.Hub.Cluster;
 using FedActors.Hub.Gateway;
 using FedActors.Hub.Scheduling;
 using FedActors.Hub.Services;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Storage;
+using FedActors.Infrastructure.Transport;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Storage;
-using FedActors.Runtime.Transport;
 using Microsoft.Extensions.Logging;
 
 namespace FedActors.Node.Roles;

@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Akka.Hosting;
-using FedActors.Runtime.Storage;
+using FedActors.Infrastructure.Storage;
 
 namespace FedActors.Node.Roles;
 

@@ -6,10 +6,10 @@ using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Sessions;
+using FedActors.Infrastructure.Logs;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Logs;
 
 namespace FedActors.Node.Roles;
 

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
-using FedActors.Runtime.Transport;
+using FedActors.Infrastructure.Transport;
 
 namespace FedActors.Node.Roles;
 

@@ -1,11 +1,11 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Hospital.Setup;
+using FedActors.Hospital.Admin.Setup;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Transport;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Transport;
 using Microsoft.Extensions.Hosting;
 
 namespace FedActors.Node.Roles;

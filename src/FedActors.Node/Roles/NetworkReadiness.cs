@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using FedActors.Core.Steps;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Records;
-using FedActors.Hospital.Setup;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;

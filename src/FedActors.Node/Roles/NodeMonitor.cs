@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Cluster;
+using FedActors.Infrastructure.Storage;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Storage;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Node.Roles;
 

@@ -1,6 +1,6 @@
 using Akka.Event;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Faults;
-using FedActors.Hospital.Policy;
 using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
 

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
-using FedActors.Runtime.Transport;
+using FedActors.Infrastructure.Transport;
 
 namespace FedActors.Node.Roles;
 

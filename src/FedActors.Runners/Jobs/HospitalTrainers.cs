@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
-using FedActors.Data;
-using FedActors.Data.Queries;
+using FedActors.Datasets;
+using FedActors.Datasets.Queries;
 using FedActors.Learning.Export;
 using FedActors.Learning.Networks;
 using FedActors.Learning.Trainers;

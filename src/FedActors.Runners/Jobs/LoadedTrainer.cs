@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
-using FedActors.Data;
+using FedActors.Datasets;
 using FedActors.Protocol.Faults;
 using FedActors.Runners.Scripts;
 

@@ -7,7 +7,7 @@
 //            if the machine has no memory left.
 
 using System.Globalization;
-using FedActors.Data.Faults;
+using FedActors.Datasets.Faults;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Runners.Processes;

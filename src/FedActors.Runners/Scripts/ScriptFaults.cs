@@ -1,4 +1,4 @@
-using FedActors.Data.Faults;
+using FedActors.Datasets.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
 using FedActors.Runners.Processes;

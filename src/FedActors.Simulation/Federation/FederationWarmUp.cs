@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Persistence;
 using FedActors.Hub.Scheduling;
-using FedActors.Runtime.Storage;
+using FedActors.Infrastructure.Storage;
 
 namespace FedActors.Simulation.Federation;
 

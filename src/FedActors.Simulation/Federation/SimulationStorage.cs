@@ -1,7 +1,7 @@
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Sessions;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Simulation.Federation;
 

@@ -4,9 +4,9 @@ using Akka.Event;
 using Akka.Hosting.Logging;
 using FedActors.Hospital.Agent;
 using FedActors.Hub.Scheduling;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Logs;
-using FedActors.Runtime.Storage;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Logs;
+using FedActors.Infrastructure.Storage;
 using Microsoft.Extensions.Logging;
 
 namespace FedActors.Simulation.Federation;

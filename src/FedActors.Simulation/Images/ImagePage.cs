@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Client.Results;
-using FedActors.Data.Faults;
+using FedActors.Datasets.Faults;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;

@@ -1,4 +1,5 @@
 using FedActors.Core.Studies;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
 

@@ -1,11 +1,11 @@
 using System.Text.Json.Nodes;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Dictionaries;
-using FedActors.Data.Sections;
+using FedActors.Datasets.Sections;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Protocol.Text;
-using FedActors.Runtime.Hocon;
 
 namespace FedActors.Simulation.Patients;
 

@@ -5,7 +5,7 @@ using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
-using FedActors.Data.Queries;
+using FedActors.Datasets.Queries;
 using FedActors.Learning.Networks;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;

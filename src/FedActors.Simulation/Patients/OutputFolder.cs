@@ -1,12 +1,12 @@
 using FedActors.Client.Faults;
 using FedActors.Client.Results;
-using FedActors.Data.Faults;
+using FedActors.Datasets.Faults;
 using FedActors.Hospital.Records;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Runners.Processes;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Simulation.Patients;
 

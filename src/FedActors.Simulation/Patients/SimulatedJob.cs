@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
-using FedActors.Data.Queries;
+using FedActors.Datasets.Queries;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;

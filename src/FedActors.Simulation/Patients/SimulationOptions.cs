@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Analyses;
 using FedActors.Client.JobFiles;
-using FedActors.Data.Queries;
+using FedActors.Datasets.Queries;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Federation;
 using FedActors.Tables.Patients;

@@ -1,7 +1,7 @@
 using FedActors.Client.JobFiles;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Data.Faults;
+using FedActors.Datasets.Faults;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;

@@ -2,14 +2,14 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Studies;
-using FedActors.Data.Queries;
-using FedActors.Hospital.Policy;
+using FedActors.Datasets.Queries;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Records;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
 using FedActors.Runners.Processes;
 using FedActors.Runners.Scripts.Folders;
-using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Faults;
 using FedActors.Simulation.Federation;
 

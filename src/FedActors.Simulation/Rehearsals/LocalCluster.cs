@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Storage;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Storage;
 
 namespace FedActors.Simulation.Rehearsals;
 

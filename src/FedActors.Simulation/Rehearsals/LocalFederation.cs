@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Membership;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runners.Scripts;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Membership;
 
 namespace FedActors.Simulation.Rehearsals;
 

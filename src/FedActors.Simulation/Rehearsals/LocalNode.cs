@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using FedActors.Runtime.Logs;
+using FedActors.Infrastructure.Logs;
 
 namespace FedActors.Simulation.Rehearsals;
 

@@ -1,8 +1,8 @@
 using System.Text.RegularExpressions;
 using FedActors.Hospital.Faults;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Logs;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Logs;
 using FedActors.Simulation.Faults;
 
 namespace FedActors.Simulation.Rehearsals;

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Learning.Export;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Identity;
 using FedActors.Reports.Comparisons;
-using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Comparisons;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;

@@ -3,11 +3,11 @@ using FedActors.Client.JobFiles;
 using FedActors.Client.Notebooks;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Results;
-using FedActors.Data.Queries;
+using FedActors.Datasets.Queries;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Patients;
 using FedActors.Tables.Patients;
 

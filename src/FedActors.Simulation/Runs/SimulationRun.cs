@@ -4,7 +4,7 @@ using FedActors.Client.Results;
 using FedActors.Client.Tracking;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Data.Queries;
+using FedActors.Datasets.Queries;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;

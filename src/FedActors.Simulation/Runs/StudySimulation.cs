@@ -1,9 +1,9 @@
 using FedActors.Client.Connection;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Studies;
-using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Patients;
 
 namespace FedActors.Simulation.Runs;

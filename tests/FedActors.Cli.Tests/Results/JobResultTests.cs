@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using FedActors.Cli.Output;
+using FedActors.Cli.Shell;
 using FedActors.Client.JobFiles;
-using FedActors.CommandLine;
 using FedActors.Core.Results;
 using FedActors.Hospital.Records;
 using FedActors.Learning.Trainers;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Client.Consoles;
+using FedActors.Infrastructure.Api;
 using FedActors.Reports;
-using FedActors.Runtime.Api;
 
 namespace FedActors.Client.Tests.Consoles;
 

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using FedActors.Client.JobFiles;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.Tests.JobFiles;
 

@@ -1,8 +1,8 @@
 using FedActors.Client.Verification;
 using FedActors.Core.Results;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
 using FedActors.Protocol.SecureSum;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
 
 namespace FedActors.Client.Tests.Verification;
 

@@ -1,12 +1,12 @@
 using System.Text.Json;
 using FedActors.Client.Verification;
+using FedActors.Infrastructure.Api;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Randomness;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Api;
-using static FedActors.Runtime.Commands.OperatorRequest;
+using static FedActors.Infrastructure.Commands.OperatorRequest;
 
 namespace FedActors.Client.Tests.Verification;
 

@@ -3,14 +3,14 @@ using FedActors.Client.JobFiles;
 using FedActors.Client.Signing;
 using FedActors.Client.Verification;
 using FedActors.Core.Settings;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Client.Tests.Verification;
 

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using FedActors.Runtime.Storage;
+using FedActors.Infrastructure.Storage;
 using FedActors.Simulation.Rehearsals;
 using Microsoft.Playwright;
 

@@ -1,14 +1,14 @@
 using FedActors.Client.Faults;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
-using FedActors.Data.Faults;
-using FedActors.Data.Queries;
+using FedActors.Datasets.Faults;
+using FedActors.Datasets.Queries;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Faults;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Rehearsals;

@@ -1,7 +1,7 @@
 using System.Runtime.Versioning;
 using FedActors.Client.Connection;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 

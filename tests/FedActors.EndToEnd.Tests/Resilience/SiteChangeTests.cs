@@ -1,5 +1,5 @@
 using System.Runtime.Versioning;
-using FedActors.Runtime.Membership;
+using FedActors.Infrastructure.Membership;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 

@@ -5,10 +5,10 @@ using System.Text.Json.Nodes;
 using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.EndToEnd.Tests.Resilience;
-using FedActors.Hospital.Officer;
+using FedActors.Hospital.Admin.Officer;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Releases;
-using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 

@@ -1,13 +1,13 @@
 using FedActors.Hospital.Connection;
+using FedActors.Infrastructure.Faults;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
-using FedActors.Runtime.Faults;
 using static FedActors.Hospital.Connection.ConnectionMachine;
-using static FedActors.Runtime.Transport.SessionProtocol;
+using static FedActors.Infrastructure.Transport.SessionProtocol;
 
 namespace FedActors.Hospital.Tests.Connection;
 

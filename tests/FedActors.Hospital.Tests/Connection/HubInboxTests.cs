@@ -3,15 +3,15 @@ using Akka.Actor;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Sessions;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Payloads;
 using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
-using FedActors.Runtime.Transport;
-using static FedActors.Protocol.Messages.RoundProtocol;
 using InboxMessage = FedActors.Hospital.Connection.ConnectionMachine.InboxMessage;
+using static FedActors.Protocol.Messages.RoundProtocol;
 
 namespace FedActors.Hospital.Tests.Connection;
 

@@ -1,6 +1,7 @@
 using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Settings;
 using FedActors.Core.Studies;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;

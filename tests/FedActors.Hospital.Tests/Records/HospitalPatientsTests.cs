@@ -1,10 +1,10 @@
 using FedActors.Core.Privacy.Sampling;
-using FedActors.Data;
+using FedActors.Datasets;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Records;
-using FedActors.Hospital.Setup;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Faults;
 using FedActors.Runners.Jobs;
-using FedActors.Runtime.Storage;
 using NUnit.Framework.Constraints;
 
 namespace FedActors.Hospital.Tests.Records;

@@ -2,11 +2,11 @@ using System.Runtime.Versioning;
 using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Privacy.Ledgers;
 using FedActors.Hospital.Records;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Tests.Records;
 

@@ -1,12 +1,12 @@
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Releases;
+using FedActors.Infrastructure.Logs;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Payloads;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Logs;
-using FedActors.Runtime.Transport;
 using Microsoft.Extensions.Logging;
 using static FedActors.Protocol.Messages.ResultProtocol;
 using static FedActors.Protocol.Messages.RoundProtocol;

@@ -3,8 +3,8 @@ using System.Security.Cryptography;
 using Akka.Actor;
 using Akka.TestKit;
 using FedActors.Hub.Blobs;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Cryptography;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Hub.Tests.Aggregation;
 

@@ -1,5 +1,5 @@
+using FedActors.Infrastructure.Membership;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Membership;
 
 namespace FedActors.Hub.Tests.Api;
 

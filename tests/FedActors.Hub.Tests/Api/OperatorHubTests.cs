@@ -3,13 +3,13 @@ using Akka.Actor;
 using FedActors.Hub.Api;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Storage;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Hub.Tests.Api;

@@ -1,10 +1,10 @@
 using FedActors.Hub.Api;
 using FedActors.Hub.Jobs;
+using FedActors.Infrastructure.Api;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
-using FedActors.Runtime.Api;
 
 namespace FedActors.Hub.Tests.Api;
 

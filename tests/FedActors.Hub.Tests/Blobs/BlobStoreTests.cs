@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using Akka.Actor;
 using FedActors.Hub.Blobs;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Cryptography;
-using FedActors.Runtime.Storage;
 using static FedActors.Hub.Tests.Aggregation.BlobStoreContract;
 
 namespace FedActors.Hub.Tests.Blobs;

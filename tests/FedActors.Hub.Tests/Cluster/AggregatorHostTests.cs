@@ -3,10 +3,10 @@ using Akka.TestKit;
 using FedActors.Hub.Aggregation;
 using FedActors.Hub.Cluster;
 using FedActors.Hub.Services;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Randomness;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Hub.Tests.Cluster;
 

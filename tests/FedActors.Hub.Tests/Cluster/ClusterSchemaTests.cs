@@ -1,7 +1,7 @@
 using CsCheck;
 using FedActors.Hub.Aggregation;
 using FedActors.Hub.Cluster;
-using FedActors.Runtime.Transport;
+using FedActors.Infrastructure.Transport;
 
 namespace FedActors.Hub.Tests.Cluster;
 

@@ -2,9 +2,9 @@ using System.Reflection;
 using System.Runtime.Serialization;
 using CsCheck;
 using FedActors.Hub.Cluster;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
-using FedActors.Runtime.Transport;
 using static FedActors.Hub.Aggregation.AggregationProtocol;
 
 namespace FedActors.Hub.Tests.Cluster;

@@ -4,12 +4,12 @@ using System.Security.Cryptography;
 using Akka.Actor;
 using FedActors.Hub.Blobs;
 using FedActors.Hub.Gateway;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Exchanges;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Payloads;
 using FedActors.Protocol.SecureSum;
-using FedActors.Runtime.Storage;
 using static FedActors.Protocol.Messages.RoundProtocol;
 
 namespace FedActors.Hub.Tests.Gateway;

@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
 using FedActors.Hub.Gateway;
 using FedActors.Hub.Services;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Payloads;
 using FedActors.Protocol.SecureSum;
-using FedActors.Runtime.Transport;
 using static FedActors.Hub.Gateway.GatewayMachine;
-using static FedActors.Runtime.Transport.SessionProtocol;
+using static FedActors.Infrastructure.Transport.SessionProtocol;
 
 namespace FedActors.Hub.Tests.Gateway;
 

@@ -2,10 +2,10 @@ using Akka.Actor;
 using Akka.Event;
 using FedActors.Hub.Gateway;
 using FedActors.Hub.Services;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
-using FedActors.Runtime.Transport;
-using static FedActors.Runtime.Transport.SessionProtocol;
+using static FedActors.Infrastructure.Transport.SessionProtocol;
 
 namespace FedActors.Hub.Tests.Gateway;
 

@@ -5,9 +5,9 @@ using Akka.Persistence;
 using FedActors.Hub.Gateway;
 using FedActors.Hub.Scheduling;
 using FedActors.Hub.Services;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Storage;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Hub.Tests.Scheduling;

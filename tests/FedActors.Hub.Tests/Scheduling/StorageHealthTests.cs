@@ -2,9 +2,9 @@ using Akka.Actor;
 using Akka.Pattern;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Storage;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Hub.Tests.Scheduling;

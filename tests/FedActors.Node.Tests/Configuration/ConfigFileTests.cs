@@ -1,6 +1,6 @@
+using FedActors.Infrastructure.Faults;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Faults;
 
 namespace FedActors.Node.Tests.Configuration;
 

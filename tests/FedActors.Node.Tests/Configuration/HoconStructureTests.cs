@@ -1,10 +1,10 @@
 using Akka.Configuration.Hocon;
 using FedActors.Client.JobFiles;
-using FedActors.Hospital.Policy;
+using FedActors.Hospital.Admin.Setup;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Hocon;
 
 namespace FedActors.Node.Tests.Configuration;
 

@@ -3,7 +3,7 @@ using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
-using FedActors.Hospital.Policy;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Text;
 

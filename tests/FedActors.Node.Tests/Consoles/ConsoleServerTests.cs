@@ -1,6 +1,6 @@
 using System.Net;
+using FedActors.Infrastructure.Membership;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Membership;
 using FedActors.Web.Components;
 using FedActors.Web.Server;
 using Microsoft.AspNetCore.Builder;

@@ -1,8 +1,7 @@
 using FedActors.Client.JobFiles;
 using FedActors.Core.Steps;
-using FedActors.Data;
-using FedActors.Hospital.Records;
-using FedActors.Hospital.Setup;
+using FedActors.Datasets;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;

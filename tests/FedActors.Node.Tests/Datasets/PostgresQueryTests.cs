@@ -1,7 +1,7 @@
 using System.Runtime.Versioning;
 using FedActors.Core.Privacy.Sampling;
-using FedActors.Data.Faults;
-using FedActors.Data.Queries;
+using FedActors.Datasets.Faults;
+using FedActors.Datasets.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Tables.Patients;

@@ -3,10 +3,10 @@ using System.Net.Sockets;
 using System.Runtime.Versioning;
 using FedActors.Core.Privacy.Accounting;
 using FedActors.Hospital.Records;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Monitoring;
 using FedActors.Node.Diagnostics;
 using FedActors.Runners.Jobs;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Monitoring;
 using FedActors.Simulation.Rehearsals;
 using Microsoft.Extensions.Time.Testing;
 

@@ -1,6 +1,6 @@
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Storage;
 using FedActors.Simulation.Federation;
 using Microsoft.Data.Sqlite;
 

@@ -5,6 +5,7 @@ using FedActors.Hospital.Sessions;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Rounds;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -13,7 +14,6 @@ using FedActors.Protocol.Messages;
 using FedActors.Protocol.Payloads;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Storage;
 using Dropout = FedActors.Protocol.Messages.Dropout;
 
 namespace FedActors.Node.Tests.Formats;

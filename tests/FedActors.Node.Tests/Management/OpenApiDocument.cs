@@ -3,11 +3,11 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Schema;
 using System.Text.Json.Serialization;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
-using FedActors.Runtime.Hocon;
-using static FedActors.Runtime.Commands.OperatorRequest;
+using static FedActors.Infrastructure.Commands.OperatorRequest;
 
 namespace FedActors.Node.Tests.Management;
 

@@ -10,12 +10,12 @@ using FedActors.Core.Steps;
 using FedActors.Hub.Api;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
+using FedActors.Infrastructure.Storage;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
-using FedActors.Runtime.Storage;
 using FedActors.Simulation.Rehearsals;
 using Microsoft.Data.Sqlite;
 

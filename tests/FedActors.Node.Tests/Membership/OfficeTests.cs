@@ -2,12 +2,12 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Storage;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Storage;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Node.Tests.Membership;

@@ -1,7 +1,7 @@
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Membership;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Membership;
 
 namespace FedActors.Node.Tests.Membership;
 

@@ -4,12 +4,12 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Akka.Actor;
 using FedActors.Hub.Cluster;
+using FedActors.Infrastructure.Commands;
+using FedActors.Infrastructure.Membership;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
 using FedActors.Node.Management;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Commands;
-using FedActors.Runtime.Membership;
 using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Node.Tests.Membership;

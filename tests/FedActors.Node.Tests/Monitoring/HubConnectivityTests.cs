@@ -1,6 +1,6 @@
 using FedActors.Hospital.Connection;
+using FedActors.Infrastructure.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Faults;
 
 namespace FedActors.Node.Tests.Monitoring;
 

@@ -1,6 +1,6 @@
 using Akka.Actor;
-using FedActors.Hospital.Officer;
-using FedActors.Hospital.Setup;
+using FedActors.Hospital.Admin.Officer;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Hosting;
 

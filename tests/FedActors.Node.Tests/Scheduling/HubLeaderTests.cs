@@ -3,8 +3,8 @@ using FedActors.Hub.Api;
 using FedActors.Hub.Cluster;
 using FedActors.Hub.Gateway;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Storage;
 using FedActors.Simulation.Federation;
 using Microsoft.Data.Sqlite;
 

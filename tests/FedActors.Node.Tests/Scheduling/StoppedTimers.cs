@@ -2,7 +2,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Event;
-using FedActors.Runtime.Transport;
+using FedActors.Infrastructure.Transport;
 
 namespace FedActors.Node.Tests.Scheduling;
 

@@ -5,11 +5,11 @@ using System.Runtime.Versioning;
 using Akka.Actor;
 using FedActors.Hub.Blobs;
 using FedActors.Hub.Tests.Aggregation;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Storage;
 using Npgsql;
 
 namespace FedActors.Node.Tests.Storage;

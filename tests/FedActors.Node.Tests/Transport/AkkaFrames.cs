@@ -1,7 +1,7 @@
 using System.Text;
 using Akka.Actor;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Transport;
 using Google.Protobuf;
 using static Google.Protobuf.WireFormat;
 

@@ -3,12 +3,12 @@ using Akka.Actor;
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Faults;
 using FedActors.Hub.Gateway;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Payloads;
 using FedActors.Protocol.SecureSum;
-using FedActors.Runtime.Hocon;
 
 namespace FedActors.Node.Tests.Transport;
 

@@ -1,10 +1,10 @@
 using CsCheck;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Transport;
-using static FedActors.Node.Tests.Transport.AkkaFrames;
-using static FedActors.Runtime.Transport.SessionProtocol;
 using ByteString = Google.Protobuf.ByteString;
+using static FedActors.Infrastructure.Transport.SessionProtocol;
+using static FedActors.Node.Tests.Transport.AkkaFrames;
 
 namespace FedActors.Node.Tests.Transport;
 

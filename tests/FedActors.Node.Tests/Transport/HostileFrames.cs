@@ -1,7 +1,7 @@
 using Akka.Actor;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Transport;
 using static FedActors.Node.Tests.Transport.AkkaFrames;
 
 namespace FedActors.Node.Tests.Transport;

@@ -1,13 +1,13 @@
 using System.Text;
 using Akka.Actor;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Transport;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Identity;
 using FedActors.Runners.Jobs;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Transport;
 using FedActors.Simulation.Rehearsals;
 using static FedActors.Node.Tests.Transport.AkkaFrames;
 

@@ -4,10 +4,10 @@ using System.Runtime.Versioning;
 using Akka.Actor;
 using FedActors.Hospital.Connection;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Transport;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Transport;
 using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Node.Tests.Transport;

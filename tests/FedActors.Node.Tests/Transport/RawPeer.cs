@@ -4,8 +4,8 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Transport;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Transport;
 
 namespace FedActors.Node.Tests.Transport;
 

@@ -1,8 +1,8 @@
 using Akka.Actor;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Node.Tests.Transport;
 

@@ -1,16 +1,16 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using FedActors.Hub.Gateway;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Transport;
 using FedActors.Node.Hosting;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Transport;
 using FedActors.Simulation.Rehearsals;
 using Microsoft.Extensions.DependencyInjection;
-using static FedActors.Runtime.Transport.SessionProtocol;
-using Envelope = FedActors.Runtime.Transport.SessionProtocol.Envelope;
+using Envelope = FedActors.Infrastructure.Transport.SessionProtocol.Envelope;
+using static FedActors.Infrastructure.Transport.SessionProtocol;
 
 namespace FedActors.Node.Tests.Transport;
 

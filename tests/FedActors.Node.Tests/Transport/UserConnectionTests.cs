@@ -1,12 +1,12 @@
 using System.Net.NetworkInformation;
 using FedActors.Client.Connection;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Membership;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Membership;
 
 namespace FedActors.Node.Tests.Transport;
 

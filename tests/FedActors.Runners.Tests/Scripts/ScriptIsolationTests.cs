@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using FedActors.Data.Faults;
+using FedActors.Datasets.Faults;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Runners.Processes;

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 using FedActors.Analyses;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Steps;
-using FedActors.Data;
+using FedActors.Datasets;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;

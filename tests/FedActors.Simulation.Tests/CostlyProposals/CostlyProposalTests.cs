@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using FedActors.Analyses;
 using FedActors.Client.JobFiles;
+using FedActors.Infrastructure.Monitoring;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Monitoring;
 using static FedActors.Protocol.Messages.StudyProtocol;
 
 namespace FedActors.Simulation.Tests.CostlyProposals;

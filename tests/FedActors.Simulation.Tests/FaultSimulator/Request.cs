@@ -1,8 +1,8 @@
 using FedActors.Hospital.Connection;
 using FedActors.Hub.Gateway;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 

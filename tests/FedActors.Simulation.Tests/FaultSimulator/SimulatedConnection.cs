@@ -1,11 +1,11 @@
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Sessions;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Payloads;
-using FedActors.Runtime.Transport;
 using InboxMessage = FedActors.Hospital.Connection.ConnectionMachine.InboxMessage;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;

@@ -1,8 +1,8 @@
 using FedActors.Hub.Gateway;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Payloads;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 

@@ -1,8 +1,8 @@
 using FedActors.Hub.Api;
 using FedActors.Hub.Cluster;
 using FedActors.Hub.Gateway;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Machines;
-using FedActors.Runtime.Transport;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 

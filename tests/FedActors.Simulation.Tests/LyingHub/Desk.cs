@@ -3,9 +3,9 @@ using System.Text;
 using System.Text.RegularExpressions;
 using FedActors.Client.Connection;
 using FedActors.Client.Consoles;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Simulation.Tests.LyingHub;
 

@@ -1,6 +1,6 @@
 using System.Text;
+using FedActors.Infrastructure.Api;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Api;
 
 namespace FedActors.Simulation.Tests.LyingHub;
 

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using FedActors.Runtime.Api;
+using FedActors.Infrastructure.Api;
 
 namespace FedActors.Simulation.Tests.LyingHub;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
 
 namespace FedActors.Simulation.Tests.LyingHub;
 

@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Membership;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Membership;
 
 namespace FedActors.Simulation.Tests.LyingHub;
 

@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Membership;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Membership;
 using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Simulation.Tests.LyingHub;

@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Privacy.Sampling;
 using FedActors.Core.Settings;
-using FedActors.Data;
-using FedActors.Data.Queries;
+using FedActors.Datasets;
+using FedActors.Datasets.Queries;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Patients;
 

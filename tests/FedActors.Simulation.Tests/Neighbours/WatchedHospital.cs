@@ -4,7 +4,7 @@ using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Privacy.Clipping;
 using FedActors.Core.Privacy.Ledgers;
 using FedActors.Core.Steps;
-using FedActors.Data;
+using FedActors.Datasets;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Sessions;

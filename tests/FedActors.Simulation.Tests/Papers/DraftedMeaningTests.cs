@@ -1,4 +1,4 @@
-using FedActors.Data.Drafting;
+using FedActors.Datasets.Drafting;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Papers;
 using FedActors.Tables.Patients;

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using FedActors.Client.Results;
 using FedActors.Core.Results;
-using FedActors.Data.Drafting;
+using FedActors.Datasets.Drafting;
 using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Privacy.Sampling;
-using FedActors.Data.Queries;
+using FedActors.Datasets.Queries;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Randomness;

@@ -1,6 +1,6 @@
 using CsCheck;
 using FedActors.Core.Privacy.Sampling;
-using FedActors.Data.Queries;
+using FedActors.Datasets.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Patients;

@@ -1,4 +1,4 @@
-using FedActors.Data.Drafting;
+using FedActors.Datasets.Drafting;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 

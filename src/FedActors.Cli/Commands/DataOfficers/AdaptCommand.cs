@@ -5,7 +5,7 @@ using FedActors.Learning.Adaptation;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Wording;
 using Spectre.Console;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.DataOfficers;
 

@@ -1,9 +1,9 @@
 using System.CommandLine;
-using FedActors.Data;
-using FedActors.Hospital.Officer;
-using FedActors.Hospital.Setup;
+using FedActors.Datasets;
+using FedActors.Hospital.Admin.Officer;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Reports.Studies;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.DataOfficers;
 

@@ -1,10 +1,10 @@
 using System.CommandLine;
+using FedActors.Hospital.Admin.Officer;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Approvals;
-using FedActors.Hospital.Officer;
-using FedActors.Hospital.Setup;
 using FedActors.Protocol.Text;
 using FedActors.Reports.Studies;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.DataOfficers;
 

@@ -5,13 +5,13 @@ using FedActors.Cli.Commands.Operators;
 using FedActors.Cli.Commands.Options;
 using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Privacy.Ledgers;
-using FedActors.Hospital.Policy;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Records;
+using FedActors.Infrastructure.Commands;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
-using FedActors.Runtime.Commands;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.DataOfficers;
 

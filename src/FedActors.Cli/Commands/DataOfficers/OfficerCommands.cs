@@ -2,15 +2,15 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using FedActors.Cli.Output;
 using FedActors.Core.Results;
-using FedActors.Hospital.Officer;
+using FedActors.Hospital.Admin.Officer;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Records;
-using FedActors.Hospital.Setup;
+using FedActors.Infrastructure.Commands;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Protocol.Text;
 using FedActors.Reports.Studies;
-using FedActors.Runtime.Commands;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.DataOfficers;
 

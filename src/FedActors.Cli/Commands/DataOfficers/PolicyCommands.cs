@@ -5,11 +5,12 @@ using FedActors.Cli.Commands.Options;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
-using FedActors.Hospital.Officer;
+using FedActors.Hospital.Admin.Officer;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.DataOfficers;
 

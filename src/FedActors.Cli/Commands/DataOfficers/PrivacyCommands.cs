@@ -11,7 +11,7 @@ using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
 using FedActors.Tables.Faults;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.DataOfficers;
 

@@ -1,11 +1,11 @@
 using System.CommandLine;
 using FedActors.Client.Files;
-using FedActors.Hospital.Officer;
+using FedActors.Hospital.Admin.Officer;
 using FedActors.Hospital.Records;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.DataOfficers;
 

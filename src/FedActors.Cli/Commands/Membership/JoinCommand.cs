@@ -4,15 +4,15 @@ using FedActors.Cli.Output;
 using FedActors.Client.Connection;
 using FedActors.Client.Office;
 using FedActors.Core.Studies;
-using FedActors.Hospital.Policy;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Records;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Membership;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Text;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Membership;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.Membership;
 

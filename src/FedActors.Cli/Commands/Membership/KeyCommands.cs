@@ -1,9 +1,9 @@
 using System.CommandLine;
 using FedActors.Cli.Commands.Options;
 using FedActors.Client.Files;
+using FedActors.Infrastructure.Membership;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Membership;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.Membership;
 

@@ -4,9 +4,9 @@ using FedActors.Cli.Commands.Options;
 using FedActors.Cli.Output;
 using FedActors.Client.Connection;
 using FedActors.Client.Office;
-using FedActors.Runtime.Commands;
-using FedActors.Runtime.Membership;
-using static FedActors.CommandLine.CommandOptions;
+using FedActors.Infrastructure.Commands;
+using FedActors.Infrastructure.Membership;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.Membership;
 

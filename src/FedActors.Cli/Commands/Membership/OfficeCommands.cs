@@ -2,11 +2,11 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using FedActors.Cli.Commands.Options;
 using FedActors.Client.Office;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Membership;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Membership;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.Membership;
 

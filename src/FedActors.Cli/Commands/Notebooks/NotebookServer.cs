@@ -3,9 +3,9 @@ using System.Text.Json;
 using FedActors.Cli.Commands.Options;
 using FedActors.Client.Connection;
 using FedActors.Client.JobFiles;
+using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Membership;
-using FedActors.Runtime.Storage;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
 

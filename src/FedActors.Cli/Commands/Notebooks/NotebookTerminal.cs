@@ -1,5 +1,5 @@
 using FedActors.Client.Connection;
-using FedActors.Runtime.Membership;
+using FedActors.Infrastructure.Membership;
 
 namespace FedActors.Cli.Commands.Notebooks;
 

@@ -1,11 +1,11 @@
 using System.CommandLine;
 using FedActors.Cli.Commands.Options;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Membership;
 using FedActors.Node.Backups;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Membership;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.Operators;
 

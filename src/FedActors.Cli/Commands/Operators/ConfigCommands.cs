@@ -1,12 +1,12 @@
 using System.CommandLine;
 using FedActors.Client.JobFiles;
+using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Monitoring;
 using FedActors.Node.Configuration;
 using FedActors.Node.Diagnostics;
 using FedActors.Protocol.Faults;
 using FedActors.Runners.Jobs;
-using FedActors.Runtime.Faults;
-using FedActors.Runtime.Monitoring;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.Operators;
 

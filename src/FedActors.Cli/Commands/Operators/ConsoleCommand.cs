@@ -1,13 +1,13 @@
 using System.CommandLine;
 using FedActors.Cli.Commands.Options;
 using FedActors.Client.Consoles;
+using FedActors.Hospital.Admin.Officer;
+using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Faults;
-using FedActors.Hospital.Officer;
-using FedActors.Hospital.Setup;
+using FedActors.Infrastructure.Membership;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Membership;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.Operators;
 

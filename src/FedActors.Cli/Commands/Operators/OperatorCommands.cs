@@ -7,10 +7,10 @@ using FedActors.Cli.Output;
 using FedActors.Client.Connection;
 using FedActors.Client.Results;
 using FedActors.Core.Results;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.Operators;
 

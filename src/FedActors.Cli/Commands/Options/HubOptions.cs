@@ -2,9 +2,9 @@ using System.CommandLine;
 using FedActors.Cli.Commands.Notebooks;
 using FedActors.Cli.Output;
 using FedActors.Client.Connection;
-using FedActors.Runtime.Membership;
+using FedActors.Infrastructure.Membership;
+using static FedActors.Cli.Shell.CommandOptions;
 using static FedActors.Client.Connection.HubEndpoint;
-using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli.Commands.Options;
 

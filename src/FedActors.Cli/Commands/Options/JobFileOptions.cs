@@ -1,7 +1,7 @@
 using System.CommandLine;
 using FedActors.Cli.Commands.Simulations;
 using FedActors.Simulation.Patients;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.Options;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.Options;
 

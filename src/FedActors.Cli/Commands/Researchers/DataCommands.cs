@@ -6,13 +6,13 @@ using FedActors.Client.Drafts;
 using FedActors.Client.Files;
 using FedActors.Client.Results;
 using FedActors.Core.Results;
-using FedActors.Data.Drafting;
+using FedActors.Datasets.Drafting;
 using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
 using FedActors.Simulation.Images;
 using FedActors.Tables.Inputs;
 using Spectre.Console;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.Researchers;
 

@@ -2,13 +2,13 @@ using System.CommandLine;
 using CsvHelper;
 using FedActors.Cli.Commands.Options;
 using FedActors.Client.Files;
-using FedActors.Data;
-using FedActors.Data.Drafting;
-using FedActors.Data.Sections;
+using FedActors.Datasets;
+using FedActors.Datasets.Drafting;
+using FedActors.Datasets.Sections;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Hocon;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.Researchers;
 

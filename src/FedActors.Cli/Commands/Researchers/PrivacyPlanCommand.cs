@@ -4,11 +4,11 @@ using FedActors.Cli.Commands.Options;
 using FedActors.Core.Noise;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
 using FedActors.Reports.Wording;
-using FedActors.Runtime.Hocon;
 using static FedActors.Reports.Wording.ResultText;
 
 namespace FedActors.Cli.Commands.Researchers;

@@ -2,16 +2,16 @@ using System.CommandLine;
 using FedActors.Cli.Commands.DataOfficers;
 using FedActors.Cli.Commands.Operators;
 using FedActors.Cli.Commands.Options;
+using FedActors.Cli.Faults;
 using FedActors.Cli.Output;
 using FedActors.Client.Connection;
 using FedActors.Client.Files;
 using FedActors.Client.Results;
 using FedActors.Client.Signing;
-using FedActors.CommandLine.Faults;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.Researchers;
 
@@ -105,7 +105,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
         }
         catch (OperationCanceledException)
         {
-            throw new FaultException(new Fault(CommandLineFaults.Interrupted,
+            throw new FaultException(new Fault(CommandFaults.Interrupted,
                 $"The command was interrupted. '{name}' goes on at the hub.", "",
                 "Repeat the command to get the result. 'fedactors job abort' ends a job."));
         }

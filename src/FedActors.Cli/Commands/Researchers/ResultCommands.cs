@@ -2,7 +2,7 @@ using System.CommandLine;
 using FedActors.Client.Results;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.Researchers;
 

@@ -5,10 +5,10 @@ using FedActors.Cli.Output;
 using FedActors.Client.Documents;
 using FedActors.Client.Files;
 using FedActors.Client.Signing;
+using FedActors.Infrastructure.Commands;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Studies;
-using FedActors.Runtime.Commands;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.Researchers;
 

@@ -4,11 +4,11 @@ using FedActors.Cli.Commands.Operators;
 using FedActors.Cli.Output;
 using FedActors.Client.Consoles;
 using FedActors.Core.Studies;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Rehearsals;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.Simulations;
 

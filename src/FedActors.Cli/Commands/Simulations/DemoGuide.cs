@@ -2,13 +2,13 @@ using FedActors.Client.Connection;
 using FedActors.Client.Consoles;
 using FedActors.Core.Faults;
 using FedActors.Core.Results;
-using FedActors.Hospital.Officer;
-using FedActors.Hospital.Setup;
+using FedActors.Hospital.Admin.Officer;
+using FedActors.Hospital.Admin.Setup;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
+using FedActors.Infrastructure.Membership;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Wording;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
-using FedActors.Runtime.Membership;
 using FedActors.Simulation.Rehearsals;
 using FedActors.Statistics.Evaluation;
 

@@ -1,10 +1,10 @@
 using System.CommandLine;
+using FedActors.Cli.Faults;
 using FedActors.Cli.Output;
-using FedActors.CommandLine.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Rehearsals;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.Simulations;
 
@@ -65,7 +65,7 @@ internal static class RehearseCommand
             catch (Exception e)
                 when (cancellationToken.IsCancellationRequested && e is OperationCanceledException or FaultException)
             {
-                throw new FaultException(new Fault(CommandLineFaults.Interrupted,
+                throw new FaultException(new Fault(CommandFaults.Interrupted,
                     "The rehearsal was interrupted. All nodes are stopped.", "",
                     "Run the command again. A rehearsal always begins anew."));
             }

@@ -12,7 +12,7 @@ using FedActors.Simulation.Runs;
 using FedActors.Simulation.Sweeps;
 using FedActors.Statistics.Evaluation.Measures;
 using Spectre.Console;
-using static FedActors.CommandLine.CommandOptions;
+using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.Simulations;
 

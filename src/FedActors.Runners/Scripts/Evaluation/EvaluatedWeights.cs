@@ -6,7 +6,7 @@
 //  Limit:      these checks find mistakes. A script that wants to deceive can send any figures.
 
 using FedActors.Core.Quantization;
-using FedActors.Data.Faults;
+using FedActors.Datasets.Faults;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using CsvHelper;
-using FedActors.Data.Queries;
+using FedActors.Datasets.Queries;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Cryptography;

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Data.Queries;
+using FedActors.Datasets.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Patients;

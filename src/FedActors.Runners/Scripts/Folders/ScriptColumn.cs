@@ -1,5 +1,5 @@
 using System.Globalization;
-using FedActors.Data.Queries;
+using FedActors.Datasets.Queries;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Runners.Scripts.Folders;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using FedActors.Cli.Commands;
-using FedActors.CommandLine;
+using FedActors.Cli.Shell;
 using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Privacy.Ledgers;
 using FedActors.Hospital.Records;

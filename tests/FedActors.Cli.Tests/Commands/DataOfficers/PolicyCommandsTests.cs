@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using FedActors.Cli.Commands;
-using FedActors.CommandLine;
+using FedActors.Cli.Shell;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Cli.Tests.Commands.DataOfficers;

@@ -1,7 +1,7 @@
 using System.IO.Compression;
 using FedActors.Core.Dictionaries;
-using FedActors.Data.Drafting;
-using FedActors.Data.Queries;
+using FedActors.Datasets.Drafting;
+using FedActors.Datasets.Queries;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;

@@ -1,0 +1,123 @@
+using System.Collections.Immutable;
+using System.IO.Enumeration;
+using System.Security.Cryptography;
+using System.Text.RegularExpressions;
+using FedActors.Datasets.Faults;
+using FedActors.Protocol.Cryptography;
+using FedActors.Protocol.Faults;
+using FedActors.Tables.Faults;
+using Microsoft.Extensions.FileSystemGlobbing;
+
+namespace FedActors.Datasets.Queries;
+
+/// <summary>
+/// Finds the files that a query names, in a dataset's folders. The first folder that has a name wins. DuckDB's own
+/// search would take a file from the working directory, or read a file from every folder.
+/// </summary>
+internal static partial class DataFileSearch
+{
+    /// <summary>The full paths of the files that a name or a glob pattern stands for.</summary>
+    /// <exception cref="FaultException">There is no such file, or a query cannot use one of them.</exception>
+    public static ImmutableArray<string> FindUsable(PatientSource source, string name)
+    {
+        if (name.Contains("://", StringComparison.Ordinal))
+            throw new FaultException(new Fault(
+                DataFaults.QueryFailed, $"A query has no network, so it cannot read '{name}'.",
+                source.Where, "Download the file first. Then name it in the query."));
+        var paths = Find(source, name);
+        if (FindByExtension(paths, ".xlsx", ".xls", ".ods") is { } workbook)
+            throw new FaultException(new Fault(
+                DataFaults.QueryFailed, $"{Path.GetFileName(workbook)} is a workbook of a spreadsheet program.",
+                source.Where, "Save its table as CSV, and name that file."));
+        if (FindByExtension(paths, ".dta", ".sav", ".sas7bdat", ".xpt", ".rds", ".rdata") is { } foreign)
+            throw new FaultException(new Fault(
+                DataFaults.QueryFailed, $"{Path.GetFileName(foreign)} has the format of a statistics program.",
+                source.Where, "Export its table as CSV or Parquet, and name that file."));
+        if (paths.FirstOrDefault(file => new FileInfo(file).Length == 0) is { } empty)
+            throw new FaultException(new Fault(
+                AnalysisFaults.EmptyHospital, $"The file {Path.GetFileName(empty)} is empty.",
+                source.Where, "Export the file again, or leave it out."));
+        foreach (var copy in paths.Where(file => CopySuffix().IsMatch(file)))
+        {
+            var original = CopySuffix().Replace(copy, "");
+            if (paths.Contains(original) && ComputeSha256(copy) == ComputeSha256(original))
+                throw new FaultException(new Fault(DataFaults.QueryFailed,
+                    $"{Path.GetFileName(copy)} is a copy of {Path.GetFileName(original)}, so each of its records would "
+                        + "count twice.",
+                    source.Where, "Delete the copy."));
+        }
+        return paths;
+    }
+
+    /// <exception cref="FaultException">A file for which the source states a SHA-256 is missing, or differs.
+    /// </exception>
+    public static void VerifyChecksums(PatientSource source)
+    {
+        foreach (var (name, expected) in source.Sha256)
+        {
+            var path = Find(source, name)[0];
+            var actual = ComputeSha256(path);
+            if (actual != expected)
+                throw new FaultException(new Fault(DataFaults.ChecksumDiffers,
+                    $"This is not the file that the job was made for: its SHA-256 is {actual}, not {expected}.", path,
+                    "Get the right file. To use this one, write its SHA-256 under sha256, or leave the key out."));
+        }
+    }
+
+    private static ImmutableArray<string> Find(PatientSource source, string name)
+    {
+        foreach (var folder in source.Folders)
+        {
+            var path = Path.GetFullPath(Path.Combine(folder, name));
+            if (File.Exists(path))
+                return [path];
+            var found = ExpandGlob(path).ToList();
+            if (found.Count > 0)
+                return [.. found.Order(StringComparer.Ordinal)];
+        }
+        throw new FaultException(DescribeMissing(source, name));
+    }
+
+    // * and ? may stand in each part of a path. ** stands for any number of folders. Patterns skip hidden files, such
+    // as the companion files that macOS writes.
+    private static IEnumerable<string> ExpandGlob(string pattern)
+    {
+        var wildcard = pattern.AsSpan().IndexOfAny('*', '?');
+        if (wildcard < 0)
+            return [];
+        var root = Path.GetDirectoryName(pattern[..(wildcard + 1)])!;
+        var matcher = OperatingSystem.IsLinux() ? new Matcher(StringComparison.Ordinal) : new Matcher();
+        // The matcher does not know ?, so a second filter checks it.
+        matcher.AddInclude(Regex.Replace(pattern[root.Length..], @"[*?]*\?[*?]*", "*", RegexOptions.CultureInvariant));
+        matcher.AddExclude("**/.*").AddExclude("**/.*/**");
+        var simple = pattern.Replace('\\', '/').Replace("**/", "*");
+        return matcher.GetResultsInFullPath(root)
+            .Where(file => FileSystemName.MatchesSimpleExpression(simple, file.Replace('\\', '/')));
+    }
+
+    private static Fault DescribeMissing(PatientSource source, string name)
+    {
+        var message = $"There is no file '{name}' in {string.Join(" or ", source.Folders)}.";
+        var origin = source.Story.Source;
+        if (origin.Length == 0)
+            return new Fault(InputFaults.DataFileMissing, message, source.Where,
+                "Check the name. A relative name starts at the folder of this file, or at --data.");
+        var checksums = source.Sha256.Where(file => FileSystemName.MatchesSimpleExpression(name, file.Key))
+            .Select(file => $" SHA-256 of {file.Key}: {file.Value}.");
+        return new Fault(DataFaults.DataNotGiven, message, source.Where,
+            $"Get the file from {origin}. Then name its folder: --data DIR.{string.Concat(checksums)}");
+    }
+
+    private static string? FindByExtension(ImmutableArray<string> paths, params string[] extensions) =>
+        paths.FirstOrDefault(path => extensions.Contains(Path.GetExtension(path).ToLowerInvariant()));
+
+    private static Digest ComputeSha256(string file)
+    {
+        using var stream = File.OpenRead(file);
+        return new Digest(SHA256.HashData(stream));
+    }
+
+    // What browsers and file managers add to the name of a copy: "labs (1).csv", "labs - Copy.csv".
+    [GeneratedRegex(@"(?i)( ?\(\d+\)| (- )?(copy|kopie|copie|copia)( \(?\d+\)?)?)(?=(\.\w+)+$)")]
+    private static partial Regex CopySuffix();
+}

@@ -1,0 +1,14 @@
+using System.Collections.Immutable;
+using System.Data.Common;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Datasets.Queries;
+
+/// <summary>A query and the open database that answers it.</summary>
+/// <param name="Text">The query as the database gets it, with the full paths of its files.</param>
+/// <param name="GuessesTypes">Whether the database takes the type of a column from the column's values.</param>
+internal sealed record OpenQuery(DbConnection Connection, string Text, bool GuessesTypes)
+{
+    /// <inheritdoc cref="Table.Notes"/>
+    public ImmutableArray<string> Notes { get; init; } = [];
+}

@@ -1,0 +1,132 @@
+using System.Data.Common;
+using System.Globalization;
+using System.Text.RegularExpressions;
+using FedActors.Datasets.Faults;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Datasets.Queries;
+
+/// <summary>Says what to do about a query that the database refused.</summary>
+internal static partial class QueryFaults
+{
+    /// <summary>The advice for a server whose texts are not in UTF-8.</summary>
+    public const string ServerEncoding = "A text in the database is not in UTF-8. For PostgreSQL and Western European "
+        + "letters, add to the connection-file: Client Encoding=LATIN1;Encoding=latin1.";
+
+    // Servers that speak another language use these quotation marks.
+    private const string Quotes = "»«„“”‘’「」";
+
+    // Texts in quotes, and numbers.
+    [GeneratedRegex($"""'[^']*'|"[^"]*"|[{Quotes}][^{Quotes}]*.?|\b\d+""")]
+    private static partial Regex Values();
+
+    [GeneratedRegex(@"\s*\nPOSITION: (?<place>\d{1,9})")]
+    private static partial Regex Position();
+
+    [GeneratedRegex(@"(?i)\.(nd)?json|\.parquet")]
+    private static partial Regex OtherThanCsv();
+
+    public static FaultException Of(DbException failure, PatientSource source)
+    {
+        var message = failure.Message.ReplaceLineEndings("\n").Trim();
+        var state = failure.SqlState ?? "";
+        // The start of an SQLSTATE names the kind of error. 08: the connection failed. 57P: the server ended it.
+        if (state is ['0', '8', ..] or ['5', '7', 'P', ..] || state.Length == 0 && failure.IsTransient)
+            return new FaultException(new Fault(PeerFaults.DatabaseUnreachable,
+                "The connection to the database with the patients ended during the query.", source.Where,
+                "Check that the server runs, and try again."));
+        // A server's message begins with its state, which helps nobody here.
+        if (message.StartsWith($"{state}: ", StringComparison.Ordinal))
+            message = message[(state.Length + 2)..];
+        var line = "";
+        if (Position().Match(message) is { Success: true } position)
+        {
+            var place = int.Parse(position.Groups["place"].Value, CultureInfo.InvariantCulture);
+            line = $" in line {source.Query.Take(place - 1).Count('\n'.Equals) + 1}";
+        }
+        message = Position().Replace(message, "");
+        // Only three classes are about the query itself. 42: syntax and rights. 25: read-only. 0A: not supported.
+        var said = state switch
+        {
+            _ when source.MayQuote => Shown(message),
+            "" or ['4', '2', ..] or ['2', '5', ..] or ['0', 'A', ..] => Hidden(message, source.Query),
+            _ => $"error {state}. The message can quote a patient, so it is not shown here.",
+        };
+        return new FaultException(new Fault(DataFaults.QueryFailed, $"The database refused the query{line}: {said}",
+            source.Where, FixOf(message, source)));
+    }
+
+    // The settings that DuckDB lists after a faulty row help nobody.
+    private static string Shown(string message)
+    {
+        var end = message.IndexOf("\n\n  file =", StringComparison.Ordinal);
+        return (end < 0 ? message : message[..end]).TrimEnd();
+    }
+
+    // Everything after the first line can be a patient's row, and so can everything from the first value on that is not
+    // in the query. A patient's name can contain a quote.
+    private static string Hidden(string message, string query)
+    {
+        var line = message.Split('\n')[0];
+        char[] around = ['\'', '"', ' ', .. Quotes];
+        var strange = Values().Matches(line).FirstOrDefault(value => !Regex.IsMatch(
+            query, $@"(?<!\w){Regex.Escape(value.Value.Trim(around))}(?!\w)",
+                RegexOptions.IgnoreCase | RegexOptions.CultureInvariant));
+        return strange is null ? line : $"{line[..strange.Index]}...";
+    }
+
+    private static string FixOf(string message, PatientSource source)
+    {
+        var isServer = source.Database != PatientSource.Files;
+        var fix = (isServer ? FindServerFix(Has) : null) ?? FindQueryFix(Has, source);
+        return source.MayQuote ? fix : $"{fix} 'fedactors doctor' shows the whole message on your screen.";
+
+        bool Has(string[] parts) => parts.Any(part => message.Contains(part, StringComparison.OrdinalIgnoreCase));
+    }
+
+    private static string? FindServerFix(Mentions has)
+    {
+        if (has("byte sequence"))
+            return ServerEncoding;
+        if (has("permission denied"))
+            return "Ask the database's administrator to GRANT SELECT.";
+        return has("does not exist") ? "Check the name, and the types of the values beside it." : null;
+    }
+
+    private static string FindQueryFix(Mentions has, PatientSource source)
+    {
+        return has switch
+        {
+            _ when has("not utf-8", "byte sequence") =>
+                "The file is not in UTF-8. Name its encoding: read_csv('FILE', encoding = 'latin-1').",
+            _ when has("not latin-1") => "Save the file in UTF-8, and leave out the encoding.",
+            _ when has("Table with name") =>
+                "Name a file with its ending, in single quotes. For a folder, write: FROM 'FOLDER/**/*.csv'.",
+            _ when has("Schema mismatch") =>
+                "The files have different columns. If a column has another name in one file, correct the name. "
+                + "If it is missing there, write read_csv('FILES', union_by_name = true).",
+            _ when has("Conversion Error: Malformed JSON") =>
+                "The query compares a text with a JSON field that has both numbers and texts. Write (FIELD ->> '$').",
+            _ when has("Conversion Error") && !has("CSV") && OtherThanCsv().IsMatch(source.Query) =>
+                "A value does not fit the type that the query needs. To treat such values as missing, write: "
+                + "TRY_CAST(COLUMN AS DOUBLE).",
+            _ when has("Could not convert", "Conversion Error", "Column with name") =>
+                "A value does not fit its column's type. Set the type: read_csv('FILE', types = {'COLUMN': "
+                + "'VARCHAR'}), or name the texts that mean a missing value: nullstr = ['', 'NA', '?'].",
+            _ when has("CSV Error", "sniffing", "CSV file") =>
+                "Describe the file: read_csv('FILE', delim = ';', quote = '\"', skip = 1, header = true). "
+                + @"If a name has two lines, add new_line = '\r\n' or '\n'. If files differ, add union_by_name = true.",
+            _ when has("file system operations are disabled", "Permission Error") =>
+                "A query can read only the files that it names in FROM or in read_csv, in single quotes. "
+                + "It cannot write, and it has no network.",
+            _ when has("Out of Memory") => "Select fewer columns or rows, or raise memory beside the query.",
+            _ when has("not found in FROM clause", "does not exist") =>
+                "Check the name. 'fedactors data describe FILE' lists the columns of a file.",
+            _ when has("Expected a single SELECT", "multiple commands") => "Write one SELECT without anything else.",
+            _ => "Correct the query at the place that the message names.",
+        };
+    }
+
+    // Whether the database's message has one of these parts.
+    private delegate bool Mentions(params string[] parts);
+}

@@ -1,0 +1,91 @@
+using System.Collections.Immutable;
+using FedActors.Core.Studies;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Hospital.Admin.Officer;
+
+/// <summary>
+/// The preconditions of an approval: the officer has seen what is approved, and the hospital's policy allows it. Each
+/// check throws a <see cref="FaultException"/> before anything is changed.
+/// </summary>
+internal sealed class ApprovalChecks(DataOfficer officer)
+{
+    private const int MaxSourcePolls = 600;
+
+    // An amendment must not slip in between reading and approving. The stamp of a console's page covers the version.
+    public void RequireVersion(StudyPlan asked)
+    {
+        if (officer.Seen is not null || asked.Version == (officer.SeenVersion ?? 1))
+            return;
+        var why = officer.SeenVersion is { } seen
+            ? $"You have read version {seen}, but version {asked.Version} is to be decided."
+            : "The study has been amended, so an approval must name the version that you have read.";
+        throw new FaultException(new Fault(HospitalFaults.DecisionImpossible, $"Nothing was changed. {why}", asked.Name,
+            $"Read 'fedactors study show {asked.Name} --config {officer.Node.File}'. Then repeat this command "
+                + "with --study-version N, where N is the version in that page's first line."));
+    }
+
+    // A page can stay open for an hour. Its button must not undo a colleague's withdrawal, or accept an unread warning.
+    public void RequireSeen(StudyReview review, JobEntry? job = null)
+    {
+        if (officer.Seen is not null && officer.Seen != review.ComputeStamp(job))
+            throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
+                "There is a new decision or warning since you opened the page. Nothing was changed.", "",
+                "Go back, load the page again, and read it."));
+    }
+
+    // Returns the keys of the approval. The stamp of a page covers the warnings, which name each new key.
+    public ImmutableArray<MemberKey> AcceptKeys(StudyReview review)
+    {
+        var keys = review.NewKeys;
+        var isSeen = officer.Seen is not null || officer.SeenKeys == review.NewKeysCode;
+        if (!keys.IsEmpty && !isSeen && review.Verdict != Verdict.Ended)
+            throw new FaultException(new Fault(JobFaults.KeyNotApproved,
+                $"Nothing was changed. {string.Join(' ', review.DescribeNewKeys())}", review.Plan.Name,
+                $"To accept these keys, repeat the command with --new-keys {review.NewKeysCode}."));
+        return [.. keys.UnionBy(review.Study.Keys, key => key.Name)];
+    }
+
+    // The node refuses such a job anyway. But the approval must not take effect later, when the policy is relaxed.
+    public void RequireAccess(StudyEntry study, SignedStudy version, params StudyJob[] more)
+    {
+        var limits = officer.Node.ReadLimits();
+        var jobs = study.ListJobsForAccessLevel(version, officer.Reader).Concat(more);
+        if (limits.CheckAccess(version.Plan, jobs) is { } beyond)
+            throw new FaultException(beyond with
+            {
+                What = $"Nothing was changed. {beyond.What}",
+                Where = officer.Node.Settings.Privacy?.Policy ?? officer.Node.File,
+                Fix = "The researchers read this reason, and can ask for less. Raise maximum-access only if your "
+                    + "hospital accepts the risks on the study's page.",
+            });
+    }
+
+    // Otherwise a researcher could hold a script back until the approval. A study arrives shortly before its files.
+    public void RequireReadable(ScriptSources sources)
+    {
+        var mayWait = !officer.IsInBrowser && sources.FindMissing() is not null
+            && OfficerLoginLink.IsRunning(officer.Node);
+        for (var poll = 0; mayWait && poll < MaxSourcePolls && sources.FindMissing() is not null; poll++)
+            Thread.Sleep(DataOfficer.PollInterval);
+        if (sources.FindObstacle() is { } unread)
+            throw new FaultException(new Fault(HospitalFaults.DecisionImpossible, $"Nothing was changed. {unread}", "",
+                "You can approve only source code that your page shows. Its warnings say what the files wait for. "
+                    + "After a refusal, they come again with the researchers' next amendment."));
+    }
+
+    // Only an approval compares the true number of patients with the public one. A job's refusal would reveal it.
+    public long CheckPatients(StudyPlan plan, int patients)
+    {
+        if (plan.Budget is null)
+            return 0;
+        if (officer.Node.ReadPolicy() is not { } policy)
+            return HospitalFacts.NoPolicy;
+        if (policy.Understates(patients) is not { } fault)
+            return policy.NominalPatients;
+        throw new FaultException(fault with { Where = $"{officer.Node.Settings.Privacy!.Policy}: {fault.Where}" });
+    }
+}

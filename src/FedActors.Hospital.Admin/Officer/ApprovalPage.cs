@@ -1,0 +1,314 @@
+using System.Collections.Immutable;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Settings;
+using FedActors.Core.Studies;
+using FedActors.Hospital.Admin.Setup;
+using FedActors.Hospital.Approvals;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
+using FedActors.Reports.Studies;
+using FedActors.Reports.Wording;
+
+namespace FedActors.Hospital.Admin.Officer;
+
+/// <summary>One page about a study, for the data officer who must decide. For an amendment, it has only the difference.
+/// </summary>
+/// <param name="Verdict">Where the study stands at this hospital, as a word.</param>
+public sealed record ApprovalPage(string Study, int Version, string Verdict, ImmutableArray<PageSection> Sections)
+{
+    public const string WarningsHeading = "Warnings";
+    public const string CommandsHeading = "Commands";
+
+    public const string WithdrawalNote =
+        "You can withdraw at any time, but whatever has already left cannot be recalled.";
+
+    public static ApprovalPage Create(StudyReview review)
+    {
+        var description = CreateDescription(review, review.RequestedVersion);
+        var approved = review.Amendment is null ? null : DescribeAccess(review, review.Study.Signed);
+        PageSection[] sections =
+        [
+            description.Access.Summarise(approved),
+            new(WarningsHeading, review.ListWarnings()),
+            .. approved is null
+                ? DescribeStudy(review, description)
+                : DescribeChanges(review, description, description.Access.Describe(approved)),
+            .. review.ReadSources().Describe(),
+            new("Decisions so far",
+                ListDecisions(review.Study).Select(studyEvent => DescribeDecision(studyEvent, review.Study))),
+            new(CommandsHeading, DescribeCommands(review)),
+        ];
+        return new ApprovalPage(
+            review.Plan.Name, review.RequestedVersion.Plan.Version, review.StatusText,
+            [.. sections.Where(section => !section.IsEmpty())]);
+    }
+
+    /// <summary>Whether a page should make this section stand out.</summary>
+    public static bool IsUrgent(PageSection section) =>
+        section.Heading == WarningsHeading
+            || section.Heading.StartsWith(AccessLevelText.Heading, StringComparison.Ordinal);
+
+    /// <summary>The style of a section in a browser; null for an ordinary one.</summary>
+    public static string? ChooseStyle(PageSection section)
+    {
+        if (section.Heading is "Access level: trusted" or $"{AccessLevelText.Heading} trusted")
+            return "note danger";
+        return IsUrgent(section) ? "note" : null;
+    }
+
+    /// <summary>The page about one job: the study's access level with this job, and what the job asks.</summary>
+    public static ImmutableArray<PageSection> Describe(StudyReview review, StudyJob job)
+    {
+        var version = review.Study.Signed;
+        var description = CreateDescription(review, version);
+        // A job that has arrived keeps its name. A planned job of that name then runs as its next run.
+        var namesakes = review.Planned
+            .Where(planned => planned.Job.ShortName == job.Job.ShortName && planned.Run.Hash != job.Run.Hash).ToList();
+        var refusal = review.CheckAccess(job) is { } accessFault ? $"{accessFault.Code}: {accessFault.What}" : null;
+        string?[] warnings = [refusal, review.ReadSources(job.Run.Compiled).FindObstacle()];
+        var planning = $"Version {review.RequestedVersion.Plan.Version} plans ANOTHER job named";
+        var access = DescribeAccess(review, version, [job, .. namesakes]);
+        PageSection[] sections =
+        [
+            access.Describe(before: description.Access),
+            new(WarningsHeading, warnings.OfType<string>().Concat(review.ListFileObstacles(job.Run.Compiled))),
+            .. namesakes.SelectMany(
+                planned => DescribeJob(planning, CreateDescription(review, review.RequestedVersion), planned)),
+            .. DescribeJob(namesakes.Count == 0 ? "Job" : "The earlier job", description, job),
+        ];
+        return [.. sections.Where(section => !section.IsEmpty())];
+
+        IEnumerable<PageSection> DescribeJob(string heading, StudyDescription versionDescription, StudyJob studyJob) =>
+            review.ReadSources(studyJob.Run.Compiled).Describe()
+                .Prepend(DescribeQuestion(heading, versionDescription, studyJob));
+    }
+
+    /// <summary>The used and the remaining allowances of an approved study.</summary>
+    public static IEnumerable<Fact> ListAllowances(StudyReview review)
+    {
+        var study = review.Study;
+        if (study.WasApproved && review.Plan.Explore.Jobs > 0)
+        {
+            var remaining = study.Approval is { StopsExploring: true }
+                ? "Exploring has stopped, because you have renewed the snapshot."
+                : $"{study.CountJobsLeft()} remain.";
+            yield return new(
+                "Exploring jobs", $"{study.CountExplored()} of {review.Plan.Explore.Jobs} used. {remaining}");
+        }
+        var unplanned = study.CountUnplanned();
+        if (unplanned > 0 || study.WasApproved && review.Plan.UnplannedJobs > 0)
+            yield return new("Unplanned jobs", $"{unplanned} used. The study allows {review.Plan.UnplannedJobs}.");
+        if (review.RequestedVersion.Plan.Budget is not { } budget)
+            yield break;
+        var spent = StudyReader.ComputeTotalEpsilon([.. study.ListPrivateJobs(review.Reader)], budget.Delta);
+        if (study.WasApproved)
+            yield return new(
+                "The study's budget", $"Its jobs so far cost epsilon {ResultText.PrivacyBound(spent)}, of {budget}.");
+        if (review.Policy is { } policy && review.ReadSpent() is { } total)
+            yield return new(
+                "Your policy", $"All studies together may spend {policy.Lifetime}. Spent so far: {total}.");
+    }
+
+    /// <summary>The page for a terminal or a printer.</summary>
+    public override string ToString() =>
+        string.Join(
+            "\n\n", Sections.Select(section => $"{section}").Prepend($"Study {Study}, version {Version}: {Verdict}"));
+
+    private static StudyDescription CreateDescription(StudyReview review, SignedStudy version) =>
+        new(version.Plan, review.Reader.ReadPlanned(version).Known, FindDictionary(review), review.Node.Analyses,
+            DescribeAccess(review, version))
+        {
+            GetDisplayName = person => Quotation.RemoveQuotes(review.FormatPerson(person)),
+            LocalRows = review.Candidate?.Snapshot.Table.Rows,
+        };
+
+    private static AccessLevelText DescribeAccess(StudyReview review, SignedStudy version, params StudyJob[] extraJobs)
+    {
+        var plan = version.Plan;
+        var policy = review.Policy;
+        // A hospital that adds all of the noise itself relies on no other one.
+        var sharesNoise = policy?.Modes.Any(mode => mode != PrivacyMode.PatientLocal) != false;
+        var colluders = sharesNoise ? policy?.AssumedColluders ?? 0 : plan.Hospitals.Length - 1;
+        var minCount = (review.Limits ?? PolicyFile.DefaultUpdates).MinimumCount;
+        var jobs = review.Study.ListJobsForAccessLevel(version, review.Reader)
+            .Concat(review.Study.ListPrivateNetworkJobs(review.Reader));
+        return new AccessLevelText(plan, [.. jobs, .. extraJobs], minCount, colluders) { IsAtHospital = true };
+    }
+
+    private static PageSection DescribeQuestion(string heading, StudyDescription description, StudyJob job)
+    {
+        var table = description.Describe(job, heading, [Quotation.Legend, .. description.AdviseOnNames([job])]);
+        return new PageSection(table.Heading, table.Paragraphs,
+        [
+            .. table.Facts,
+            new("Columns", description.DescribeColumns(job.Limits.Columns)),
+            new("What leaves", $"Up to {ResultText.Plural(job.Limits.MaxRounds, "round")} of masked sums. "
+                + StudyDescription.DescribeSums([job])),
+            new("Result", job.Limits.MaxCells > 0
+                ? Invariant($"tables of up to {job.Limits.MaxCells:#,0} figures each")
+                : "a model or an evaluation, with its figures"),
+            job.HasNoise ? new("Privacy cost", $"{job.Cost}") : new("Minimum count", $"{job.Job.MinimumCount}"),
+        ])
+        { Folded = table.Folded };
+    }
+
+    private static IEnumerable<PageSection> DescribeStudy(StudyReview review, StudyDescription description)
+    {
+        var otherJobs = review.Study.Jobs.Where(job => review.IsWaiting(job) || job.Decision is not null);
+        return
+        [
+            description.DescribeRequest(),
+            description.DescribeDisclosure(DescribePolicy(review)),
+            description.Access.Describe(),
+            .. DescribeChanges(review, description),
+            description.DescribeData(DescribePatients(review)),
+            .. description.DescribePlannedJobs(),
+            .. otherJobs.Select(job => DescribeOtherJob(review, description, job)),
+            new("Allowances", [], ListAllowances(review)),
+        ];
+    }
+
+    // Without an approval in force, the officer has last seen the version of the last decision.
+    private static PageSection[] DescribeChanges(
+        StudyReview review, StudyDescription description, params PageSection[] risks)
+    {
+        var requested = review.RequestedVersion.Plan;
+        if (review.FindBaselineVersion() is not { } earlier)
+            return risks;
+        var reasons = review.Study.Versions.Select(received => received.Study)
+            .Where(study => study.Plan.Version > earlier.Plan.Version && study.Plan.Version <= requested.Version)
+            .Select(study => $"{description.GetDisplayName(study.Author)} gives this reason: "
+                + Quotation.QuoteProse(study.Plan.Reason));
+        var changes = new StudyChanges(CreateDescription(review, earlier), description);
+        var facts = changes.List().ToList();
+        if (review is { Amendment: not null, Candidate: { } candidate })
+            facts.Add(new Fact("Patients", candidate.IsRenewal
+                ? $"The new columns need a new snapshot of {ResultText.Plural(candidate.Snapshot.Patients, "patient")}"
+                    + ". They differ from the current snapshot, so earlier results become outdated and running jobs "
+                    + "end. Exploring continues, so a repeated job can reveal the difference."
+                : "The snapshot gains the new columns. Its patients and their other values stay the same."));
+        var rest = $"Everything else stays as you approved it. Purpose: {Quotation.QuoteProse(requested.Purpose)}";
+        if (review.Amendment is not null)
+            reasons = [.. reasons, rest, Quotation.Legend, .. description.AdviseOnNames(description.Planned)];
+        var heading = $"What changes from version {earlier.Plan.Version} to {requested.Version}";
+        return [new PageSection(heading, reasons, facts), .. risks, .. changes.DescribeJobs()];
+    }
+
+    private static string DescribePatients(StudyReview review)
+    {
+        var dataset = $"dataset {Quotation.Quote(review.Plan.Dataset)}";
+        if (review.LacksSnapshot)
+            return $"The snapshot of {dataset} is MISSING.";
+        if (review is { HasApproval: true, Study.Approval: { } approval })
+            return $"A snapshot of {ResultText.Plural(approval.Patients, "patient")} from {dataset} "
+                + $"({review.Study.Snapshot}). Later changes do not reach the study.";
+        if (review.Candidate is not { } candidate)
+            return $"Those in {dataset}.";
+        var optedOut = candidate.OptedOut == 0 ? "" : Invariant($", without {candidate.OptedOut:#,0} who opted out");
+        return $"A snapshot of {ResultText.Plural(candidate.Snapshot.Patients, "patient")} from {dataset}{optedOut}. "
+            + "It stays on this server and is deleted when the study ends.";
+    }
+
+    // Column labels come from the hospital's data dictionary, and not from the researchers.
+    private static DataDictionary FindDictionary(StudyReview review)
+    {
+        try
+        {
+            var dataset = review.Node.Settings.Datasets.FirstOrDefault(options => options.Name == review.Plan.Dataset);
+            return dataset?.ReadDictionary() ?? new DataDictionary();
+        }
+        catch (FaultException)
+        {
+            return new DataDictionary();
+        }
+    }
+
+    private static PageSection DescribeOtherJob(StudyReview review, StudyDescription description, JobEntry job)
+    {
+        var stage = job.Decision switch
+        {
+            null => "WAITS FOR YOUR DECISION.",
+            { IsApproved: true } => $"Approved by {job.Decision.Officer}.",
+            _ => $"Refused by {job.Decision.Officer}.",
+        };
+        var read = review.Read(job);
+        var level = DescribeAccess(review, review.Study.Signed, read).Access.Level;
+        var raise = level > description.Access.Access.Level ? $"It raises the level to {EnumText.Of(level)}." : "";
+        return description.Describe(read, "Unplanned job", $"{stage} {raise}");
+    }
+
+    private static IEnumerable<Fact> DescribePolicy(StudyReview review)
+    {
+        if (review.Policy is { ReviewsResults: true })
+            yield return new("Your review",
+                "You see each result before the researchers do, but after the other hospitals' nodes.");
+    }
+
+    private static IEnumerable<StudyEvent> ListDecisions(StudyEntry study) =>
+        study.Decisions.Where(decision => decision is not StudyEvent.StudyReceived).Concat(study.RefusedAmendments)
+            .Concat(study.Versions.Skip(1)).Concat(study.Jobs.Select(job => job.Decision).OfType<StudyEvent>())
+            .Concat(study.Jobs.Select(job => job.Accepted).OfType<StudyEvent>()).OrderBy(decision => decision.At);
+
+    private static string DescribeDecision(StudyEvent decision, StudyEntry study) =>
+        Invariant($"{decision.At:u}: ") + decision switch
+        {
+            StudyEvent.StudyApproved e =>
+                Invariant($"{e.Officer} approved version {e.Version}, ")
+                    + Invariant($"with snapshot {e.Number} of {e.Patients:#,0} patients. {e.Warnings}"),
+            StudyEvent.StudyReceived { Study.Plan: { IsRetracted: true } } e =>
+                $"{e.Study.Author} retracted the study.",
+            StudyEvent.StudyReceived e => $"Version {e.Study.Plan.Version} arrived from {e.Study.Author}.",
+            StudyEvent.AmendmentRefused e => $"{e.Officer} refused version {e.Version}. {e.Reason}",
+            StudyEvent.ResultAccepted e => $"{e.Officer} released the result of job {e.Job}.",
+            StudyEvent.Restored { BackupAt: null } e => $"The node {e.Describe()}.",
+            StudyEvent.Restored e => Invariant($"The node was restored from its backup of {e.BackupAt:u}."),
+            StudyEvent.JobDecided e => $"{e.Officer} {(e.IsApproved ? "approved" : "refused")} job {e.Job}. {e.Reason}",
+            StudyEvent.StudyRefused e when study.Approvals.Any(approval => approval.At <= e.At) =>
+                $"{e.Officer} withdrew. {e.Reason}",
+            StudyEvent.StudyRefused e => $"{e.Officer} refused it. {e.Reason}",
+            _ => throw new ArgumentOutOfRangeException(
+                nameof(decision), decision, "This is no decision about a study."),
+        };
+
+    private static IEnumerable<string> DescribeCommands(StudyReview review)
+    {
+        var target = $"{review.Plan.Name} --config {review.Node.File}";
+        if (review.Verdict == Protocol.Studies.Verdict.Ended)
+        {
+            yield return $"{review.Study.DescribeEnd()} Nothing more leaves for it.";
+            if (review.KeepsSnapshot)
+                yield return $"fedactors study close {target} --today DATE";
+            yield break;
+        }
+        var keys = review.NewKeys.IsEmpty ? "" : $" --new-keys {review.NewKeysCode}";
+        if (review.MayApprove)
+            yield return $"fedactors study approve {target} --study-version "
+                + $"{review.RequestedVersion.Plan.Version}{keys}";
+        if (review.IsUndecided)
+            yield return $"fedactors study refuse {target} --reason TEXT";
+        foreach (var job in review.WaitingJobs)
+        {
+            yield return $"fedactors study show {target} --job {job.Signed.Job.Terms.Name}";
+            yield return $"fedactors study approve {target} --job {job.Signed.Job.Terms.Name}";
+        }
+        foreach (var job in review.HeldJobs)
+        {
+            yield return $"The result of job {job.Signed.Job.Terms.Name} waits for you. Read it, and then release it:";
+            yield return $"fedactors study show {target} --job {job.Signed.Job.Terms.Name}";
+            yield return $"fedactors study release {target} --job {job.Signed.Job.Terms.Name}";
+        }
+        if (review.HasApproval)
+        {
+            yield return "To renew the snapshot, with today's patients and opt-outs:";
+            yield return $"fedactors study renew {target}";
+        }
+        yield return WithdrawalNote;
+        if (!review.Study.WasApproved)
+            yield break;
+        yield return $"fedactors study withdraw {target}";
+        yield return "To read a job and its result, and to see what has left:";
+        yield return $"fedactors study show {target} --job NAME";
+        yield return $"fedactors releases list --config {review.Node.File} --study {review.Plan.Name}";
+    }
+}

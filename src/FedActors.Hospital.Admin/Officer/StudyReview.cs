@@ -1,0 +1,527 @@
+using System.Collections.Immutable;
+using System.Text;
+using System.Text.Json;
+using FedActors.Core.Privacy.Ledgers;
+using FedActors.Core.Steps;
+using FedActors.Core.Studies;
+using FedActors.Datasets;
+using FedActors.Datasets.Faults;
+using FedActors.Hospital.Admin.Setup;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Policy;
+using FedActors.Hospital.Records;
+using FedActors.Infrastructure.Storage;
+using FedActors.Protocol.Cryptography;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Keys;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
+using FedActors.Runners.Jobs;
+using FedActors.Web.Components;
+
+namespace FedActors.Hospital.Admin.Officer;
+
+/// <summary>
+/// What the data officer needs to decide about a study: its status, its jobs and the warnings. All of it derives from
+/// the signed study and the hospital's local files. The hub's only unverified statement is which jobs have ended.
+/// </summary>
+public sealed record StudyReview(
+    HospitalNode Node, StudyReader Reader, StudyLog StudyLog, StudyEntry Study, DateTimeOffset Now)
+{
+    /// <summary>The snapshot that an approval would take, or has just taken; else null.</summary>
+    public SnapshotCandidate? Candidate { get; init; }
+
+    /// <summary>Those of the candidate, or else of the approved snapshot.</summary>
+    private long? Patients => Candidate?.Snapshot.Patients ?? Study.Approval?.Patients;
+
+    /// <summary>Why the dataset gives no snapshot for this study.</summary>
+    public ImmutableArray<Fault> Obstacles { get; init; } = [];
+
+    /// <summary>Null if the members file cannot be read.</summary>
+    public Roster? Roster { get; init; }
+
+    /// <summary>The hospital's policy. Null if it has none, or if the file has a fault, which the warnings name.
+    /// </summary>
+    internal HospitalPolicy? Policy { get; init; }
+
+    /// <summary>The limits of the policy, or else of the node file. Null if the policy file has a fault.</summary>
+    public UpdateLimits? Limits { get; init; }
+
+    /// <inheritdoc cref="DataOfficer.IsInBrowser"/>
+    public bool IsInBrowser { get; init; }
+
+    /// <summary>The jobs that the hub calls ended, as in <see cref="EndedJobsFile"/>.</summary>
+    internal ImmutableHashSet<string> EndedJobs { get; init; } = [];
+
+    public StudyPlan Plan => Study.Plan;
+
+    /// <summary>The version of an approved study that waits for the officer; null if none does.</summary>
+    public SignedStudy? Amendment => HasApproval ? Study.Amendment : null;
+
+    /// <summary>The version that an approval would approve.</summary>
+    public SignedStudy RequestedVersion => Amendment ?? Study.Signed;
+
+    /// <summary>Whether the study or an amendment lacks a decision. The policy may forbid an approval.</summary>
+    public bool IsUndecided => Verdict == Verdict.Pending || Amendment is not null || NeedsCount;
+
+    /// <summary>Whether the study or an amendment waits for the officer.</summary>
+    public bool NeedsDecision => IsUndecided && AccessFault is null;
+
+    /// <summary>The access level of the version that an approval would approve.</summary>
+    public AccessLevel Level => StudyAccess.Derive(
+        RequestedVersion.Plan, Study.ListJobsForAccessLevel(RequestedVersion, Reader),
+        (Limits ?? PolicyFile.DefaultUpdates).MinimumCount).Level;
+
+    /// <summary>Why the policy forbids the version that an approval would approve; null if it does not.</summary>
+    public Fault? AccessFault => Verdict == Verdict.Ended ? null : CheckAccess(RequestedVersion);
+
+    /// <summary>Whether the policy stops a study that would otherwise run, or wait for the officer.</summary>
+    public bool IsAbovePolicy =>
+        Verdict is Verdict.Approved or Verdict.Pending && CheckAccess(Study.Signed) is not null;
+
+    /// <summary>Whether the jobs with differential privacy wait for an approval, because the policy declares fewer
+    /// patients now.</summary>
+    public bool NeedsCount =>
+        HasApproval && Study.NeedsPatientRecount(Policy?.NominalPatients ?? HospitalFacts.NoPolicy);
+
+    /// <summary>Whether an approval would take a snapshot: the first one, or one with an amendment's new columns.
+    /// </summary>
+    internal bool NeedsSnapshot => !HasApproval || !RequestedVersion.Plan.Columns.All(Plan.Covers);
+
+    /// <summary>The incidents that this study's jobs have caused, oldest first.</summary>
+    public IEnumerable<Incident> Incidents => StudyLog.Incidents.All.Where(incident => incident.Study == Plan.Name);
+
+    /// <summary>Whether an approval would change something.</summary>
+    public bool MayApprove => Verdict != Verdict.Ended && AccessFault is null
+        && (Verdict != Verdict.Approved || NeedsDecision || HasStoppedExploring);
+
+    public bool HasStoppedExploring => HasApproval && Study.Approval!.StopsExploring && Plan.Explore.Jobs > 0;
+
+    /// <summary>Where the study stands, for people.</summary>
+    public string StatusText => this switch
+    {
+        { NeedsDecision: true } => EnumText.Of(Verdict.Pending),
+        { IsAbovePolicy: true } => EnumText.Of(Verdict.Refused),
+        _ => Study.Newest.Plan.FormatVerdict(Verdict),
+    };
+
+    /// <summary>The keys that the members have now, and that the officer has not accepted for this study.</summary>
+    public ImmutableArray<MemberKey> NewKeys => Roster is null ? [] : Study.ListNewKeys(Roster);
+
+    /// <summary>Names the <see cref="NewKeys"/>. An officer repeats it to accept exactly these keys.</summary>
+    public string NewKeysCode => $"{Digest.Of([.. NewKeys.SelectMany(key => key.Key.ToBytes())])}"[..16];
+
+    /// <summary>Whether the study has an approval and its snapshot. It may still wait because of a new key.</summary>
+    public bool HasApproval => Study.FindVerdict(Now) == Verdict.Approved;
+
+    public Verdict Verdict => HasApproval && !NewKeys.IsEmpty ? Verdict.Pending : Study.FindVerdict(Now);
+
+    /// <summary>Whether the study is approved, but the file of its snapshot is gone.</summary>
+    public bool LacksSnapshot => HasApproval && !HoldsSnapshot;
+
+    /// <summary>Whether the study has ended by this machine's clock, but its snapshot is still here.</summary>
+    public bool KeepsSnapshot => Verdict == Verdict.Ended && HoldsSnapshot;
+
+    /// <summary>What a list of studies says about the snapshot.</summary>
+    public string SnapshotState => (LacksSnapshot, HoldsSnapshot) switch
+    {
+        (true, _) => "MISSING",
+        (_, true) => "kept",
+        _ => "none",
+    };
+
+    /// <summary>The planned jobs that this node knows.</summary>
+    public ImmutableArray<StudyJob> Planned => Reader.ReadPlanned(RequestedVersion).Known;
+
+    /// <summary>The planned jobs with an analysis or a setting that this node does not know.</summary>
+    public ImmutableArray<UnknownJob> Unknown => Reader.ReadPlanned(RequestedVersion).Unknown;
+
+    /// <summary>The jobs whose result waits for the officer.</summary>
+    public IEnumerable<JobEntry> HeldJobs =>
+        Study.Jobs.Where(job => HasApproval && job.AwaitsReview && !Study.IsOutdated(job) && !HasEnded(job));
+
+    /// <summary>The jobs that wait for the officer.</summary>
+    public IEnumerable<JobEntry> WaitingJobs => Study.Jobs.Where(IsWaiting);
+
+    // The jobs that wait until the officer has seen another job, by that job's name.
+    private ILookup<string?, JobEntry> WarmStartsFromUnseen => field ??= Study.Jobs
+        .Where(job => job.Signed.Job.Terms.StartFrom is not null && job.Decision is not { IsApproved: false })
+        .ToLookup(job => new JobApprovalStatus(Reader, Study, job, Roster).FindUnreviewedSource());
+
+    private bool HoldsSnapshot => Study.Approval is { } approval
+        && new SnapshotStore(HospitalPatients.GetSnapshotFolder(Node)).Contains(approval.Snapshot);
+
+    /// <summary>What the checks have found in the approved snapshot, once for each column.</summary>
+    public ImmutableArray<StoredFinding> ListFindings() => Study.Approval is { } approval
+        ? new FindingStore(HospitalPatients.GetSnapshotFolder(Node)).List(approval.Snapshot)
+        : [];
+
+    /// <summary>Why an ended study still has its snapshot; null if it has none, or has not ended.</summary>
+    public string? ExplainKeptSnapshot()
+    {
+        if (!KeepsSnapshot)
+            return null;
+        if (Study.Newest.Plan.IsRetracted || Study.IsLeftOut)
+            return $"{Study.DescribeEnd()} The running node deletes its snapshot.";
+        var ended = $"By this machine's clock, study {Plan.Name} has ended, so nothing leaves for it.";
+        if (ClockMonitor.Read(Node.Data).IsWrong)
+            return $"{ended} But this clock differs from the hub's. The snapshot stays until both agree.";
+        return $"{ended} Its snapshot stays until the hub confirms the date, or for {ClockRecord.ProbationPeriod.Days} "
+            + $"days of running time. You can confirm the date in the console, or with 'study close {Plan.Name}'.";
+    }
+
+    /// <summary>The person's name and institution, as the federation's office has recorded them.</summary>
+    public string FormatPerson(string name) => Roster?.FindPerson(name) switch
+    {
+        { FullName: not "", Institution: not "" } person => $"{person.FullName}, {person.Institution} ({name})",
+        { FullName: not "" } person => $"{person.FullName} ({name})",
+        { Institution: not "" } person => $"{name}, {person.Institution}",
+        _ => name,
+    };
+
+    /// <summary>The version with which the officer should compare <see cref="RequestedVersion"/>; null if there is
+    /// none.</summary>
+    public SignedStudy? FindBaselineVersion()
+    {
+        if (Amendment is not null)
+            return Study.Signed;
+        var earlier = Study.Versions.FindLast(version => version.Study.Plan.Version < Plan.Version);
+        var refusal = Study.Decisions.FindLast(decision => decision is StudyEvent.StudyRefused);
+        if (Verdict == Verdict.Pending && refusal is not null)
+            earlier = Study.Versions.FindLast(version => version.At <= refusal.At);
+        return Verdict == Verdict.Ended || earlier?.Study == Study.Signed ? null : earlier?.Study;
+    }
+
+    /// <summary>Why a job waits for the officer, in sentences; null if it does not.</summary>
+    public string? ExplainWait(JobEntry job)
+    {
+        try
+        {
+            return FindWaitReason(job);
+        }
+        // One job whose analysis this program lacks must not hide the hospital's other studies.
+        catch (FaultException e) when (IsAnalysisMissing(e))
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Why this program cannot derive the study's access level and its waiting jobs; null if it can.</summary>
+    public Fault? FindMissingAnalysis()
+    {
+        try
+        {
+            Reader.ReadPlanned(RequestedVersion);
+            Study.Jobs.ForEach(job => Read(job));
+            return null;
+        }
+        catch (FaultException e)
+        {
+            return IsAnalysisMissing(e) ? e.Faults[0] with { Where = $"study {Plan.Name}" } : null;
+        }
+    }
+
+    private static bool IsAnalysisMissing(FaultException e) =>
+        e.Faults[0].Number.IsAnyOf(JobFaults.UnknownAnalysis, StudyFaults.OnlyNodeCanRead);
+
+    private string? FindWaitReason(JobEntry job)
+    {
+        if (Verdict != Verdict.Approved || job.IsInBackup || Study.IsOutdated(job))
+            return null;
+        // An ended job still needs a decision while another job waits for its model.
+        if (HasEnded(job) && WarmStartsFromUnseen[job.Signed.Job.Terms.Name].All(HasEnded))
+            return null;
+        var status = new JobApprovalStatus(Reader, Study, job, Roster);
+        if (status.FindExcess() is not null || status.AwaitsAmendment || CheckAccess(Read(job)) is not null)
+            return null;
+        if (Study.NeedsNewApproval(job))
+            return $"The node {StudyLog.Restore!.Describe()}.";
+        if (status.ExplainRequiredDecision() is not { } refusal)
+            return ExplainWarmStart(job);
+        // No approval lets a job exceed the budget.
+        return status.FitsBudget() ? refusal : null;
+    }
+
+    /// <summary>What the policy's level does to the study, in sentences; null if it allows the study.</summary>
+    public string? ExplainAccess()
+    {
+        if (HasApproval && CheckAccess(Study.Signed) is { } accessFault)
+            return $"{accessFault.Code}: Your policy stops this approved study. {accessFault.What} The study runs "
+                + "again if you raise the policy. To end it, and to delete its snapshot, withdraw.";
+        return AccessFault is { } accessProblem
+            ? $"{accessProblem.Code}: Version {RequestedVersion.Plan.Version} cannot be approved. {accessProblem.What} "
+                + "The researchers read this reason."
+            : null;
+    }
+
+    /// <summary>Why the policy forbids the study with this job; null if it does not.</summary>
+    public Fault? CheckAccess(StudyJob job) =>
+        Limits?.CheckAccess(Plan, Study.ListJobsForAccessLevel(Study.Signed, Reader).Append(job));
+
+    public bool IsWaiting(JobEntry job) => ExplainWait(job) is not null;
+
+    /// <summary>Whether the hub says that the job is done, has failed or was aborted.</summary>
+    public bool HasEnded(JobEntry job) => EndedJobs.Contains(job.Name);
+
+    /// <summary>
+    /// A hash of what the officer has seen, which changes with each decision and each warning. An approval is valid
+    /// only if the stamp is still the same.
+    /// </summary>
+    /// <param name="job">The job to decide about; null for the study.</param>
+    public string ComputeStamp(JobEntry? job = null)
+    {
+        var missingSource = job is null ? null : ReadSources(job.Signed.Job).FindMissing();
+        var seen =
+            Invariant($"{Study.Decisions.Count} {RequestedVersion.Hash} {job?.Decision?.At:O} {job?.Held?.Result} ")
+            + $"{Candidate?.IsRenewal == true} {missingSource} "
+            + string.Join('\n', ListWarnings());
+        return $"{Digest.Of(Encoding.UTF8.GetBytes(seen))}";
+    }
+
+    public StudyJob Read(JobEntry job) => Study.Read(job, Reader);
+
+    /// <inheritdoc cref="FindJob"/>
+    public StudyJob Read(string job) => StudyLog.FindJob($"{Plan.Name}.{job}") is { } arrived
+        ? Read(arrived)
+        : Reader.ReadJob(RequestedVersion, FindJob(job), job);
+
+    /// <summary>A job as it is signed. A job that has arrived wins over a planned job of the same name.</summary>
+    /// <exception cref="FaultException">FA-7093: the study has no such job.</exception>
+    public CompiledJob FindJob(string job) => StudyLog.FindJob($"{Plan.Name}.{job}")?.Signed.Job
+        ?? RequestedVersion.Plan.Jobs.FirstOrDefault(planned => planned.Terms.Name == job)
+        ?? throw new FaultException(new Fault(
+            JobFaults.UnknownJob, $"The study has no job '{job}'.", Plan.Name, "'study show' lists its jobs."));
+
+    /// <summary>All terms and settings of a job, as indented JSON.</summary>
+    /// <inheritdoc cref="FindJob" path="/exception"/>
+    public string GetJobJson(string job)
+    {
+        var signed = FindJob(job);
+        var parts = new Dictionary<string, object>
+        {
+            ["terms"] = signed.Terms,
+            ["settings"] = JsonElement.Parse(signed.Settings),
+        };
+        return JsonSerializer.Serialize(parts, StudyJson.Options);
+    }
+
+    /// <summary>What all jobs with differential privacy have spent at this hospital; null if there is no readable
+    /// ledger.</summary>
+    public PrivacyBudget? ReadSpent() => ReadLedger()?.Spent;
+
+    /// <summary>What the officer should know before deciding, in whole sentences.</summary>
+    public IEnumerable<string> ListWarnings()
+    {
+        var warnings = new List<string>();
+        if (ExplainAccess() is { } accessProblem)
+            warnings.Add(accessProblem);
+        var minPatients = Math.Max(RequestedVersion.Plan.MinimumCount, StudyPlan.DefaultMinimumCount);
+        if (Patients < minPatients && Level > AccessLevel.Private)
+            warnings.Add($"This hospital has fewer than {minPatients} patients. "
+                + "Any figure that is its own then describes single patients.");
+        warnings.AddRange(Incidents.Select(incident => incident.Summarise()));
+        warnings.AddRange(Unknown.Select(DescribeUnknown));
+        warnings.AddRange(DescribeOtherRevisions());
+        warnings.AddRange(
+            ListFileObstacles(RequestedVersion.Plan.Jobs.Concat(Study.Jobs.Select(job => job.Signed.Job))));
+        if (MayApprove && ReadSources().FindObstacle() is { } sourceObstacle)
+            warnings.Add($"The study cannot be approved now. {sourceObstacle}");
+        warnings.AddRange(Obstacles.Select(fault => $"The study cannot be approved now. {FormatFault(fault)}"));
+        if (Verdict != Verdict.Ended)
+            warnings.AddRange(DescribeNewKeys());
+        warnings.AddRange(Candidate?.Warnings ?? []);
+        warnings.AddRange(ListHospitalChangeWarnings());
+        if (ExplainKeptSnapshot() is { } snapshotNote)
+            warnings.Add(snapshotNote);
+        if (StudyLog.Restore is { } restore)
+            warnings.AddRange(ListRestoreWarnings(restore));
+        if (HasApproval)
+            warnings.AddRange(ListSnapshotWarnings(Study.Approval!));
+        AddPolicyWarnings(warnings);
+        return warnings;
+    }
+
+    private void AddPolicyWarnings(List<string> warnings)
+    {
+        try
+        {
+            var policy = Node.ReadPolicy();
+            foreach (var job in Planned.Concat(WaitingJobs.Select(Read)))
+            {
+                var name = job.Job.ShortName;
+                warnings.AddRange(FindRefusals(job, policy).Select(why => $"The node will refuse job {name}. {why}"));
+            }
+            if (RequestedVersion.Plan.Budget is { } budget && policy is not null)
+                warnings.AddRange(ListBudgetWarnings(budget, policy));
+        }
+        catch (FaultException e)
+        {
+            warnings.Add(
+                $"Nothing leaves this hospital until its policy file is corrected. {FormatFault(e.Faults[0])}");
+        }
+    }
+
+    /// <summary>The scripts of the version that an approval would approve. Those of an amendment are compared with the
+    /// approved ones.</summary>
+    internal ScriptSources ReadSources()
+    {
+        var approved = Amendment is null ? [] : Plan.Jobs.ExceptBy(Study.Approval!.UnknownJobs, job => job.Terms.Name);
+        return new ScriptSources(new FileStore(Node.Data), Plan.Name, RequestedVersion.Plan.Jobs, [.. approved]);
+    }
+
+    /// <summary>The whole script of one job.</summary>
+    internal ScriptSources ReadSources(CompiledJob job) => new(new FileStore(Node.Data), Plan.Name, [job], []);
+
+    /// <summary>Why the node could not run these jobs when it last checked their files and environments.</summary>
+    public IEnumerable<string> ListFileObstacles(params IEnumerable<CompiledJob> jobs)
+    {
+        var obstacles = new Lazy<Dictionary<string, string>>(new FileStore(Node.Data).ReadObstacles);
+        foreach (var job in jobs.Where(job => !job.Terms.Files.IsEmpty).DistinctBy(job => job.Hash))
+        {
+            if (obstacles.Value.TryGetValue($"{job.Hash}", out var obstacle))
+                yield return $"The node cannot run job {job.Terms.Name} now. {obstacle}";
+        }
+    }
+
+    private static string DescribeUnknown(UnknownJob job) =>
+        $"The node will decline the planned job {job.Name}, because it cannot read it. {job.Why.Code}: {job.Why.What} "
+        + $"{job.Why.Fix} An approval covers only the other jobs. "
+        + "If a later version can read the job, it counts as not planned.";
+
+    private IEnumerable<string> DescribeOtherRevisions()
+    {
+        foreach (var job in Reader.ReadPlanned(RequestedVersion).Known)
+        {
+            if (!Study.HasBegun(job) && job.RevisionFault is { } revisionFault)
+                yield return $"The node will decline the planned job {job.ShortName}. "
+                    + $"{revisionFault.Code}: {revisionFault.What} {revisionFault.Fix}";
+        }
+    }
+
+    private string FormatFault(Fault fault) => $"{(IsInBrowser ? BrowserAdvice.Adapt(fault) : fault)}";
+
+    private Fault? CheckAccess(SignedStudy version) =>
+        Limits?.CheckAccess(version.Plan, Study.ListJobsForAccessLevel(version, Reader));
+
+    private string? ExplainWarmStart(JobEntry job) =>
+        job.Decision is null && WarmStartsFromUnseen[job.Signed.Job.Terms.Name].FirstOrDefault() is { } warmStart
+            ? $"Job {warmStart.Signed.Job.Terms.Name} has no noise, and would use the model of this job."
+            : null;
+
+    // The earlier result may be that of another study, so it does not matter whether this one has run a job.
+    private IEnumerable<string> ListHospitalChangeWarnings()
+    {
+        var hasMissedVersion = Study.Versions[0].Study.Plan.Version > 1
+            || Study.Versions.Exists(version => !version.Study.Plan.Hospitals.Contains(Study.Hospital));
+        if (hasMissedVersion && Verdict == Verdict.Pending && !HasApproval && Level > AccessLevel.Private)
+            yield return "An amendment has added this hospital. The study's jobs may have run without it. Two results "
+                + "without differential privacy, with and without this hospital, reveal its own totals.";
+        if (Amendment?.Plan.Hospitals is not { } next)
+            yield break;
+        var differing = next.Except(Plan.Hospitals).Concat(Plan.Hospitals.Except(next)).ToList();
+        if (differing.Count > 0)
+            yield return "The amendment changes the hospitals, and each planned job may then run once more. Two "
+                + "results without differential privacy, of this study or of another, can reveal the totals of "
+                + $"{string.Join(", ", differing)}.";
+    }
+
+    /// <summary>Which members have a new key, and what an approval then means. Empty if no member has one.</summary>
+    public IEnumerable<string> DescribeNewKeys()
+    {
+        var since = Study.WasApproved ? "the last approval" : "the study arrived";
+        foreach (var key in NewKeys)
+            yield return $"{key.Name} has got a new key since {since}. "
+                + $"Its SHA-256 begins with {key.Key.ToString()[..16]}.";
+        if (!NewKeys.IsEmpty)
+            yield return "Nothing leaves for this study until you approve it with the new keys. A person's new key can "
+                + "then also read the study's earlier results. Ask each owner first, for example by telephone, whether "
+                + "the new key is theirs. 'fedactors members list' shows a person the same digits.";
+    }
+
+    private IEnumerable<string> ListRestoreWarnings(StudyEvent.Restored restore)
+    {
+        var start = restore.BackupAt is { } taken ? Invariant($"{taken:u}") : "the day of that copy";
+        var gap = Invariant($"between {start} and {restore.At:u}");
+        // A study from the gap arrives again, and looks new.
+        var isUndecided = Verdict == Verdict.Pending && !HasApproval;
+        if (isUndecided && restore.Loss?.HadLeft(Study) == true)
+            yield return "This hospital had refused or left this study, and the old copy lacks that decision. Do not "
+                + "approve it unless the hospital wants to return.";
+        if (isUndecided)
+            yield return $"This node {restore.Describe()}, and has forgotten everything {gap}. Check in your own "
+                + "files that the hospital has not refused or left this study, or run its jobs, in that time. Check "
+                + "that the policy and the list of opt-outs are current.";
+        if (isUndecided && restore.Loss is { } loss)
+            yield return loss.Describe();
+        if (Study.IsRestored)
+            yield return $"Each job of this study needs your approval, because it may have run {gap}. A job that runs "
+                + "again on other patients reveals the difference. A new study needs only one approval.";
+        if (StudyLog.FindReconciliationFault(ReadLedger()?.ReconciledAt ?? -1) is { } unreconciled)
+            yield return FormatFault(unreconciled);
+    }
+
+    private IEnumerable<string> ListSnapshotWarnings(StudyEvent.StudyApproved approval)
+    {
+        if (LacksSnapshot)
+            yield return $"{DataFaults.SnapshotLost.Code()}: The study's snapshot is missing, so no job can run. "
+                + $"Restore the folder snapshots. Or renew it in the console, or with 'study renew {Plan.Name}'.";
+        if (OptOutList.FindChange(Node, approval) is { } change)
+            yield return FormatFault(change);
+        if (Study.Jobs.Exists(Study.IsOutdated))
+            yield return "Earlier jobs of this study have read an earlier snapshot. Each planned job may run once "
+                + "more. A similar job without differential privacy reveals the patients by whom the snapshots differ.";
+        if (HasStoppedExploring)
+            yield return "Exploring has stopped, because the snapshot was renewed. An approval allows it again.";
+    }
+
+    private IEnumerable<string> ListBudgetWarnings(PrivacyBudget budget, HospitalPolicy policy)
+    {
+        if (NeedsCount)
+            yield return "The policy's nominal-patients are fewer than at the last approval, or are new. The study's "
+                + "jobs with differential privacy wait until you approve it again.";
+        if (Patients is { } patients && policy.Misjudges(patients) is { } misjudged)
+            yield return FormatFault(misjudged);
+        if (ReadLedger() is not { } ledger)
+            yield break;
+        if (StudyLog.Scope?.Scope.FindChange(ledger) is { } change)
+            yield return FormatFault(change);
+        var isUndecided = Verdict == Verdict.Pending && !HasApproval;
+        if (isUndecided && ledger.SpentUnder(policy.Lifetime).Epsilon + budget.Epsilon > policy.Lifetime.Epsilon)
+            yield return "The study's budget may be more than your policy has left. The policy's limit counts.";
+    }
+
+    private PrivacyLedger? ReadLedger() =>
+        Node.Settings.Privacy is { } files ? LedgerContents.Of(files.Ledger).Ledger : null;
+
+    private IEnumerable<string> FindRefusals(StudyJob job, HospitalPolicy? policy)
+    {
+        if (FindMismatch(job.Run) is { } mismatch)
+            yield return $"{mismatch}";
+        if (policy is not null)
+        {
+            foreach (var refusal in PolicyTest.ListRefusals(policy, job, RequestedVersion.Plan.Hospitals.Length))
+                yield return $"{refusal}";
+            yield break;
+        }
+        if (PolicyRules.CheckSize(Node.Settings.Limits, job.Limits).Refusal is { } tooLarge)
+            yield return $"{tooLarge}";
+        if (job.HasNoise)
+            yield return "This hospital has no policy file that allows it.";
+    }
+
+    private Fault? FindMismatch(AnalysisRun run)
+    {
+        try
+        {
+            if (Candidate is not null)
+                JobColumns.Admit(run, Candidate.Snapshot.Dictionary);
+            return null;
+        }
+        catch (FaultException e)
+        {
+            return e.Faults[0];
+        }
+    }
+}

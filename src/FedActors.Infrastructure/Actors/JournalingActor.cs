@@ -1,0 +1,160 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Event;
+using Akka.Persistence;
+using FedActors.Infrastructure.Storage;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Machines;
+
+namespace FedActors.Infrastructure.Actors;
+
+/// <summary>
+/// Hosts a <see cref="StateMachine"/> with a journal. For each message, it asks the machine, writes the events, and
+/// then carries out the effects. If the write fails, no effect is carried out, and the actor stops.
+/// </summary>
+public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
+{
+    /// <summary>A recovery reads about this many events at most, if the actor takes snapshots.</summary>
+    public const int EventsPerSnapshot = 256;
+
+    private readonly StorageHealth _storage = StorageHealth.Of(Context.System);
+    private readonly StateMachine _machine;
+    private readonly TimeProvider _clock;
+    private long _snapshotSequenceNr;
+    private bool _hasWriteFailed;
+
+    protected JournalingActor(StateMachine machine, TimeProvider clock, MachineHost host)
+    {
+        _machine = machine;
+        _clock = clock;
+        Host = host;
+    }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    protected MachineHost Host { get; }
+
+    /// <summary>Carries out one effect. Override this for the machine's own effects.</summary>
+    protected virtual void CarryOut(Effect effect) => Host.CarryOut(effect, Timers);
+
+    /// <summary>Override this if the machine must hear of something outside before it handles the input.</summary>
+    protected virtual object EnrichInput(object input) => input;
+
+    protected override void OnRecover(object message)
+    {
+        switch (message)
+        {
+            case SnapshotOffer offer:
+                _machine.Apply(offer.Snapshot);
+                _snapshotSequenceNr = offer.Metadata.SequenceNr;
+                break;
+            case RecoveryCompleted:
+                _storage.RecordSuccessfulRead();
+                OnCommand(new Signal.Recovered());
+                break;
+            default:
+                _machine.Apply(message);
+                break;
+        }
+    }
+
+    protected override void OnCommand(object message)
+    {
+        if (message is SaveSnapshotFailure failure)
+            Log.Warning("A snapshot of {Id} was not saved. The journal is complete: {Reason}",
+                PersistenceId, failure.Cause.Message);
+        if (_hasWriteFailed || message is SaveSnapshotSuccess or SaveSnapshotFailure)
+            return;
+        var (events, effects) = HandleInMachine(message);
+        if (events.IsEmpty)
+        {
+            CarryOut(effects);
+            return;
+        }
+        // Akka holds back all other messages until the last event is written.
+        var unwrittenEvents = events.Length;
+        PersistAll(events, _ =>
+        {
+            if (--unwrittenEvents == 0)
+                OnWritten(effects);
+        });
+    }
+
+    // Akka stops the actor after this call.
+    protected override void OnRecoveryFailure(Exception reason, object? message = null)
+    {
+        _storage.RecordFailure(reason);
+        // A journal whose server is away is not damaged.
+        if (_storage.CurrentFault is { } storageFault && storageFault.Number == PeerFaults.DatabaseUnreachable)
+            Log.Error("{Number}: the journal of {Id} cannot be read now: {Reason}",
+                storageFault.Code, PersistenceId, reason.Message);
+        else
+            Log.Error("{Number}: the journal of {Id} cannot be read from event {Event} on: {Reason}",
+                FileFaults.JournalFailed.Code(), PersistenceId, FindFailedEvent(LastSequenceNr, message),
+                reason.Message);
+    }
+
+    /// <summary>The sequence number of the event at which a recovery failed. Akka has already counted an event that
+    /// could be read but not applied. It has not counted an event that could not be read.</summary>
+    /// <param name="message">The message that <see cref="OnRecoveryFailure"/> received.</param>
+    public static long FindFailedEvent(long counted, object? message) => message is null ? counted + 1 : counted;
+
+    // Akka stops the actor after this call.
+    protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr)
+    {
+        OnWriteFailed(cause);
+        base.OnPersistFailure(cause, @event, sequenceNr);
+    }
+
+    // Akka does not stop the actor after this call. Stop it here, because the journal lacks an event of its state.
+    protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
+    {
+        OnWriteFailed(cause);
+        base.OnPersistRejected(cause, @event, sequenceNr);
+        Context.Stop(Self);
+    }
+
+    protected override void PreRestart(Exception reason, object message)
+    {
+        CarryOut(HandleInMachine(new Signal.Crashed(UnexpectedError.Locate(reason))).Effects);
+        base.PreRestart(reason, message);
+    }
+
+    protected override void PostStop()
+    {
+        _machine.Dispose();
+        base.PostStop();
+    }
+
+    private Reaction HandleInMachine(object message)
+    {
+        var (input, sender) = Host.Translate(message);
+        return _machine.Handle(EnrichInput(input), sender, _clock.GetUtcNow());
+    }
+
+    private void CarryOut(ImmutableArray<Effect> effects)
+    {
+        foreach (var effect in effects)
+            CarryOut(effect);
+    }
+
+    private void OnWritten(ImmutableArray<Effect> effects)
+    {
+        _storage.RecordSuccessfulWrite();
+        CarryOut(effects);
+        if (string.IsNullOrEmpty(SnapshotPluginId) || LastSequenceNr - _snapshotSequenceNr < EventsPerSnapshot)
+            return;
+        _snapshotSequenceNr = LastSequenceNr;
+        SaveSnapshot(_machine.TakeSnapshot());
+    }
+
+    private void OnWriteFailed(Exception cause)
+    {
+        if (_hasWriteFailed)
+            return;
+        _hasWriteFailed = true;
+        _storage.RecordFailure(cause);
+        CarryOut(HandleInMachine(new Signal.WriteFailed(cause.Message)).Effects);
+        LeaderFencing.EndsAt(cause, Context.System);
+    }
+}

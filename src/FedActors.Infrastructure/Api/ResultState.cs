@@ -1,0 +1,17 @@
+using System.Collections.Immutable;
+
+namespace FedActors.Infrastructure.Api;
+
+/// <summary>Whether a job's result is outdated, or waits for its release.</summary>
+/// <param name="Renewals">As <see cref="StudyStatus.ListRenewals"/>.</param>
+/// <param name="Reviewers">The hospitals whose data officers hold the result.</param>
+public sealed record ResultState(ImmutableArray<string> Renewals, ImmutableArray<string> Reviewers)
+{
+    /// <summary>Empty if the result is neither outdated nor held.</summary>
+    public string Describe()
+    {
+        if (!Renewals.IsEmpty)
+            return $"OUTDATED: {string.Join(", ", Renewals)} replaced its data.";
+        return Reviewers.IsEmpty ? "" : $"The result waits for the data officer of {string.Join(", ", Reviewers)}.";
+    }
+}

@@ -1,0 +1,13 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Keys;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Infrastructure.Api;
+
+/// <summary>What the hospitals have written about a job. Only its researchers can open the progress reports.</summary>
+/// <param name="Committed">The number of committed rounds.</param>
+/// <param name="HasResult">Whether the hospitals have released a result.</param>
+/// <param name="Letters">Oldest first.</param>
+public sealed record SealedLetters(
+    SignedJob Job, int Committed, bool HasResult, ImmutableArray<EncryptedProgress> Letters)
+    : HubReply;

@@ -1,0 +1,49 @@
+using FedActors.Infrastructure.Api;
+using FedActors.Protocol.Text;
+
+namespace FedActors.Infrastructure.Commands;
+
+/// <summary>Describes the hub's journals, its trail and the jobs' guarantees for people.</summary>
+internal static class AuditText
+{
+    public static string WriteGuarantees(PrivacyListing listing)
+    {
+        if (listing.Jobs.IsEmpty)
+            return "There is no job.";
+        var rows = listing.Jobs.Select(string[] (job) => [job.Job, job.Stage, job.Mode, job.Promise]);
+        return TerminalTable.Of(["JOB", "STAGE", "MODE", "GUARANTEE OF THE WHOLE JOB"], rows)
+            + "\nA job that never opened an aggregation has cost nothing. Each hospital's ledger says what is spent.";
+    }
+
+    // A hospital needs its ledger's head after a restore.
+    public static string WriteLedgers(PrivacyListing listing)
+    {
+        if (listing.Ledgers.IsEmpty)
+            return "The hub knows no head of a hospital's ledger.";
+        var rows =
+            listing.Ledgers.Select(string[] (item) => [item.Hospital, UntrustedText.Safe(item.Scope), item.Head]);
+        return $"\n{TerminalTable.Of(["HOSPITAL", "SCOPE", "NEWEST HEAD OF ITS LEDGER"], rows)}";
+    }
+
+    public static IEnumerable<string> ListLines(AuditReport report)
+    {
+        foreach (var journal in report.Jobs)
+        {
+            var result = journal.HasResult ? " and the result" : "";
+            yield return $"Job {journal.Job}: all {journal.Rounds} committed aggregations{result} are unaltered.";
+            yield return $"Link {journal.Link}";
+        }
+        if (report.Noted is { } round)
+            yield return $"The given link matches: the journal of job {report.Job} is unchanged "
+                + $"up to aggregation {round}.";
+        yield return "Save each link where the hub's operators cannot change it. Compare it later with "
+            + "'audit verify --link'.";
+    }
+
+    public static string Write(TrailListing listing)
+    {
+        var rows = listing.Entries.Select(string[] (entry) =>
+            [Invariant($"{entry.At:u}"), entry.Person, entry.Role, entry.Command, entry.Outcome, entry.Object]);
+        return TerminalTable.Of(["TIME", "PERSON", "ROLE", "COMMAND", "OUTCOME", "OBJECT"], rows);
+    }
+}

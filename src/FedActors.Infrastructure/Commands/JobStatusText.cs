@@ -1,0 +1,77 @@
+using FedActors.Infrastructure.Api;
+using FedActors.Protocol.Faults;
+using static FedActors.Infrastructure.Commands.OperatorRequest;
+
+namespace FedActors.Infrastructure.Commands;
+
+/// <summary>Describes jobs for people.</summary>
+internal static class JobStatusText
+{
+    public static string Write(JobAccepted accepted) => accepted.New
+        ? $"Job '{accepted.Job}' is accepted. {accepted.Notice}".TrimEnd()
+        : $"Job '{accepted.Job}' was already accepted. Nothing was changed.";
+
+    public static string Write(OperatorRequest request, JobChanged changed)
+    {
+        var outcome = (request, changed.New) switch
+        {
+            (AbortJob, true) => "will end. The hub first closes any open aggregation",
+            (AbortJob, false) => "has already ended or is about to end. Nothing was changed",
+            (PauseJob, true) => "will pause. The hub first closes any open aggregation",
+            (PauseJob, false) => "is already paused. Nothing was changed",
+            (_, true) => "is resumed",
+            (_, false) => "is not paused. Nothing was changed",
+        };
+        return $"Job '{changed.Job}' {outcome}.";
+    }
+
+    public static string Format(JobListing listing, DateTimeOffset now)
+    {
+        if (listing.Jobs.IsEmpty)
+            return "There is no job.";
+        var rows = listing.Jobs.Select(string[] (job) =>
+            [job.Name, job.Stage, DescribeProgress(job, now),
+                Invariant($"{job.SubmittedAt:u}"), job.SubmittedBy, job.Reason]);
+        return TerminalTable.Of(["JOB", "STAGE", "PROGRESS", "SUBMITTED", "BY", "REASON"], rows);
+    }
+
+    public static IEnumerable<string?> ListLines(JobDetails job)
+    {
+        yield return $"Job {job.Name}: {job.Stage}";
+        yield return job.Reason;
+        yield return job.Result?.Describe();
+        yield return Invariant($"Submitted {job.SubmittedAt:u} by {job.SubmittedBy}");
+        var requiredHospitals = job.MinimumHospitals is { } minimum ? $"at least {minimum}" : "all of its";
+        yield return $"Analysis: {job.Method}, with {requiredHospitals} hospitals in each aggregation";
+        yield return $"Privacy: {job.Privacy}";
+        yield return $"Plan hash {job.PlanHash}";
+        yield return job.CommittedRounds is null
+            ? RoundText.UnderReview
+            : $"Committed: {job.CommittedRounds} aggregations. Failed attempts: {job.FailedAttempts}";
+        // Progress comes at most once a second. So an export can have a later model.
+        if (job.WeightsSha256 is { } model)
+            yield return $"Newest model: {model}, reported after training round {job.ReportedRound}";
+        if (job.KeepsEarlierModel)
+            yield return $"The job keeps the model of training round {job.ModelRound}.";
+        if (job.Tested is { } tested)
+            yield return $"Tested by the hospitals: {tested}";
+        yield return FormatUnfinishedStartWarning(job.UnfinishedStart);
+        yield return job.Warning;
+    }
+
+    public static string? FormatUnfinishedStartWarning(string? unfinishedJob) => unfinishedJob is null
+        ? null
+        : $"{JobFaults.JobNotDone.Code()}: This job starts from the model of job {unfinishedJob}, which is not done.";
+
+    private static string DescribeProgress(JobStatus job, DateTimeOffset now)
+    {
+        if (job is not { Committed: { } committed, Since: { } since, Rounds: > 0 })
+            return "";
+        var perRound = job.SecondsPerRound is { } seconds ? $", {TimeText.WriteDuration(seconds)} a round" : "";
+        var ofTotal = job.Exact || job.Stage == "done" ? "" : $" of at most {job.Rounds}";
+        if (job.Stage == "running" && committed < job.Rounds)
+            return $"training round {committed + 1}{ofTotal} for "
+                + $"{TimeText.WriteDuration((now - since).TotalSeconds)}{perRound}";
+        return $"{committed}{ofTotal} training rounds{perRound}";
+    }
+}

@@ -1,0 +1,108 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Storage;
+using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
+
+namespace FedActors.Infrastructure.Commands;
+
+/// <summary>Describes studies and dictionaries for people.</summary>
+internal static class StudyText
+{
+    /// <summary>The first line of <c>study propose</c>, <c>amend</c> and <c>retract</c>.</summary>
+    public static string FormatProposal(OperatorRequest.ProposeStudy request, StudyDetails study)
+    {
+        var plan = JsonSerializer.Deserialize<SignedStudy>(request.Signed, StudyJson.Options)!.Plan;
+        var outcome = plan switch
+        {
+            _ when study.New != true => "was already proposed. Nothing was changed",
+            { IsRetracted: true } => "is retracted. Each hospital deletes its snapshot",
+            { Version: > 1 } => "is amended",
+            _ => "is proposed",
+        };
+        return $"Study '{plan.Name}' {outcome}.\n";
+    }
+
+    /// <summary>The text of <c>datasets show</c>.</summary>
+    public static string Format(DatasetDetails dataset)
+    {
+        var heading = $"Dataset {dataset.Name} at {string.Join(", ", dataset.Hospitals)}";
+        var lines = dataset.Dictionary.TrimEnd().Split('\n').Select(UntrustedText.Safe).Concat(dataset.Differences);
+        return string.Join('\n', lines.Prepend(heading));
+    }
+
+    public static string Write(StudyListing listing)
+    {
+        if (listing.Studies.IsEmpty)
+            return "There is no study. A researcher begins with 'study propose'.";
+        var rows = listing.Studies.Select(string[] (study) =>
+            [study.Name, study.Author, UntrustedText.Safe(study.Dataset), study.Ends, SummariseAnswers(study)]);
+        return TerminalTable.Of(["STUDY", "BY", "DATASET", "ENDS", "HOSPITALS"], rows);
+    }
+
+    public static IEnumerable<string> ListLines(DatasetListing listing)
+    {
+        var datasets = listing.Datasets;
+        var rows = datasets.Select(string[] (item) =>
+            [UntrustedText.Safe(item.Name), $"{item.Columns.Length}", string.Join(", ", item.Hospitals)]);
+        yield return datasets.IsEmpty
+            ? "No hospital offers a dataset."
+            : TerminalTable.Of(["DATASET", "COLUMNS", "HOSPITALS"], rows);
+        if (datasets.DistinctBy(item => item.Name).Count() < datasets.Length)
+            yield return "A dataset on several lines has different dictionaries. 'datasets show' names the columns.";
+        if (!listing.NotHeard.IsEmpty)
+            yield return $"Not heard: {string.Join(", ", listing.NotHeard)}.";
+    }
+
+    public static IEnumerable<string> ListLines(StudyDetails study)
+    {
+        var plan = study.Signed.Plan;
+        yield return $"Study {plan.Name}, version {plan.Version}, {(plan.IsRetracted ? "retracted" : "proposed")} by "
+            + $"{study.Author}";
+        yield return $"Purpose:      {UntrustedText.Safe(plan.Purpose)}";
+        yield return $"People:       {string.Join(", ", plan.People)}";
+        var dataset = $"{plan.Dataset}, with {string.Join(", ", plan.Columns)}";
+        yield return $"Dataset:      {UntrustedText.Safe(dataset)}";
+        yield return $"Variables:    {ListNames(plan.Variables)}";
+        yield return $"Populations:  {ListNames(plan.Populations)}";
+        yield return $"Planned:      {plan.Jobs.Length} {(plan.Jobs.Length == 1 ? "job" : "jobs")}";
+        yield return plan.Explore.Jobs == 0
+            ? "Explore:      none"
+            : $"Explore:      {plan.Explore.Jobs} jobs of {string.Join(", ", plan.Explore.Analyses)}";
+        yield return $"Minimum count: {plan.MinimumCount}";
+        yield return $"Budget:       {plan.Budget?.ToString() ?? "none, so no job has noise"}";
+        if (plan.Budget is not null)
+            yield return $"Unplanned:    {plan.UnplannedJobs} with differential privacy may run without a decision";
+        yield return Invariant($"Ends:         {plan.Ends:yyyy-MM-dd}");
+        foreach (var version in study.Versions.Skip(1))
+            yield return $"Version {version.Number}:    {UntrustedText.Safe(version.Reason)} ({version.Author}, "
+                + Invariant($"{version.ProposedAt:yyyy-MM-dd})");
+        var answers = study.Hospitals.Select(string[] (approval) =>
+            [approval.Hospital, approval.Answer, $"{approval.Use?.Snapshot.Name}", $"{approval.Use?.JobsLeft}",
+                Explain(approval)]);
+        yield return $"\n{TerminalTable.Of(["HOSPITAL", "ANSWER", "DATA", "LEFT TO EXPLORE", ""], answers)}";
+        var stages = study.Jobs.Select(string[] (job) =>
+            [job.Name, job.Stage, job.SubmittedBy, study.FindResultState(job.Name).Describe()]);
+        if (!study.Jobs.IsEmpty)
+            yield return $"\n{TerminalTable.Of(["JOB", "STAGE", "BY", ""], stages)}";
+    }
+
+    private static string ListNames(ImmutableArray<NamedExpression> definitions) =>
+        UntrustedText.Safe(string.Join(", ", definitions.Select(expression => expression.Name).DefaultIfEmpty("none")));
+
+    private static string Explain(StudyStatus.Approval approval)
+    {
+        if (!approval.Away)
+            return approval.Reason ?? "It has not answered yet.";
+        if (approval.Reason is null)
+            return "It is offline or suspended.";
+        return $"{approval.Reason} It is offline or suspended, so this may be old.".Trim();
+    }
+
+    private static string SummariseAnswers(StudyStatus study)
+    {
+        var groups = study.Hospitals.GroupBy(approval => approval.Answer, approval => approval.Hospital);
+        return string.Join("; ", groups.Select(group => $"{group.Key}: {string.Join(", ", group)}"));
+    }
+}

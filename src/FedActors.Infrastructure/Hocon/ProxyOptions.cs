@@ -1,0 +1,33 @@
+using FedActors.Infrastructure.Faults;
+
+namespace FedActors.Infrastructure.Hocon;
+
+/// <summary>The proxy between a hospital and its hub.</summary>
+/// <param name="Address">An http address; null for the proxy that the system names, if there is one.</param>
+/// <param name="User">Empty if the proxy demands no login.</param>
+/// <param name="PasswordFile">Empty if the user has no password.</param>
+public sealed record ProxyOptions(Uri? Address, string User, string PasswordFile)
+{
+    /// <summary>The proxy that the system names, such as in HTTPS_PROXY.</summary>
+    public static ProxyOptions OfSystem { get; } = new(null, "", "");
+
+    /// <summary>Whether the hospital connects directly, even if the system names a proxy.</summary>
+    public bool IsNone { get; init; }
+
+    /// <summary>Wraps the HTTP handler of each connection to the hub. A test puts a lying hub there.</summary>
+    public Func<HttpMessageHandler, HttpMessageHandler>? Intercept { get; init; }
+
+    public static ProxyOptions Read(HoconReader reader)
+    {
+        var text = reader.Text("address");
+        var user = reader.Text("user", "");
+        var file = reader.FilePath("password-file", "");
+        reader.Done();
+        Uri? address = null;
+        if (text is not ("system" or "none") && !reader.IsFaulty("address")
+            && !(Uri.TryCreate(text, UriKind.Absolute, out address) && address is { Scheme: "http", UserInfo: "" }))
+            reader.Report(RuntimeFaults.AddressMalformed, "This is not the address of a proxy.", "address",
+                "Write system, none, or an address such as http://proxy.example.org:3128. The login has its own keys.");
+        return new ProxyOptions(address, user, file) { IsNone = text == "none" };
+    }
+}

@@ -1,0 +1,26 @@
+using Akka.Actor;
+using Akka.Event;
+
+namespace FedActors.Infrastructure.Storage;
+
+/// <summary>
+/// Stops a node that no longer leads its hub. The database refuses all its writes, even if the node's cluster still
+/// sees it as the leader. If the node kept running, hospitals would stay connected to it instead of the new leader.
+/// </summary>
+public static class LeaderFencing
+{
+    /// <summary>Stops the node if a write was refused for this reason. The service manager restarts it.</summary>
+    public static void EndsAt(Exception refusal, ActorSystem system)
+    {
+        if (PostgresDatabase.IsStaleTermError(refusal))
+            End(system);
+    }
+
+    /// <summary>Stops the node. The service manager restarts it.</summary>
+    public static void End(ActorSystem system)
+    {
+        system.Log.Error("Another node now leads this hub. This node stops and must be restarted");
+        // Abort without leaving the cluster: the node would wait for a cluster that it no longer belongs to.
+        ((ExtendedActorSystem)system).Abort();
+    }
+}

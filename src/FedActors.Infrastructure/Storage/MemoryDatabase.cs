@@ -1,0 +1,11 @@
+using Akka.Configuration;
+
+namespace FedActors.Infrastructure.Storage;
+
+/// <summary>Keeps the journal in Akka's memory. Each connection has tables of its own, which end with it.</summary>
+internal class MemoryDatabase() : SqliteDatabase("Data Source=:memory:")
+{
+    public override Config PersistenceConfig() =>
+        ConfigurationFactory.ParseString("akka.persistence.journal.plugin = akka.persistence.journal.inmem")
+            .WithFallback(ConfigurationFactory.ParseString(Patient));
+}

@@ -1,0 +1,183 @@
+using System.Security.Cryptography;
+using System.Text;
+using FedActors.Infrastructure.Faults;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Infrastructure.Storage;
+
+/// <summary>
+/// Makes files and folders that only their owner can read, whatever the process's umask is. A node makes no others.
+/// Windows has no such mode: there, a new file gets the rights of its folder.
+/// </summary>
+public static class PrivateFile
+{
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const UnixFileMode OwnerOnlyFolder = OwnerOnly | UnixFileMode.UserExecute;
+
+    private const string RestoreKey =
+        "Restore the key that 'fedactors join' made on this machine. Nobody else has the key.";
+
+    /// <summary>Creates a new file for reading and writing.</summary>
+    /// <exception cref="IOException">The file exists, or cannot be written.</exception>
+    public static FileStream Create(string path)
+    {
+        var options = new FileStreamOptions
+        {
+            Mode = FileMode.CreateNew,
+            Access = FileAccess.ReadWrite,
+            Share = FileShare.ReadWrite,
+            BufferSize = 0,
+        };
+        if (!OperatingSystem.IsWindows())
+            options.UnixCreateMode = OwnerOnly;
+        return new FileStream(path, options);
+    }
+
+    /// <summary>
+    /// Creates an empty file, or restricts an existing one to its owner. Later writes keep this mode. SQLite also uses
+    /// the mode for the files that it creates beside a database.
+    /// </summary>
+    /// <exception cref="IOException">The file cannot be created.</exception>
+    public static void Make(string path)
+    {
+        if (File.Exists(path))
+            CloseToOthers(path, OwnerOnly);
+        else
+            Create(path).Dispose();
+    }
+
+    /// <summary>Creates a folder, or restricts an existing one to its owner.</summary>
+    /// <exception cref="IOException">The folder cannot be created.</exception>
+    public static void MakeFolder(string path)
+    {
+        if (OperatingSystem.IsWindows())
+            Directory.CreateDirectory(path);
+        else
+            Directory.CreateDirectory(path, OwnerOnlyFolder);
+        CloseToOthers(path, OwnerOnlyFolder);
+    }
+
+    /// <summary>Writes a temporary file and renames it. So the path never holds a half-written file.</summary>
+    /// <param name="isFlushed">Whether to wait until the bytes are on the disk.</param>
+    /// <exception cref="IOException">The file cannot be written. The earlier file stays.</exception>
+    public static void WriteAllBytes(string path, ReadOnlySpan<byte> bytes, bool isFlushed, bool overwrite = true)
+    {
+        var temporary = path + ".tmp";
+        Make(temporary);
+        try
+        {
+            using (var file = new FileStream(temporary, FileMode.Create, FileAccess.Write))
+            {
+                file.Write(bytes);
+                file.Flush(isFlushed);
+            }
+            File.Move(temporary, path, overwrite);
+        }
+        catch (IOException)
+        {
+            // A half-written file would waste space on a full disk.
+            File.Delete(temporary);
+            throw;
+        }
+    }
+
+    /// <summary>Atomically replaces a file that several processes may write. Each uses its own temporary file.
+    /// </summary>
+    /// <inheritdoc cref="WriteAllBytes" path="/exception"/>
+    public static void ReplaceShared(string path, ReadOnlySpan<byte> bytes)
+    {
+        var temporary = $"{path}.{Guid.NewGuid():N}";
+        WriteAllBytes(temporary, bytes, isFlushed: true);
+        File.Move(temporary, path, overwrite: true);
+    }
+
+    /// <inheritdoc cref="WriteAllBytes"/>
+    public static void WriteAllText(string path, string text) =>
+        WriteAllBytes(path, Encoding.UTF8.GetBytes(text), isFlushed: false);
+
+    /// <summary>Reads a password from the first line of a file.</summary>
+    /// <exception cref="FaultException">FA-7136: the file cannot be read, its first line is empty, or others can read
+    /// it too.</exception>
+    public static string ReadPassword(string path)
+    {
+        if (IsOpenToOthers(path))
+            throw Unreadable("Other users of this machine can read the password.",
+                $"Run 'chmod 600 {path}'. Then change the password, because others may have read it.");
+        try
+        {
+            return File.ReadLines(path).FirstOrDefault("") is { Length: > 0 } password
+                ? password
+                : throw Unreadable("The password file's first line is empty.",
+                    "Write only the password in the first line.");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw Unreadable("The password file cannot be read.",
+                "Give the path of a file that this user may read. The first line must be the password.");
+        }
+
+        FaultException Unreadable(string what, string fix) =>
+            new(new Fault(RuntimeFaults.PasswordUnreadable, what, path, fix));
+    }
+
+    /// <summary>Reads a key without a passphrase.</summary>
+    /// <exception cref="FaultException">FA-7018: the key cannot be read. FA-7019: others can read it too.</exception>
+    public static ECDsa Read(string path)
+    {
+        var text = ReadKeyText(path);
+        var key = ECDsa.Create();
+        try
+        {
+            key.ImportFromPem(text);
+            return key;
+        }
+        catch (Exception e) when (e is CryptographicException or ArgumentException)
+        {
+            key.Dispose();
+            throw new FaultException(new Fault(
+                RuntimeFaults.KeyUnreadable, "The file does not hold a P-256 private key.", path, RestoreKey));
+        }
+    }
+
+    /// <summary>Reads the text of a key's file.</summary>
+    /// <exception cref="FaultException">FA-7018: the file cannot be read. FA-7019: others can read it too.</exception>
+    public static string ReadKeyText(string path)
+    {
+        if (IsOpenToOthers(path))
+            throw new FaultException(new Fault(RuntimeFaults.KeyReadableByOthers,
+                "Other users of this machine can read the private key.",
+                path, $"Run 'chmod 600 {path}'. If others may have read the key, ask the federation's office to "
+                    + "revoke it."));
+        try
+        {
+            return File.ReadAllText(path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            var fix = e is UnauthorizedAccessException
+                ? $"Make the user that runs the node the owner of the file: chown {Environment.UserName} {path}"
+                : RestoreKey;
+            throw new FaultException(
+                new Fault(RuntimeFaults.KeyUnreadable, "The private key cannot be read.", path, fix));
+        }
+    }
+
+    private static void CloseToOthers(string path, UnixFileMode mode)
+    {
+        if (OperatingSystem.IsWindows() || (File.GetUnixFileMode(path) & ~mode) == 0)
+            return;
+        try
+        {
+            File.SetUnixFileMode(path, mode);
+        }
+        catch (UnauthorizedAccessException)
+        {
+            // Another user owns the file or folder and controls who can read it. Files that the node creates are
+            // private anyway.
+        }
+    }
+
+    private static bool IsOpenToOthers(string path) =>
+        !OperatingSystem.IsWindows() && File.Exists(path)
+            && (File.GetUnixFileMode(path) & ~OwnerOnly & (UnixFileMode)0x3F) != 0;
+}

@@ -1,0 +1,61 @@
+using System.Net;
+using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Storage;
+
+namespace FedActors.Infrastructure.Transport;
+
+/// <summary>The proxy between a hospital and its hub, and the login. The node file wins over the system's settings.
+/// </summary>
+/// <exception cref="Protocol.Faults.FaultException">FA-7136: the proxy's password cannot be read.</exception>
+public sealed class HubProxy(ProxyOptions options) : IWebProxy, ICredentials
+{
+    private readonly NetworkCredential? _login = options.User.Length == 0 ? null : ReadLogin(options);
+
+    private volatile bool _isBasicOnly, _hasTriedNonBasic;
+
+    /// <summary>The setting that names the proxy.</summary>
+    public string Setting => options.Address is null ? "the variable HTTPS_PROXY" : "node.hospital.proxy.address";
+
+    public ICredentials? Credentials { get => this; set => throw new NotSupportedException(); }
+
+    public Uri? GetProxy(Uri destination)
+    {
+        if (options.IsNone)
+            return null;
+        if (options.Address is { } configuredAddress)
+            return configuredAddress;
+        // .NET ignores the common wildcard NO_PROXY=*.
+        var noProxy = Environment.GetEnvironmentVariable("no_proxy") ?? Environment.GetEnvironmentVariable("NO_PROXY");
+        if (noProxy == "*" || HttpClient.DefaultProxy.IsBypassed(destination))
+            return null;
+        return HttpClient.DefaultProxy.GetProxy(destination);
+    }
+
+    public bool IsBypassed(Uri host) => GetProxy(host) is null;
+
+    public NetworkCredential? GetCredential(Uri uri, string authType)
+    {
+        var isBasic = authType.Equals("Basic", StringComparison.OrdinalIgnoreCase);
+        if (_isBasicOnly && !isBasic)
+            return null;
+        var login = _login;
+        if (options.Address is null)
+            login ??= HttpClient.DefaultProxy.Credentials?.GetCredential(uri, authType);
+        _hasTriedNonBasic |= login is not null && !isBasic;
+        return login;
+    }
+
+    /// <summary>Call this after a refused login. .NET tries only the strongest kind of login that the proxy offers,
+    /// even if this machine cannot do NTLM or Kerberos.</summary>
+    /// <param name="isRepeated">Whether the refused request was already the second try.</param>
+    /// <returns>Whether to try again at once, with Basic.</returns>
+    public bool TryFallBackToBasic(bool isRepeated)
+    {
+        var useBasic = !isRepeated && _hasTriedNonBasic;
+        _isBasicOnly = useBasic;
+        return useBasic;
+    }
+
+    private static NetworkCredential ReadLogin(ProxyOptions options) =>
+        new(options.User, options.PasswordFile.Length == 0 ? "" : PrivateFile.ReadPassword(options.PasswordFile));
+}

@@ -1,0 +1,38 @@
+using FedActors.Infrastructure.Faults;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Infrastructure.Transport;
+
+/// <summary>
+/// The version of all messages between nodes. Two nodes compare it before they begin a session, and work together only
+/// if it is equal. This guards against a mistake, not against a dishonest peer.
+/// </summary>
+public static class ProtocolVersion
+{
+    /// <summary>Raise this number if an older node would misread a message, or compute another hash. A new optional
+    /// field needs no new number, and a changed analysis has its own revision.</summary>
+    public const int Current = 14;
+
+    // The version of a peer that names none.
+    private const int Unnamed = 1;
+
+    /// <summary>FA-7042 if the peer has another version; else null.</summary>
+    /// <param name="peer">The peer's name, as the start of a sentence.</param>
+    public static Fault? Check(string peer, int? version)
+    {
+        if (version == Current)
+            return null;
+        return new Fault(RuntimeFaults.PeerOfAnotherVersion,
+            $"{peer} runs another version of FedActors. It uses protocol {version ?? Unnamed}, and this node uses "
+                + $"protocol {Current}.",
+            "", "Install the same version at the hub and at all hospitals.");
+    }
+
+    /// <summary>FA-7042 if the hub's answer to a hello shows another version; else null.</summary>
+    public static Fault? CheckAnswer(object answer) => answer switch
+    {
+        SessionProtocol.Challenge challenge => Check("The hub", challenge.Protocol),
+        SessionProtocol.VersionRefused refused => Check("The hub", refused.Protocol),
+        _ => null,
+    };
+}

@@ -1,8 +1,0 @@
-using System.Collections.Immutable;
-
-namespace FedActors.Runtime.Api;
-
-/// <summary>An attempt at a round that gave no sum.</summary>
-/// <param name="Code">The code of the fault.</param>
-public sealed record FailedAttempt(
-    string Job, int Round, int Attempt, string Code, string Reason, ImmutableArray<DroppedHospital> Dropped) : HubReply;

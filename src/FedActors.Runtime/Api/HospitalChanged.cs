@@ -1,5 +1,0 @@
-namespace FedActors.Runtime.Api;
-
-/// <summary>The reply to <c>hospitals suspend|resume</c>.</summary>
-/// <param name="New">False if nothing was changed.</param>
-public sealed record HospitalChanged(string Hospital, bool New) : HubReply;

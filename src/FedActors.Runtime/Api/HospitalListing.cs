@@ -1,6 +1,0 @@
-using System.Collections.Immutable;
-
-namespace FedActors.Runtime.Api;
-
-/// <summary>The reply to <c>hospitals list</c>.</summary>
-public sealed record HospitalListing(ImmutableArray<HospitalStatus> Hospitals) : HubReply;

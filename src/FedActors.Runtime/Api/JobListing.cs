@@ -1,6 +1,0 @@
-using System.Collections.Immutable;
-
-namespace FedActors.Runtime.Api;
-
-/// <summary>The reply to <c>job list</c>.</summary>
-public sealed record JobListing(ImmutableArray<JobStatus> Jobs) : HubReply;

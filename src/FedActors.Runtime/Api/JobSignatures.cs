@@ -1,7 +1,0 @@
-using FedActors.Protocol.Studies;
-
-namespace FedActors.Runtime.Api;
-
-/// <summary>The reply to <c>job export --signatures</c>.</summary>
-/// <param name="Result">The exact text of <c>result.json</c>, which the hospitals signed.</param>
-public sealed record JobSignatures(string Job, string Result, SignatureFile Signatures) : HubReply;

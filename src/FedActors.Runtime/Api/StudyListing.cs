@@ -1,6 +1,0 @@
-using System.Collections.Immutable;
-
-namespace FedActors.Runtime.Api;
-
-/// <summary>The reply to <c>study list</c>.</summary>
-public sealed record StudyListing(ImmutableArray<StudyStatus> Studies) : HubReply;

@@ -1,6 +1,0 @@
-using System.Collections.Immutable;
-
-namespace FedActors.Runtime.Api;
-
-/// <summary>The reply to <c>audit list</c>.</summary>
-public sealed record TrailListing(ImmutableArray<TrailEntry> Entries) : HubReply;

@@ -1,4 +1,0 @@
-namespace FedActors.Runtime.Logs;
-
-/// <summary>How a node writes its log.</summary>
-public enum LogFormat { Text = 1, Json = 2 }
