@@ -14,7 +14,7 @@ namespace FedActors.Benchmarks;
 
 /// <summary>A job that only trains: its inputs x0, x1, ... are scaled already, and nobody tests its model.</summary>
 /// <param name="Patients">At all hospitals together.</param>
-internal sealed record MadeUpTraining(int Features, long Patients, FedAvg Training)
+internal sealed record MadeUpTraining(int Features, long Patients, FedAvgSettings Training)
 {
     public const string Dataset = "made-up";
 
@@ -36,7 +36,7 @@ internal sealed record MadeUpTraining(int Features, long Patients, FedAvg Traini
         [.. Enumerable.Range(0, count).Select(i => $"x{i}")];
 
     /// <summary>One gradient step in each round.</summary>
-    public static FedAvg TakeSingleSteps(int rounds) =>
+    public static FedAvgSettings TakeSingleSteps(int rounds) =>
         new() { Rounds = rounds, LocalSteps = 1, LearningRate = 0.1, L2 = 0 };
 
     public static IHospitalData ToData(PatientTable patients) => new TrainerData(new TabularTrainer(patients));

@@ -48,7 +48,7 @@ public static class TrainingBench
     public static TrainingBenchResult Run(ModelKind kind, bool @private)
     {
         var (rows, features, batch) = kind == ModelKind.Mlp ? (10_000, 784, 64) : (5_000, 30, 32);
-        var steps = new FedAvg { LocalSteps = (rows + batch - 1) / batch, LearningRate = Rate, L2 = 0 };
+        var steps = new FedAvgSettings { LocalSteps = (rows + batch - 1) / batch, LearningRate = Rate, L2 = 0 };
         var job = new MadeUpTraining(features, rows, steps)
         {
             WeightCap = rows,

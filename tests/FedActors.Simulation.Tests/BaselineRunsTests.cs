@@ -30,7 +30,7 @@ public sealed class BaselineRunsTests
         var job = kind switch
         {
             "mlp" => Plans.Small().WithModel(model => model with { Kind = ModelKind.Mlp }).Bind(),
-            "dp-auto" => Plans.Small().Bind() with { Training = new DpAuto() },
+            "dp-auto" => Plans.Small().Bind() with { Training = new DpAutoSettings() },
             _ => Plans.Small(algorithm: Algorithm.Newton).Bind(),
         };
 

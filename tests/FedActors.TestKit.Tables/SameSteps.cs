@@ -8,18 +8,18 @@ public enum Algorithm { FedAvg, Newton, FedAvgM, FedProx, FedAdam, FedYogi, FedA
 /// <summary>Makes each algorithm from the same steps.</summary>
 public static class SameSteps
 {
-    internal static FedAvg Take(int rounds, int localSteps, double learningRate, int? batchSize, double l2) =>
+    internal static FedAvgSettings Take(int rounds, int localSteps, double learningRate, int? batchSize, double l2) =>
         new() { Rounds = rounds, LocalSteps = localSteps, LearningRate = learningRate, BatchSize = batchSize, L2 = l2 };
 
     /// <summary>Another algorithm with these rounds, steps and penalty.</summary>
     /// <param name="own">Its further keys. Null: their defaults.</param>
-    internal static TrainingAlgorithm As(this FedAvg steps, Algorithm algorithm, FurtherKeys? own = null) =>
+    internal static TrainingAlgorithm As(this FedAvgSettings steps, Algorithm algorithm, FurtherKeys? own = null) =>
         algorithm == Algorithm.Newton
-            ? new Newton { Rounds = steps.Rounds, L2 = steps.L2 }
+            ? new NewtonSettings { Rounds = steps.Rounds, L2 = steps.L2 }
             : steps.AsLocal(algorithm, own);
 
     /// <inheritdoc cref="As"/>
-    internal static FedAvg AsLocal(this FedAvg steps, Algorithm algorithm, FurtherKeys? own = null) =>
+    internal static FedAvgSettings AsLocal(this FedAvgSettings steps, Algorithm algorithm, FurtherKeys? own = null) =>
         Create(algorithm, own ?? new FurtherKeys()) with
         {
             Rounds = steps.Rounds,
@@ -29,20 +29,20 @@ public static class SameSteps
             L2 = steps.L2,
         };
 
-    private static FedAvg Create(Algorithm algorithm, FurtherKeys own)
+    private static FedAvgSettings Create(Algorithm algorithm, FurtherKeys own)
     {
         var rate = own.ServerLearningRate;
         return algorithm switch
         {
-            Algorithm.FedProx => new FedProx { ProximalMu = own.ProximalMu },
-            Algorithm.FedAvgM => new FedAvgM { ServerLearningRate = rate, Momentum = own.Momentum },
-            Algorithm.FedAdam => Adapt(new FedAdam()),
-            Algorithm.FedYogi => Adapt(new FedYogi()),
-            Algorithm.FedAdagrad => new FedAdagrad { ServerLearningRate = rate, Tau = own.Tau },
-            _ => new FedAvg(),
+            Algorithm.FedProx => new FedProxSettings { ProximalMu = own.ProximalMu },
+            Algorithm.FedAvgM => new FedAvgMSettings { ServerLearningRate = rate, Momentum = own.Momentum },
+            Algorithm.FedAdam => Adapt(new FedAdamSettings()),
+            Algorithm.FedYogi => Adapt(new FedYogiSettings()),
+            Algorithm.FedAdagrad => new FedAdagradSettings { ServerLearningRate = rate, Tau = own.Tau },
+            _ => new FedAvgSettings(),
         };
 
-        FedAdam Adapt(FedAdam plain) =>
+        FedAdamSettings Adapt(FedAdamSettings plain) =>
             plain with { ServerLearningRate = rate, Beta1 = own.Beta1, Beta2 = own.Beta2, Tau = own.Tau };
     }
 }

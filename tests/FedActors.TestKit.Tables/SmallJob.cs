@@ -63,8 +63,8 @@ public sealed record SmallJob(JobTerms Terms, JobSettings Settings, TrainSetting
     public SmallJob WithModel(Func<ModelSettings, ModelSettings> change) =>
         this with { Train = Train with { Model = change(Train.Model) } };
 
-    internal SmallJob WithTraining(Func<FedAvg, TrainingAlgorithm> change) =>
-        this with { Train = Train with { Training = change((FedAvg)Train.Training) } };
+    internal SmallJob WithTraining(Func<FedAvgSettings, TrainingAlgorithm> change) =>
+        this with { Train = Train with { Training = change((FedAvgSettings)Train.Training) } };
 
     public SmallJob WithEvaluation(Func<EvaluationPlan, EvaluationPlan> change) =>
         this with { Train = Train with { Evaluation = change(Train.Evaluation) } };

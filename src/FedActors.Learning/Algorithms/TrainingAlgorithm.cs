@@ -14,16 +14,16 @@ namespace FedActors.Learning.Algorithms;
     + "parameters, and otherwise fedavg. A torch model also gets fedavg if the job sets rounds or epochs. See "
     + "docs/research/training.md.")]
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "algorithm")]
-[JsonDerivedType(typeof(Newton), "newton")]
-[JsonDerivedType(typeof(DpAuto), "dp-auto")]
-[JsonDerivedType(typeof(DpSgd), "dp-sgd")]
-[JsonDerivedType(typeof(FedAvg), "fedavg")]
-[JsonDerivedType(typeof(FedSgd), "fedsgd")]
-[JsonDerivedType(typeof(FedProx), "fedprox")]
-[JsonDerivedType(typeof(FedAvgM), "fedavgm")]
-[JsonDerivedType(typeof(FedAdam), "fedadam")]
-[JsonDerivedType(typeof(FedYogi), "fedyogi")]
-[JsonDerivedType(typeof(FedAdagrad), "fedadagrad")]
+[JsonDerivedType(typeof(NewtonSettings), "newton")]
+[JsonDerivedType(typeof(DpAutoSettings), "dp-auto")]
+[JsonDerivedType(typeof(DpSgdSettings), "dp-sgd")]
+[JsonDerivedType(typeof(FedAvgSettings), "fedavg")]
+[JsonDerivedType(typeof(FedSgdSettings), "fedsgd")]
+[JsonDerivedType(typeof(FedProxSettings), "fedprox")]
+[JsonDerivedType(typeof(FedAvgMSettings), "fedavgm")]
+[JsonDerivedType(typeof(FedAdamSettings), "fedadam")]
+[JsonDerivedType(typeof(FedYogiSettings), "fedyogi")]
+[JsonDerivedType(typeof(FedAdagradSettings), "fedadagrad")]
 public abstract record TrainingAlgorithm(
     [property: Setting("Rounds of training. auto: 500 for newton, which stops when it has converged; 100 for dp-auto, "
         + "which takes fewer if the noise is large; 500 for fedsgd; otherwise 20 for torch without "
@@ -58,13 +58,13 @@ public abstract record TrainingAlgorithm(
     public static TrainingAlgorithm ChooseDefault(ModelSettings model, PrivacyPlan privacy, bool setsLength)
     {
         if (privacy.HasNoise)
-            return new DpAuto();
+            return new DpAutoSettings();
         if (ModelTraits.Of(model.Kind).HasHessian)
-            return new Newton();
+            return new NewtonSettings();
         if (model.Network?.Probe is not null && !setsLength)
-            return new Newton();
-        var isSmallNetwork = model.Network is not null && model.ToPlan().Layout.Length <= FedSgd.MaxDefaultParameters;
-        return isSmallNetwork && !setsLength ? new FedSgd() : new FedAvg();
+            return new NewtonSettings();
+        var isSmallNetwork = model.Network is not null && model.ToPlan().Layout.Length <= FedSgdSettings.MaxDefaultParameters;
+        return isSmallNetwork && !setsLength ? new FedSgdSettings() : new FedAvgSettings();
     }
 
     /// <summary>The algorithm with its defaults for this privacy mode.</summary>

@@ -39,7 +39,7 @@ internal abstract class GradientDescent(TrainingPlan job) : IAnalysis
     public int CountSteps(AnalysisState state)
     {
         var useful = Multiple * Math.Ceiling(CountUsefulSteps(state) / Multiple);
-        return (int)Math.Min(Job.Rounds, Math.Max(DpAuto.MinSteps, useful));
+        return (int)Math.Min(Job.Rounds, Math.Max(DpAutoSettings.MinSteps, useful));
     }
 
     public AnalysisState Start(AnalysisState before)

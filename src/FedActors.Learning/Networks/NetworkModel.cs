@@ -128,13 +128,13 @@ public sealed class NetworkModel(INetworkRunner runner, ModelMetadata model)
     /// <param name="seed">Decides the order of the rows, and what the network draws.</param>
     /// <inheritdoc cref="INetworkRunner.TrainAsync" path="/returns"/>
     internal async ValueTask<long> TrainAsync(
-        FedAvg plan, int round, ulong seed, float[] weights, PatientRecords records, IProgress<StepProgress>? progress,
+        FedAvgSettings plan, int round, ulong seed, float[] weights, PatientRecords records, IProgress<StepProgress>? progress,
         CancellationToken cancellationToken)
     {
         var rows = await OpenAsync(NetworkPass.Gradient, records, cancellationToken);
         var random = new Random(seed.GetHashCode());
         var total = plan.CountRows(records.Rows.Length);
-        var name = EnumText.Of(plan.Optimizer ?? Optimizer.Adam);
+        var name = EnumText.Of(plan.Optimizer ?? OptimizerKind.Adam);
         var optimizer = new OptimizerOptions(name, plan.WeightDecay ?? 0, plan.Pull);
         return await runner.TrainAsync(optimizer, weights, ListBatchesAsync(), cancellationToken);
 

@@ -32,7 +32,7 @@ internal static class LocalStep
     /// empty.</param>
     /// <param name="speedUp">From <see cref="SpeedUp"/>, or 1.</param>
     public static void Take(
-        LocalSgd plan, long totalPatients, ModelLayout layout, ReadOnlySpan<double> start,
+        LocalSgdSettings plan, long totalPatients, ModelLayout layout, ReadOnlySpan<double> start,
         Span<double> parameters, Span<double> gradient,
         ReadOnlySpan<(int Feature, double Share)> shares = default, double speedUp = 1)
     {
@@ -66,10 +66,10 @@ internal static class LocalStep
     /// <param name="shares">As in <see cref="Take"/>.</param>
     /// <param name="positive">The share of the outcome at all hospitals; null if it is not known.</param>
     public static double SpeedUp(
-        LocalSgd plan, ReadOnlySpan<double> start, ReadOnlySpan<(int Feature, double Share)> shares,
+        LocalSgdSettings plan, ReadOnlySpan<double> start, ReadOnlySpan<(int Feature, double Share)> shares,
         double? positive)
     {
-        if (plan is FedProx or FedOpt or { Batch: not null } || positive is not (> 0 and < 1 and var p))
+        if (plan is FedProxSettings or FedOptSettings or { Batch: not null } || positive is not (> 0 and < 1 and var p))
             return 1;
         // The average patient's score starts at 0, where the curvature is large. So the steps grow only as it moves.
         var score = start[^1];

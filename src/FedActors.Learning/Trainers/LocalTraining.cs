@@ -31,7 +31,7 @@ internal static class LocalTraining
     /// <returns>The loss of the incoming model. If the loss, a gradient or a weight is not finite, the training has
     /// failed, and the update is all zeros.</returns>
     public static TrainingResult Run(
-        LocalSgd plan,
+        LocalSgdSettings plan,
         long totalPatients,
         IModel model,
         ReadOnlySpan<double> parameters,
@@ -58,7 +58,7 @@ internal static class LocalTraining
     /// all zeros.
     /// </summary>
     public static TrainingResult RunToLastFinite(
-        LocalSgd plan,
+        LocalSgdSettings plan,
         long totalPatients,
         IModel model,
         ReadOnlySpan<double> parameters,
@@ -110,7 +110,7 @@ internal static class LocalTraining
     }
 
     private static double RunSgd(
-        LocalSgd plan,
+        LocalSgdSettings plan,
         long totalPatients,
         IModel model,
         ReadOnlySpan<double> parameters,
@@ -152,7 +152,7 @@ internal static class LocalTraining
     }
 
     // A linear regression divides each step into smaller ones if the whole step would diverge.
-    private static int CountSubsteps(LocalSgd plan, IModel model, PatientTable patients)
+    private static int CountSubsteps(LocalSgdSettings plan, IModel model, PatientTable patients)
     {
         var isLinearRegression = model is LinearModel { Layout.Outcome: OutcomeKind.Real };
         if (!isLinearRegression || plan.LocalSteps <= 1)

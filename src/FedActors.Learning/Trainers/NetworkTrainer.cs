@@ -55,9 +55,9 @@ public sealed class NetworkTrainer(INetworkRunner runner, ModelMetadata model, H
         update.Span.Clear();
         if (records.Rows.Length == 0)
             return TrainingResult.WithoutPatients;
-        if (task.Job.Training is FedSgd plan)
+        if (task.Job.Training is FedSgdSettings plan)
             return await ComputeGradientAsync(plan, task, records, update, cancellationToken);
-        return await TakeLocalStepsAsync((FedAvg)task.Job.Training, task, records, update, cancellationToken);
+        return await TakeLocalStepsAsync((FedAvgSettings)task.Job.Training, task, records, update, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -104,7 +104,7 @@ public sealed class NetworkTrainer(INetworkRunner runner, ModelMetadata model, H
 
     // FedSGD: the update is the negative mean gradient of one mini-batch.
     private async ValueTask<TrainingResult> ComputeGradientAsync(
-        FedSgd plan, TrainingTask task, PatientRecords records, Memory<byte> update,
+        FedSgdSettings plan, TrainingTask task, PatientRecords records, Memory<byte> update,
         CancellationToken cancellationToken)
     {
         var weights = ReadWeights(task.Model);
@@ -127,7 +127,7 @@ public sealed class NetworkTrainer(INetworkRunner runner, ModelMetadata model, H
     // FedAvg: the update is the change of the weights. The loss during the local steps would show how well the model
     // fits this one hospital, which gets worse as the learning rate decays. So the round's model is measured first.
     private async ValueTask<TrainingResult> TakeLocalStepsAsync(
-        FedAvg plan, TrainingTask task, PatientRecords records, Memory<byte> update,
+        FedAvgSettings plan, TrainingTask task, PatientRecords records, Memory<byte> update,
         CancellationToken cancellationToken)
     {
         var weights = ReadWeights(task.Model);

@@ -61,7 +61,7 @@ public sealed class TrainingBudget
         {
             Parts = HeldOutCountParts + CountParts + TrainingParts + MeanRiskParts.Sum(),
             MostCostlySum = MeanRiskParts.Concat([PartsPerRound, preparationParts, PartsPerEvaluation]).Max(),
-            SumsPerPart = (job.Training as LocalSgd)?.LocalSteps ?? 1,
+            SumsPerPart = (job.Training as LocalSgdSettings)?.LocalSteps ?? 1,
         };
     }
 

@@ -57,11 +57,11 @@ public sealed record TrainingPlan(
     public bool HasNoise => Job.HasNoise;
 
     /// <summary>Whether the algorithm is <c>dp-auto</c>.</summary>
-    public bool IsDpAuto => Training is DpAuto;
+    public bool IsDpAuto => Training is DpAutoSettings;
 
     /// <summary>The algorithm of a job that takes local gradient steps.</summary>
     /// <exception cref="InvalidCastException">The job has another algorithm.</exception>
-    public LocalSgd Steps => (LocalSgd)Training;
+    public LocalSgdSettings Steps => (LocalSgdSettings)Training;
 
     /// <summary>Whether the job tests its final model with differential privacy, if enough patients are held
     /// out.</summary>
@@ -88,7 +88,7 @@ public sealed record TrainingPlan(
     public bool OnlyEvaluates => Training == TrainingAlgorithm.None;
 
     /// <summary>Whether exact sums fit the model, instead of rounds of local training.</summary>
-    public bool IsExactFit => Training is Newton;
+    public bool IsExactFit => Training is NewtonSettings;
 
     /// <summary>Whether the job trains by gradient steps or by a script, without differential privacy. A few such
     /// updates can reveal every row, whatever the size and settings of the model.</summary>
@@ -97,7 +97,7 @@ public sealed record TrainingPlan(
     /// <summary>Whether each hospital takes several steps of its own in a round, without differential privacy.
     /// </summary>
     public bool TakesLocalSteps =>
-        TrainsWithoutNoise && Training is LocalSgd steps && (!Model.IsBuiltIn || steps.LocalSteps > 1);
+        TrainsWithoutNoise && Training is LocalSgdSettings steps && (!Model.IsBuiltIn || steps.LocalSteps > 1);
 
     /// <summary>Whether the patients who would evaluate intermediate models include a group below the minimum
     /// count.</summary>
@@ -206,7 +206,7 @@ public sealed record TrainingPlan(
     public int Rounds => Training.Rounds;
 
     /// <summary>The rounds of training in any case. dp-auto takes more if the noise is small.</summary>
-    public int MinRounds => IsDpAuto ? Math.Min(DpAuto.MinSteps, Rounds) : Rounds;
+    public int MinRounds => IsDpAuto ? Math.Min(DpAutoSettings.MinSteps, Rounds) : Rounds;
 
     /// <inheritdoc/>
     public bool NeedsNominalPatients => HasNoise && Job.Settings.Patients == 0;
@@ -228,7 +228,7 @@ public sealed record TrainingPlan(
 
     /// <summary>The server optimiser for a round of training, from 1.</summary>
     public IAggregationStrategy CreateStrategy(int round) =>
-        Training is FedSgd plan ? plan.CreateStrategy(Model, Math.Max(1, Patients), round) : Steps.CreateStrategy();
+        Training is FedSgdSettings plan ? plan.CreateStrategy(Model, Math.Max(1, Patients), round) : Steps.CreateStrategy();
 
     /// <summary>The metrics that the job declares, then those of its target.</summary>
     public ImmutableArray<Metric> ListMetrics() =>
@@ -238,7 +238,7 @@ public sealed record TrainingPlan(
     public TrainingPlan With(ModelDesign design)
     {
         var model = Model.With(design);
-        if (model.IsNetwork && !HasNoise && Training is FedAvg plan)
+        if (model.IsNetwork && !HasNoise && Training is FedAvgSettings plan)
             return this with { Model = model, Training = plan.SuitNetwork(model) };
         return this with { Model = model, Training = Training.Suit(model) };
     }

@@ -36,7 +36,7 @@ public sealed class BaselineJob
         };
         var context = new JobContext(federated.Job.Terms.WithoutStart() with { StartFrom = null }, settings);
         var evaluation = federated.Evaluation with { ByHospitals = federated.Evaluation.Selects, MinimumPatients = 1 };
-        if (federated.Training is FedSgd)
+        if (federated.Training is FedSgdSettings)
             evaluation = evaluation with { Every = 1 };
         _job = new TrainingPlan(context, federated.Model, ChooseAlgorithm(federated), evaluation);
         _together = ChooseFederatedJob(_job);
@@ -110,25 +110,25 @@ public sealed class BaselineJob
     private static TrainingAlgorithm ChooseAlgorithm(TrainingPlan federated)
     {
         if (federated.Model.IsNetwork && federated.HasNoise)
-            return new FedAvg().WithNetworkDefaults().SuitNetwork(federated.Model);
-        if (federated.Training is FedSgd plan)
+            return new FedAvgSettings().WithNetworkDefaults().SuitNetwork(federated.Model);
+        if (federated.Training is FedSgdSettings plan)
             return plan.ToLocalTraining(federated.Patients).SuitNetwork(federated.Model);
         if (!ModelTraits.Of(federated.Model.Kind).HasHessian)
-            return federated.IsDpAuto ? new FedAvg().Suit(federated.Model) : federated.Training;
+            return federated.IsDpAuto ? new FedAvgSettings().Suit(federated.Model) : federated.Training;
 
         // dp-auto has no penalty to share. This one is a prior that gives the linear predictor a standard deviation of
         // 2.
         var penalty = federated.IsDpAuto ? federated.Model.Features.Length / 4.0 : federated.Training.Penalty;
-        return new Newton { L2 = penalty, Rounds = IsWide(federated) ? RoundsOfWideFit : 10 * Newton.DefaultRounds };
+        return new NewtonSettings { L2 = penalty, Rounds = IsWide(federated) ? RoundsOfWideFit : 10 * NewtonSettings.DefaultRounds };
     }
 
     // A private network is compared with the default training that it would have without differential privacy.
     private static TrainingPlan ChooseFederatedJob(TrainingPlan job)
     {
-        if (!job.Model.IsNetwork || job.Model.Layout.Length > FedSgd.MaxDefaultParameters)
+        if (!job.Model.IsNetwork || job.Model.Layout.Length > FedSgdSettings.MaxDefaultParameters)
             return job;
-        var settings = job.Job.Settings with { SecureAggregation = FedSgd.Encoding };
-        return job with { Job = job.Job with { Settings = settings }, Training = new FedSgd() };
+        var settings = job.Job.Settings with { SecureAggregation = FedSgdSettings.Encoding };
+        return job with { Job = job.Job with { Settings = settings }, Training = new FedSgdSettings() };
     }
 
     // With dp-auto's strong penalty, the predictions of L-BFGS settle long before the last digits of its weights.

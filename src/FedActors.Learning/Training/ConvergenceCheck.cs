@@ -90,7 +90,7 @@ internal static class ConvergenceCheck
         if (losses.Length < MinRounds)
             return null;
         var noise = 0.0;
-        if (job.Training is FedSgd)
+        if (job.Training is FedSgdSettings)
         {
             var start = losses[0];
             (losses, noise) = AverageStretches(losses);

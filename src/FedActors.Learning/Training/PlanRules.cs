@@ -45,16 +45,16 @@ internal static class PlanRules
         if (job.IsExactFit && job.SecureAggregation.RingBits == 32)
             yield return Conflict("secure-aggregation.ring-bits", "newton needs more precision than 32 bits.",
                 "Set ring-bits = 64, or remove the key.");
-        if (job.Model.IsScript && job.Training is FedProx)
+        if (job.Model.IsScript && job.Training is FedProxSettings)
             yield return Conflict(Key, "fedprox changes the steps of the training. A script takes its steps itself.",
                 "Use fedavg, fedavgm, fedadam, fedyogi or fedadagrad. Or pull the weights back in the script.");
-        if (job.Training is FedSgd && (!job.Model.IsNetwork || job.HasNoise))
+        if (job.Training is FedSgdSettings && (!job.Model.IsNetwork || job.HasNoise))
             yield return Conflict(Key, "fedsgd trains only PyTorch networks, and only without differential privacy.",
                 "Remove the key. With differential privacy, the default also sends one gradient in each round.");
-        if (job.Training is FedSgd && job.SecureAggregation.RingBits != FedSgd.Encoding.RingBits)
+        if (job.Training is FedSgdSettings && job.SecureAggregation.RingBits != FedSgdSettings.Encoding.RingBits)
             yield return Conflict("secure-aggregation.ring-bits", "The gradients of fedsgd need 64 bits.",
                 "Remove the key, or set training.algorithm = fedavg.");
-        if (job.Training is DpAuto or DpSgd && !job.HasNoise)
+        if (job.Training is DpAutoSettings or DpSgdSettings && !job.HasNoise)
             yield return Conflict(
                 Key, $"{job.Training.Name} adds differential privacy, which this job does not ask for.",
                 "Set privacy.epsilon. To train without differential privacy, set training.algorithm = fedavg.");
@@ -110,7 +110,7 @@ internal static class PlanRules
         if (job.IsExactFit)
             yield return RefuseMode("Newton sends second derivatives, and nothing clips what one patient adds to them.",
                 "Remove job.training.algorithm, or remove the privacy settings.");
-        if (job.Training is FedAvg { BatchSize: { } size })
+        if (job.Training is FedAvgSettings { BatchSize: { } size })
             yield return NeedOthers("sampling-rate",
                 $"Differential privacy does not support batches of a fixed size ({size} patients): it needs Poisson "
                     + "samples.",

@@ -25,9 +25,9 @@ internal static class TrainDefaults
         var setsParticipation = job.Participation.Minimum is not null || isGiven("privacy.minimum-survivor-share");
         if (job.Privacy.IsDistributed && !setsParticipation)
             job = job.With(job.Privacy with { MinimumSurvivorShare = SurvivorShare });
-        if (settings.Training is Newton && !isGiven("evaluation.every"))
+        if (settings.Training is NewtonSettings && !isGiven("evaluation.every"))
             settings = settings with { Evaluation = settings.Evaluation with { Every = 1 } };
-        if (settings.Training is FedSgd)
+        if (settings.Training is FedSgdSettings)
         {
             job = job with { Settings = job.Settings with { SecureAggregation = SuitGradients(job, isGiven) } };
             var every = Math.Max(1, settings.Training.Rounds / EvaluationsOfFedSgd);
@@ -57,9 +57,9 @@ internal static class TrainDefaults
         var given = job.Settings.SecureAggregation;
         return new SecureAggregationPlan
         {
-            RingBits = given.RingBits == 0 ? FedSgd.Encoding.RingBits : given.RingBits,
-            Range = isGiven("secure-aggregation.range") ? given.Range : FedSgd.Encoding.Range,
-            WeightCap = isGiven("secure-aggregation.weight-cap") ? given.WeightCap : FedSgd.Encoding.WeightCap,
+            RingBits = given.RingBits == 0 ? FedSgdSettings.Encoding.RingBits : given.RingBits,
+            Range = isGiven("secure-aggregation.range") ? given.Range : FedSgdSettings.Encoding.Range,
+            WeightCap = isGiven("secure-aggregation.weight-cap") ? given.WeightCap : FedSgdSettings.Encoding.WeightCap,
         };
     }
 
@@ -71,7 +71,7 @@ internal static class TrainDefaults
 
     private static IEnumerable<UnusedSetting> ListForAlgorithm(TrainingAlgorithm algorithm)
     {
-        if (algorithm is not Newton)
+        if (algorithm is not NewtonSettings)
             return UnusedSetting.List($"the algorithm is {algorithm.Name}", "set training.algorithm = newton",
                 "participation.timeout", "patients-per-coefficient");
         return UnusedSetting.List(
@@ -83,12 +83,12 @@ internal static class TrainDefaults
     // Many algorithms have these keys. The advice names the one that suits the job's privacy.
     private static IEnumerable<UnusedSetting> ListKeysOfSteps(TrainingAlgorithm algorithm) => algorithm switch
     {
-        DpAuto =>
+        DpAutoSettings =>
             UnusedSetting.List("the algorithm dp-auto chooses its steps itself", "set training.algorithm = dp-sgd",
             "training.local-steps", "training.learning-rate", "training.l2"),
-        Newton => UnusedSetting.List("the algorithm newton takes no gradient steps", "set training.algorithm = fedavg",
+        NewtonSettings => UnusedSetting.List("the algorithm newton takes no gradient steps", "set training.algorithm = fedavg",
             "training.local-steps", "training.learning-rate", "training.batch-size"),
-        FedSgd => UnusedSetting.List("fedsgd takes its batch size from the epochs in each round",
+        FedSgdSettings => UnusedSetting.List("fedsgd takes its batch size from the epochs in each round",
             "set training.algorithm = fedavg", "training.batch-size"),
         _ => [],
     };
@@ -110,7 +110,7 @@ internal static class TrainDefaults
         if (privacy.HasNoise)
             return UnusedSetting.List(
                 "each step is a sum with noise", "remove the privacy settings", [.. keys, "training.l2"]);
-        if (settings.Training is Newton)
+        if (settings.Training is NewtonSettings)
             return UnusedSetting.List("a linear probe is fitted exactly, with a penalty",
                 "set training.l2 instead, or set training.algorithm = fedavg", [.. keys, "patients-per-coefficient"]);
         return UnusedSetting.List("a network trains in epochs", "set training.epochs or training.weight-decay instead",

@@ -41,10 +41,10 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     {
         var algorithm = (TrainingAlgorithm?)named
             ?? TrainingAlgorithm.ChooseDefault(before.Model, job.Privacy, givenKeys.Overlaps(["rounds", "epochs"]));
-        if (before.Model.Kind == ModelKind.Torch && !job.Privacy.HasNoise && algorithm is FedAvg plan)
+        if (before.Model.Kind == ModelKind.Torch && !job.Privacy.HasNoise && algorithm is FedAvgSettings plan)
             return plan.WithNetworkDefaults();
-        if (before.Model.Network?.Probe is { } probe && algorithm is Newton)
-            return new Newton { L2 = probe.ChoosePenalty() };
+        if (before.Model.Network?.Probe is { } probe && algorithm is NewtonSettings)
+            return new NewtonSettings { L2 = probe.ChoosePenalty() };
         return algorithm.WithDefaults(job.Privacy.Mode);
     }
 

@@ -40,7 +40,7 @@ public sealed record TrainSettings : IListsColumns
     [Caption("Times")]
     public ImmutableArray<double> Times { get; init; } = [];
 
-    public TrainingAlgorithm Training { get; init; } = new FedAvg();
+    public TrainingAlgorithm Training { get; init; } = new FedAvgSettings();
 
     public EvaluationPlan Evaluation { get; init; } = new();
 

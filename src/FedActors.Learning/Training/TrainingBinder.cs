@@ -57,7 +57,7 @@ internal static class TrainingBinder
     {
         var (inputs, target, formula) = settings.ListColumns();
         var model = settings.Model.ToPlan().With(new ModelDesign(target) { Inputs = inputs, Formula = formula });
-        model = model with { IsProbe = model.Network?.Probe is not null && settings.Training is Newton or DpAuto };
+        model = model with { IsProbe = model.Network?.Probe is not null && settings.Training is NewtonSettings or DpAutoSettings };
 
         // Results lead with the chosen metric.
         var evaluation = settings.Evaluation;

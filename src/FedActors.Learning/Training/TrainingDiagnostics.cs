@@ -36,7 +36,7 @@ internal static class TrainingDiagnostics
 
         if (DescribePath(job) is { } path)
             result = result with { Methods = [path, .. result.Methods] };
-        if (job.Training is FedSgd plan)
+        if (job.Training is FedSgdSettings plan)
             result = result.Explain(plan.Describe(job.Model, job.Patients));
         if (job.HasNoisyLoss)
             result = result.Explain("The loss curve has noise. Each patient's loss was cut to the range from 0 to "

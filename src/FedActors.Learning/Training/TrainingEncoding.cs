@@ -25,7 +25,7 @@ internal static class TrainingEncoding
         var ringBits = ChooseRingBits(job, hospitals);
         var typicalWeight = ringBits == 32 ? FindTypicalWeight(job, hospitals) : null;
         // Gradients need every bit, and no hospital has more rows than all of them together.
-        if (job is { Training: FedSgd, Patients: > 0 })
+        if (job is { Training: FedSgdSettings, Patients: > 0 })
             typicalWeight = (int)Math.Min(job.Patients, rules.WeightCap);
         var values = job.Noise?.Dimension ?? layout.Length;
         var counts = job.Model.IsScript && !job.HasNoise ? 1 : 0;               // see ScriptRounds

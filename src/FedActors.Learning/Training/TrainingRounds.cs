@@ -200,7 +200,7 @@ internal sealed class TrainingRounds(TrainingPlan job, Func<AnalysisState, Train
             yield break;
         }
 
-        yield return job.Training is FedSgd ? $"mini-batch gradients of {weights}" : $"changes of {weights}";
+        yield return job.Training is FedSgdSettings ? $"mini-batch gradients of {weights}" : $"changes of {weights}";
         yield return "the model's mean error on the training patients";
         var split = job.Evaluation.Selects ? "validation" : "test";
         if (CountTests() > 0)

@@ -25,14 +25,14 @@ public sealed record TrainingWorkload(long BytesPerRound, int Rounds, double? Pa
         return job.Training switch
         {
             _ when job.Model.IsScript => workload,
-            DpAuto => workload with { Passes = 1 },
-            LocalSgd steps when job.HasNoise => workload with { Passes = steps.LocalSteps * job.Privacy.SamplingRate },
-            FedSgd plan => workload with
+            DpAutoSettings => workload with { Passes = 1 },
+            LocalSgdSettings steps when job.HasNoise => workload with { Passes = steps.LocalSteps * job.Privacy.SamplingRate },
+            FedSgdSettings plan => workload with
             {
                 Passes = plan.ChooseShare(allRows: long.MaxValue),
                 GrowsForFewRows = plan.Epochs is null,
             },
-            FedAvg plan => workload with { Passes = plan.Epochs ?? 1 },
+            FedAvgSettings plan => workload with { Passes = plan.Epochs ?? 1 },
             _ => workload,
         };
     }

@@ -59,8 +59,8 @@ public sealed class JobFileTests
         {
             Outcome = ModelTraits.Of(kind).Outcomes[0],
         };
-        Assert.That(new FedAvg().Suit(model), Is.EqualTo(new FedAvg { LearningRate = rate }));
-        Assert.That(new FedAvg { LearningRate = 0.3 }.Suit(model), Is.EqualTo(new FedAvg { LearningRate = 0.3 }));
+        Assert.That(new FedAvgSettings().Suit(model), Is.EqualTo(new FedAvgSettings { LearningRate = rate }));
+        Assert.That(new FedAvgSettings { LearningRate = 0.3 }.Suit(model), Is.EqualTo(new FedAvgSettings { LearningRate = 0.3 }));
     }
 
     [Test]
@@ -109,8 +109,8 @@ public sealed class JobFileTests
     {
         var plain = ReadOwn($"name = small, training.algorithm = {algorithm}");
         var given = ReadOwn($"name = small, training {{ algorithm = {algorithm}, server-learning-rate = 0.7 }}");
-        Assert.That(((FedOpt)plain.Training).ServerLearningRate, Is.EqualTo(rate));
-        Assert.That(((FedOpt)given.Training).ServerLearningRate, Is.EqualTo(0.7));
+        Assert.That(((FedOptSettings)plain.Training).ServerLearningRate, Is.EqualTo(rate));
+        Assert.That(((FedOptSettings)given.Training).ServerLearningRate, Is.EqualTo(0.7));
     }
 
     [Test]

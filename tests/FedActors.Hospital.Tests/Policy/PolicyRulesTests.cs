@@ -154,7 +154,7 @@ public sealed class PolicyRulesTests
     private static TestCaseData Break(string rule, FaultNumber number, SmallJob plan, HospitalPolicy? policy = null) =>
         new TestCaseData(rule, number, plan, policy ?? Policy).SetArgDisplayNames(rule);
 
-    private static TestCaseData Shape(string rule, Func<FedAvg, TrainingAlgorithm> change) =>
+    private static TestCaseData Shape(string rule, Func<FedAvgSettings, TrainingAlgorithm> change) =>
         Break(rule, TrainingFaults.UpdateAgainstPolicy, Plan.WithTraining(change));
 
     private static RuleVerdict[] ListRefused(HospitalPolicy policy, SmallJob plan) =>

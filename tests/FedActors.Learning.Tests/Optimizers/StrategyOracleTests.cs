@@ -96,7 +96,7 @@ public class StrategyOracleTests
         }
     }
 
-    private static FedAvg Plan(Algorithm algorithm, double pull = 0)
+    private static FedAvgSettings Plan(Algorithm algorithm, double pull = 0)
     {
         var own = new FurtherKeys(ServerLearningRate: 0.4, Momentum: 0.8, Beta1: 0.7, Beta2: 0.9, Tau: 0.01, pull);
         return SameSteps.Take(Rounds, Steps, LocalRate, null, L2).AsLocal(algorithm, own);
@@ -110,7 +110,7 @@ public class StrategyOracleTests
 
     // All hospitals train in every round. Their only gradient correction is the proximal pull. The caller supplies the
     // server's step.
-    private static void Compare(FedAvg plan, Action<double[], double[]> server, double pull = 0)
+    private static void Compare(FedAvgSettings plan, Action<double[], double[]> server, double pull = 0)
     {
         var w = new double[D];
         var patients = (double)Hospitals.Sum(hospital => hospital.Rows);
@@ -160,7 +160,7 @@ public class StrategyOracleTests
     }
 
     // The library's own path: local training, weighted mean, next global model.
-    private static double[] Run(FedAvg plan)
+    private static double[] Run(FedAvgSettings plan)
     {
         long patients = Hospitals.Sum(hospital => hospital.Rows);
         var server = new NextGlobalModel(plan.CreateStrategy(), Model.Layout);

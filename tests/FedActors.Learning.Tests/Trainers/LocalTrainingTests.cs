@@ -259,11 +259,11 @@ public class LocalTrainingTests
             model.AddGradient(parameters, row, gradient, scratch);
     }
 
-    private static FedAvg FedAvg(int steps, int? batch, double l2) =>
+    private static FedAvgSettings FedAvg(int steps, int? batch, double l2) =>
         SameSteps.Take(1, steps, 0.1, batch, l2);
 
     private static (
-        TrainingResult Outcome, double[] Update) Run(FedAvg plan, double[] start, PatientTable patients,
+        TrainingResult Outcome, double[] Update) Run(FedAvgSettings plan, double[] start, PatientTable patients,
         ulong batchSeed = 1)
     {
         var update = new double[Model.Layout.Length];

@@ -124,7 +124,7 @@ public sealed class ConvergenceCheckTests
     [TestCase(0.3, true)]
     public void The_noise_of_mini_batches_is_no_divergence_but_a_trend_is(double rise, bool warns)
     {
-        var plan = Plans.Small().Bind() with { Training = new FedSgd() };
+        var plan = Plans.Small().Bind() with { Training = new FedSgdSettings() };
         for (var seed = 0; seed < 100; seed++)
         {
             var random = new Random(seed);
@@ -139,7 +139,7 @@ public sealed class ConvergenceCheckTests
     [Test]
     public void An_early_explosion_of_mini_batch_losses_is_not_taken_for_a_bad_start()
     {
-        var plan = Plans.Small().Bind() with { Training = new FedSgd() };
+        var plan = Plans.Small().Bind() with { Training = new FedSgdSettings() };
         double[] losses = [0.69, 1000, 800, 300, .. Enumerable.Repeat(0.9, 196)];
 
         Assert.That(ConvergenceCheck.ListWarnings(plan, Rounds(losses)).Single().Code, Is.EqualTo("FA-4030"));

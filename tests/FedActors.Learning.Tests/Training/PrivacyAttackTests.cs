@@ -40,7 +40,7 @@ public sealed class PrivacyAttackTests
             var others = Only(patients, [.. Enumerable.Range(0, 50).Where(row => row != 31)]);
             var parameters = MadeUpPatients.Normals(new SplitMix64(trial), Features + 1);
             var (update, known) = (new double[Features + 1], new double[Features + 1]);
-            LocalTraining.Run((LocalSgd)training, 50, model, parameters, patients, 1, update, new TrainingScratch());
+            LocalTraining.Run((LocalSgdSettings)training, 50, model, parameters, patients, 1, update, new TrainingScratch());
             model.LossAndGradient(parameters, PatientBatch.All(others), known);
             var left = update.Select((u, k) => -50 * u - 49 * known[k]).ToArray();
             Assert.That(left[..^1].Select(value => value / left[^1]),

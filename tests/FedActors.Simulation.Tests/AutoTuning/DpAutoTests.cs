@@ -266,7 +266,7 @@ public sealed class DpAutoTests
 
         var trained = await federation.TrainAsync((ulong)rounds);
 
-        var expected = epsilon < 1 ? Math.Min(rounds, DpAuto.MinSteps) : rounds;
+        var expected = epsilon < 1 ? Math.Min(rounds, DpAutoSettings.MinSteps) : rounds;
         Assert.That(trained.Rounds.Count(round => round.Iteration > 0), Is.EqualTo(expected));
         Assert.That(trained.Rounds.Sum(round => round.BudgetParts), Is.EqualTo(federation.Run.Budget!.Parts));
     }

@@ -17,7 +17,7 @@ namespace FedActors.Simulation.Tests.Samples;
 /// <summary>A federation without actors or encoding. It aggregates in doubles, to test only the learning.</summary>
 internal static class BareFederation
 {
-    public static FedAvg FedAvg(int rounds, int localSteps = 5) =>
+    public static FedAvgSettings FedAvg(int rounds, int localSteps = 5) =>
         SameSteps.Take(rounds, localSteps, 0.5, null, 1.0);
 
     /// <summary>The parameters of the federation's exact fit.</summary>
@@ -25,7 +25,7 @@ internal static class BareFederation
     public static double[] FitExactly(FederatedData data, TrainingPlan? job = null)
     {
         job ??= Job(data);
-        job = job with { Training = new Newton { Rounds = 12, L2 = job.Training.Penalty } };
+        job = job with { Training = new NewtonSettings { Rounds = 12, L2 = job.Training.Penalty } };
         if (job.Model.Design.Inputs.IsEmpty)
             job = job with { Model = job.Model.WithPlainForm() };
         var hospitals = data.Hospitals.Select(one =>
@@ -54,7 +54,7 @@ internal static class BareFederation
     /// <param name="start">The initial model; null for a job's default.</param>
     /// <param name="server">The strategy of a round; null for the plan's.</param>
     public static IEnumerable<double[]> Rounds(
-        FederatedData data, LocalSgd plan, IModel? other = null, long seed = 1, double[]? start = null,
+        FederatedData data, LocalSgdSettings plan, IModel? other = null, long seed = 1, double[]? start = null,
         Func<int, IAggregationStrategy>? server = null)
     {
         var model = other ?? new LinearModel(OutcomeKind.Binary, data.Test.Features);
@@ -101,7 +101,7 @@ internal static class BareFederation
         figures["LR FedSGD R1000E1"] = After(FedAvg(1000, localSteps: 1));
         return figures;
 
-        Metrics After(FedAvg plan) => Judge(Rounds(data, plan).Last(), data.Test);
+        Metrics After(FedAvgSettings plan) => Judge(Rounds(data, plan).Last(), data.Test);
     }
 
     /// <summary>A job on these patients; the baselines read its model and its l2.</summary>

@@ -78,7 +78,7 @@ public class BreastSurvivalTests
         return job with
         {
             Model = new ModelPlan(ModelKind.Cox, data.Test.FeatureNames) { Outcome = OutcomeKind.Survival },
-            Training = new Newton { L2 = l2 },
+            Training = new NewtonSettings { L2 = l2 },
         };
     }
 

@@ -168,7 +168,7 @@ public class HeartDiseaseTests
     // Averages over the five published initial models, with ten batch orders each. Checks the mean on all test patients
     // and on each hospital's own. A difference of one patient is always allowed.
     private static void HoldsWithin(
-        string row, FedAvg plan, FederatedData data, Func<int, IAggregationStrategy>? server = null)
+        string row, FedAvgSettings plan, FederatedData data, Func<int, IAggregationStrategy>? server = null)
     {
         double[][] models = [.. Enumerable.Range(1, 50).Select(seed =>
             BareFederation.Rounds(data, plan, seed: seed, start: FirstModel(42 + seed % 5), server: server).Last())];

@@ -8,7 +8,7 @@ namespace FedActors.Learning.Algorithms;
 
 /// <summary>An algorithm in which each hospital takes gradient steps, and the mean of their updates gives the next
 /// model.</summary>
-public abstract record LocalSgd() : TrainingAlgorithm(Rounds: 60)
+public abstract record LocalSgdSettings() : TrainingAlgorithm(Rounds: 60)
 {
     internal const string MeaningOfRate = "Length of a gradient step, above 0. auto: 0.5, or less with many inputs, "
         + "because inputs that repeat each other need short steps: 16 divided by the number of inputs. If the target "

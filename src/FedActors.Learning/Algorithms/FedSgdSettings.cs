@@ -18,7 +18,7 @@ namespace FedActors.Learning.Algorithms;
 [Setting("Each hospital sends the gradient of one mini-batch, and all take the same step. This is pooled training "
     + "with a larger batch. Only for torch without differential privacy.")]
 [Caption("federated SGD, with one gradient per round")]
-internal sealed record FedSgd() : TrainingAlgorithm(Rounds: 500)
+internal sealed record FedSgdSettings() : TrainingAlgorithm(Rounds: 500)
 {
     /// <summary>A network with more trainable parameters would need too much traffic for this to be the default.
     /// </summary>
@@ -32,23 +32,23 @@ internal sealed record FedSgd() : TrainingAlgorithm(Rounds: 500)
     // The same as in the local steps of FedAvg. Adam's constants are PyTorch's defaults.
     private const double Momentum = 0.9, Beta1 = 0.9, Beta2 = 0.999, Epsilon = 1e-8;
 
-    [Setting(LocalSgd.MeaningOfRate, Minimum = 1e-12, Maximum = 1e6, Word = "auto")]
+    [Setting(LocalSgdSettings.MeaningOfRate, Minimum = 1e-12, Maximum = 1e6, Word = "auto")]
     [Caption("Learning rate")]
     public double LearningRate { get; init; }
 
-    [Setting(FedAvg.MeaningOfOptimizer, Example = "adam")]
+    [Setting(FedAvgSettings.MeaningOfOptimizer, Example = "adam")]
     [Caption("Optimiser")]
-    public Optimizer? Optimizer { get; init; }
+    public OptimizerKind? Optimizer { get; init; }
 
-    [Setting(FedAvg.MeaningOfSchedule, Example = "cosine")]
+    [Setting(FedAvgSettings.MeaningOfSchedule, Example = "cosine")]
     [Caption("Learning rate schedule")]
     public RateSchedule? Schedule { get; init; }
 
-    [Setting(FedAvg.MeaningOfEpochs, Example = "0.1", Minimum = 1e-6, Maximum = 1)]
+    [Setting(FedAvgSettings.MeaningOfEpochs, Example = "0.1", Minimum = 1e-6, Maximum = 1)]
     [Caption("Epochs per round")]
     public double? Epochs { get; init; }
 
-    [Setting(FedAvg.MeaningOfWeightDecay, Example = "0.01", Maximum = 100)]
+    [Setting(FedAvgSettings.MeaningOfWeightDecay, Example = "0.01", Maximum = 100)]
     [Caption("Weight decay")]
     public double? WeightDecay { get; init; }
 
@@ -56,12 +56,12 @@ internal sealed record FedSgd() : TrainingAlgorithm(Rounds: 500)
     /// which 32 bits cannot span, and a large hospital must keep its full weight.</summary>
     public static SecureAggregationPlan Encoding { get; } = new() { RingBits = 64, Range = 1e6, WeightCap = 1 << 20 };
 
-    private bool UsesAdam => Optimizer != Algorithms.Optimizer.Sgd;
+    private bool UsesAdam => Optimizer != OptimizerKind.Sgd;
 
     /// <summary>The share of each hospital's rows in one round, above 0 and at most 1.</summary>
     /// <param name="allRows">The training rows of all hospitals together.</param>
     public double ChooseShare(long allRows) =>
-        Epochs ?? Math.Min(1, Math.Max(DefaultPasses / Rounds, (double)FedAvg.DefaultBatchSize / allRows));
+        Epochs ?? Math.Min(1, Math.Max(DefaultPasses / Rounds, (double)FedAvgSettings.DefaultBatchSize / allRows));
 
     /// <summary>The size of the batch at a hospital with so many rows.</summary>
     /// <inheritdoc cref="ChooseShare" path="/param"/>
@@ -72,7 +72,7 @@ internal sealed record FedSgd() : TrainingAlgorithm(Rounds: 500)
     /// <inheritdoc cref="ChooseShare" path="/param"/>
     public IAggregationStrategy CreateStrategy(ModelPlan model, long allRows, int round)
     {
-        var rate = ChooseRate(model, allRows) * FedAvg.Decay(Schedule, (round - 1.0) / Rounds);
+        var rate = ChooseRate(model, allRows) * FedAvgSettings.Decay(Schedule, (round - 1.0) / Rounds);
         var decay = WeightDecay ?? 0;
         if (!UsesAdam)
             return new WeightDecay(new ServerMomentum(rate, Momentum), shrinkage: 0, penalty: decay);
@@ -90,9 +90,9 @@ internal sealed record FedSgd() : TrainingAlgorithm(Rounds: 500)
     /// <summary>Ordinary mini-batch training with the same optimiser, for the comparison with data in one place. It
     /// makes at least the default number of passes, so that the comparison exposes an undertrained job.</summary>
     /// <inheritdoc cref="ChooseShare" path="/param"/>
-    public FedAvg ToLocalTraining(long allRows)
+    public FedAvgSettings ToLocalTraining(long allRows)
     {
-        var local = new FedAvg().WithNetworkDefaults();
+        var local = new FedAvgSettings().WithNetworkDefaults();
         var passes = Rounds * Epochs;
         return local with
         {
@@ -118,11 +118,11 @@ internal sealed record FedSgd() : TrainingAlgorithm(Rounds: 500)
     }
 
     private double ChooseRate(ModelPlan model, long allRows) =>
-        LearningRate > 0 ? LearningRate : FedAvg.ChooseRate(model, Optimizer) * ScaleRate(allRows);
+        LearningRate > 0 ? LearningRate : FedAvgSettings.ChooseRate(model, Optimizer) * ScaleRate(allRows);
 
     private double ScaleRate(long allRows)
     {
         var batch = ChooseShare(allRows) * allRows;
-        return UsesAdam ? Math.Clamp(Math.Sqrt(batch / FedAvg.DefaultBatchSize), 1, MaxRateFactor) : 1;
+        return UsesAdam ? Math.Clamp(Math.Sqrt(batch / FedAvgSettings.DefaultBatchSize), 1, MaxRateFactor) : 1;
     }
 }

@@ -6,4 +6,4 @@ namespace FedActors.Learning.Algorithms;
 /// </summary>
 [Setting("DP-SGD with your settings. It also reads privacy.clip, sampling-rate and noise-multiplier.")]
 [Caption("DP-SGD")]
-internal sealed record DpSgd : LocalSgd;
+internal sealed record DpSgdSettings : LocalSgdSettings;

@@ -5,7 +5,7 @@ using FedActors.Protocol.Settings;
 namespace FedActors.Learning.Algorithms;
 
 /// <summary>The optimiser of a network.</summary>
-internal enum Optimizer { Adam = 1, Sgd = 2 }
+internal enum OptimizerKind { Adam = 1, Sgd = 2 }
 
 /// <summary>How the learning rate of a network changes.</summary>
 internal enum RateSchedule { Cosine = 1, Constant = 2 }
@@ -13,7 +13,7 @@ internal enum RateSchedule { Cosine = 1, Constant = 2 }
 /// <summary>Federated averaging: McMahan et al., AISTATS 2017, algorithm 1.</summary>
 [Setting("Local gradient steps, averaged by patients. With differential privacy, each step is one of DP-SGD.")]
 [Caption("federated averaging")]
-internal record FedAvg : LocalSgd
+internal record FedAvgSettings : LocalSgdSettings
 {
     internal const int DefaultBatchSize = 32;
 
@@ -43,7 +43,7 @@ internal record FedAvg : LocalSgd
 
     [Setting(MeaningOfOptimizer, Example = "adam")]
     [Caption("Optimiser")]
-    public Optimizer? Optimizer { get; init; }
+    public OptimizerKind? Optimizer { get; init; }
 
     [Setting(MeaningOfSchedule, Example = "cosine")]
     [Caption("Learning rate schedule")]
@@ -60,7 +60,7 @@ internal record FedAvg : LocalSgd
     public sealed override int? Batch => BatchSize;
 
     /// <summary>The algorithm with its defaults for a PyTorch network without differential privacy.</summary>
-    public FedAvg WithNetworkDefaults() => this with { Rounds = DefaultNetworkRounds, BatchSize = DefaultBatchSize };
+    public FedAvgSettings WithNetworkDefaults() => this with { Rounds = DefaultNetworkRounds, BatchSize = DefaultBatchSize };
 
     /// <summary>The rows that pass through a network in one round, at a hospital with so many rows.</summary>
     public int CountRows(int rows)
@@ -74,7 +74,7 @@ internal record FedAvg : LocalSgd
     public double ComputeRate(double roundsDone) => LearningRate * Decay(Schedule, roundsDone / Rounds);
 
     /// <summary>The algorithm with a learning rate for this network, unless the job gives one.</summary>
-    public FedAvg SuitNetwork(ModelPlan model) =>
+    public FedAvgSettings SuitNetwork(ModelPlan model) =>
         LearningRate > 0 ? this : this with { LearningRate = ChooseRate(model, Optimizer) };
 
     /// <summary>The share of the learning rate that remains. Cosine: Loshchilov, Hutter, ICLR 2017.</summary>
@@ -83,11 +83,11 @@ internal record FedAvg : LocalSgd
         schedule == RateSchedule.Constant ? 1 : (1 + PortableMath.CosPi(progress)) / 2;
 
     /// <summary>A network's default learning rate for batches of the default size.</summary>
-    internal static double ChooseRate(ModelPlan model, Optimizer? optimizer)
+    internal static double ChooseRate(ModelPlan model, OptimizerKind? optimizer)
     {
         // The network returns a number in its own units, so a large target needs large weights.
         var size = Math.Max(1, Math.Abs(model.Design.Target.Centre ?? 0) + model.Unit);
-        if (optimizer == Algorithms.Optimizer.Sgd)
+        if (optimizer == OptimizerKind.Sgd)
             return 0.03 / size;
         return model.Network!.Images.IsEmpty ? Math.Min(0.2, 0.01 * Math.Sqrt(size)) : 0.003;
     }
@@ -96,7 +96,7 @@ internal record FedAvg : LocalSgd
 /// <summary>FedProx: Li et al., MLSys 2020, algorithm 2.</summary>
 [Setting("As fedavg, but each step is held near the round's model.")]
 [Caption("federated averaging with a proximal term")]
-internal sealed record FedProx : FedAvg
+internal sealed record FedProxSettings : FedAvgSettings
 {
     [Setting("Weight of (mu/2)|w - w0|^2, added to a hospital's loss. w0 is the round's model.", Maximum = 1e6)]
     [Caption("Proximal weight")]

@@ -6,7 +6,7 @@ namespace FedActors.Learning.Algorithms;
 /// needs no tuning. DpAuto.md has the proof.</summary>
 [Setting("Gradient descent with differential privacy that needs no tuning: noisy sums choose its clip and its steps.")]
 [Caption("self-tuning gradient descent")]
-internal sealed record DpAuto() : TrainingAlgorithm(Rounds: 100)
+internal sealed record DpAutoSettings() : TrainingAlgorithm(Rounds: 100)
 {
     /// <summary>It takes at least so many steps, unless the job allows fewer rounds.</summary>
     public const int MinSteps = 20;

@@ -4,11 +4,11 @@ using FedActors.Protocol.Settings;
 namespace FedActors.Learning.Algorithms;
 
 /// <summary>FedAvg with a server optimiser, which the mean update drives: Reddi et al., ICLR 2021.</summary>
-internal abstract record FedOpt : FedAvg
+internal abstract record FedOptSettings : FedAvgSettings
 {
     private readonly double _defaultRate;
 
-    private protected FedOpt(double defaultRate)
+    private protected FedOptSettings(double defaultRate)
     {
         _defaultRate = defaultRate;
         ServerRate = defaultRate;
@@ -25,7 +25,7 @@ internal abstract record FedOpt : FedAvg
 /// <summary>FedAvgM: Hsu, Qi, Brown, arXiv:1909.06335.</summary>
 [Setting("As fedavg, with momentum for the mean update.")]
 [Caption("federated averaging with momentum")]
-internal sealed record FedAvgM() : FedOpt(defaultRate: 1)
+internal sealed record FedAvgMSettings() : FedOptSettings(defaultRate: 1)
 {
     [Setting("Weight of earlier steps in the next one, 0 to below 1.", Maximum = SettingAttribute.BelowOne)]
     [Caption("Momentum")]
@@ -35,7 +35,7 @@ internal sealed record FedAvgM() : FedOpt(defaultRate: 1)
 }
 
 /// <summary>The server's rate alone sets the length of an adaptive step, so its default is small.</summary>
-internal abstract record AdaptiveFedOpt() : FedOpt(defaultRate: 0.1)
+internal abstract record AdaptiveFedOptSettings() : FedOptSettings(defaultRate: 0.1)
 {
     [Setting("Degree of adaptivity, above 0. A smaller one reacts more to the size of each coordinate.",
         Minimum = 1e-12, Maximum = 1e6)]
@@ -46,7 +46,7 @@ internal abstract record AdaptiveFedOpt() : FedOpt(defaultRate: 0.1)
 /// <summary>FedAdagrad, without momentum as in section 5 of its paper.</summary>
 [Setting("As fedavg, but each coordinate's step is scaled by the sum of its squared updates.")]
 [Caption("federated averaging with Adagrad")]
-internal sealed record FedAdagrad : AdaptiveFedOpt
+internal sealed record FedAdagradSettings : AdaptiveFedOptSettings
 {
     public override IAggregationStrategy CreateStrategy() =>
         new FederatedAdaptive(SecondMoment.Adagrad, ServerRate, beta1: 0, beta2: 0, Tau);
@@ -55,7 +55,7 @@ internal sealed record FedAdagrad : AdaptiveFedOpt
 /// <summary>FedAdam.</summary>
 [Setting("As fedavg, but each coordinate's step is scaled by a moving average of its squared updates.")]
 [Caption("federated averaging with Adam")]
-internal record FedAdam : AdaptiveFedOpt
+internal record FedAdamSettings : AdaptiveFedOptSettings
 {
     [Setting("Weight of earlier rounds in the mean update, 0 to below 1.", Maximum = SettingAttribute.BelowOne)]
     [Caption("Decay of the mean update")]
@@ -72,7 +72,7 @@ internal record FedAdam : AdaptiveFedOpt
 /// <summary>FedYogi.</summary>
 [Setting("As fedadam, but that average changes more slowly.")]
 [Caption("federated averaging with Yogi")]
-internal sealed record FedYogi : FedAdam
+internal sealed record FedYogiSettings : FedAdamSettings
 {
     public override IAggregationStrategy CreateStrategy() =>
         new FederatedAdaptive(SecondMoment.Yogi, ServerRate, Beta1, Beta2, Tau);

@@ -5,7 +5,7 @@ namespace FedActors.Learning.Algorithms;
 /// <summary>The exact fit of a regression: maximum likelihood by Newton's method, as with pooled data.</summary>
 [Setting("The exact fit of a regression, as with pooled data.")]
 [Caption("an exact fit by Newton's method")]
-internal sealed record Newton() : TrainingAlgorithm(DefaultRounds)
+internal sealed record NewtonSettings() : TrainingAlgorithm(DefaultRounds)
 {
     /// <summary>Newton's method needs about 7 rounds. L-BFGS, which fits wide models, can need hundreds.</summary>
     public const int DefaultRounds = 500;
