@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Training;
 using FedActors.Learning.Validation;
 using FedActors.Protocol.Faults;

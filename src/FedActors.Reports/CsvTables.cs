@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using CsvHelper;
 using FedActors.Core.Results;
-using FedActors.Learning.Training;
+using FedActors.Learning.Rounds;
 using FedActors.Reports.Papers;
 using FedActors.Tables.Inputs;
 

@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Learning.Algorithms;
+using FedActors.Learning.FedAvg;
 using FedActors.Learning.Models;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Rounds;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Studies;

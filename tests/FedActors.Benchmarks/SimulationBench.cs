@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
 using FedActors.Infrastructure.Hocon;
+using FedActors.Learning.FedAvg;
 using FedActors.Learning.Models;
-using FedActors.Learning.Trainers;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Randomness;
 using FedActors.Simulation.Federation;

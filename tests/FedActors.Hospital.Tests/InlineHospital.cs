@@ -1,5 +1,7 @@
 using FedActors.Hospital.Agent;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.SecureAggregation;
+using FedActors.Hospital.Site;
+using FedActors.Hospital.Steps;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;

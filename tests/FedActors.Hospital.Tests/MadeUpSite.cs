@@ -3,11 +3,11 @@ using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Hospital.Agent;
 using FedActors.Hospital.Policy;
-using FedActors.Hospital.Sessions;
-using FedActors.Learning.Trainers;
-using FedActors.Learning.Training;
+using FedActors.Hospital.Site;
+using FedActors.Hospital.Steps;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Rounds;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
@@ -33,7 +33,7 @@ internal static class MadeUpSite
     {
         var id = hospital ?? study.Roster.Hospitals[0];
         var security = new SecureAggregationOptions(study.Keys[id], study.Roster, SecureRandomSource.Instance);
-        return new HospitalSite(id, data ?? new MadeUpData(id), security, Plans.OnlyTraining);
+        return new HospitalSite(id, data ?? new MadeUpData(id), security, TestPlans.OnlyTraining);
     }
 
     /// <summary>Puts a job into the study, and signs it.</summary>

@@ -4,7 +4,7 @@ using FedActors.Core.Studies;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Exchanges;
 using FedActors.Protocol.Identity;
@@ -97,7 +97,7 @@ internal sealed class PlayedHub : IDisposable
         this[hospital].Site = site with
         {
             Privacy = privacy,
-            Studies = new HospitalStudies(book, new StudyReader(Plans.OnlyTraining), TimeProvider.System),
+            Studies = new HospitalStudies(book, new StudyReader(TestPlans.OnlyTraining), TimeProvider.System),
         };
         return book;
     }

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using FedActors.Hub.Jobs;
-using FedActors.Hub.Rounds;
+using FedActors.Hub.Coordinators;
+using FedActors.Hub.RoundSupervisors;
 using FedActors.Hub.Services;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;

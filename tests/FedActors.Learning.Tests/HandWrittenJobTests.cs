@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using FedActors.Analyses;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Training;
 using FedActors.Learning.Validation;
 using FedActors.Protocol.Cryptography;
@@ -18,7 +18,7 @@ namespace FedActors.Learning.Tests;
 /// <summary>The author of a job may write its JSON by hand. Each node then enforces what a job file would.</summary>
 public sealed class HandWrittenJobTests
 {
-    private static readonly SmallJob Honest = Plans.Small(features: 2)
+    private static readonly SmallJob Honest = TestPlans.Small(features: 2)
         .Declare(new DeclaredColumn("stage", ColumnType.Category) { Values = ["a", "b", "c"] })
         .Declare(new DeclaredColumn("z", ColumnType.Boolean));
 

@@ -1,5 +1,5 @@
 using FedActors.Learning.Models;
-using FedActors.Learning.Training;
+using FedActors.Learning.Newton;
 using FedActors.Statistics.Fits;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;

@@ -1,6 +1,6 @@
 using Akka.Actor;
 using FedActors.Hub.Scheduling;
-using FedActors.Learning.Training;
+using FedActors.Learning.Rounds;
 
 namespace FedActors.Node.Tests;
 

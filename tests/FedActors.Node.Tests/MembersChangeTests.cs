@@ -3,7 +3,7 @@ using Akka.Actor;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Admin.Setup;
 using FedActors.Hub.Cluster;
-using FedActors.Hub.Jobs;
+using FedActors.Hub.Coordinators;
 using FedActors.Hub.Scheduling;
 using FedActors.Infrastructure.Membership;
 using FedActors.Infrastructure.Monitoring;

@@ -5,6 +5,7 @@ using Akka.Event;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
 using FedActors.Runners.Jobs;
+using FedActors.Runners.Patients;
 
 namespace FedActors.Node.Tests;
 

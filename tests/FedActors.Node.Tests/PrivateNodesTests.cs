@@ -15,6 +15,7 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using FedActors.Runners.Jobs;
+using FedActors.Runners.Patients;
 using FedActors.Runners.Scripts;
 using Microsoft.Data.Sqlite;
 

@@ -3,8 +3,9 @@ using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Rounds;
 using FedActors.Learning.Trainers;
-using FedActors.Learning.Training;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Sections;
 using FedActors.Reports.Wording;
@@ -77,7 +78,7 @@ public static class MadeUpRun
             new TargetPlan { Column = "malignant", Kind = OutcomeKind.Binary })),
         GlobalModel.Of([.. Enumerable.Range(0, 31).Select(i => Math.Sin(i) / 3)]));
 
-    public static TrainingPlan Plan { get; } = Plans.Small(name: "breast-tumour").Bind();
+    public static TrainingPlan Plan { get; } = TestPlans.Small(name: "breast-tumour").Bind();
 
     public static JobResult Result { get; } = TestModel()
         .WithTraining(new TrainingSummary("fedavg", 60, 1, 1))

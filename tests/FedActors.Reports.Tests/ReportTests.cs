@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using FedActors.Core.Results;
-using FedActors.Learning.Training;
+using FedActors.Learning.Rounds;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Papers;
 using FedActors.Statistics.Evaluation;

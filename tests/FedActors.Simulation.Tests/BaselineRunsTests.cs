@@ -1,5 +1,6 @@
-using FedActors.Learning.Algorithms;
+using FedActors.Learning.DpAuto;
 using FedActors.Learning.Models;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Trainers;
 using FedActors.Simulation.Comparisons;
 using FedActors.Tables.Patients;
@@ -9,12 +10,12 @@ namespace FedActors.Simulation.Tests;
 
 public sealed class BaselineRunsTests
 {
-    private static readonly PatientTable Default = Plans.Sites(rows: 80)[3].Patients;
+    private static readonly PatientTable Default = TestPlans.Sites(rows: 80)[3].Patients;
 
     [Test]
     public async Task A_fit_that_has_no_minimum_says_so_and_the_others_are_made()
     {
-        var job = Plans.Small().WithTraining(training => training with { L2 = 0 }).Bind();
+        var job = TestPlans.Small().WithTraining(training => training with { L2 = 0 }).Bind();
 
         var baselines = await RunAsync(job, ReplaceLastInput(row => Default.Labels[row]));
 
@@ -29,9 +30,9 @@ public sealed class BaselineRunsTests
     {
         var job = kind switch
         {
-            "mlp" => Plans.Small().WithModel(model => model with { Kind = ModelKind.Mlp }).Bind(),
-            "dp-auto" => Plans.Small().Bind() with { Training = new DpAutoSettings() },
-            _ => Plans.Small(algorithm: Algorithm.Newton).Bind(),
+            "mlp" => TestPlans.Small().WithModel(model => model with { Kind = ModelKind.Mlp }).Bind(),
+            "dp-auto" => TestPlans.Small().Bind() with { Training = new DpAutoSettings() },
+            _ => TestPlans.Small(algorithm: Algorithm.Newton).Bind(),
         };
 
         var baselines = await RunAsync(job, ReplaceLastInput(_ => 0.1).Select([.. Enumerable.Range(0, patients)]));
@@ -41,7 +42,7 @@ public sealed class BaselineRunsTests
 
     private static Task<Baselines> RunAsync(TrainingPlan job, PatientTable ofFourth)
     {
-        var sites = Plans.Sites(rows: 80);
+        var sites = TestPlans.Sites(rows: 80);
         sites[3] = sites[3] with { Patients = ofFourth };
         var none = new PatientRecords(new Table([], 0), [], []);
         var hospitals = sites.Select(site => new HospitalData(site.Hospital, site.Patients, Default)

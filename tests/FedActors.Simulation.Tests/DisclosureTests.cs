@@ -8,7 +8,7 @@ using FedActors.Core.Studies;
 using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
-using FedActors.Runners.Jobs;
+using FedActors.Runners.Patients;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
 using FedActors.Statistics.Describe;
@@ -329,7 +329,7 @@ public sealed class DisclosureTests : IDisposable
     public void The_limits_of_a_program_name_its_files_and_patterns_and_a_pattern_reaches_no_other_entry()
     {
         DeclaredColumn[] declared = [new("f*", ColumnType.Number), new("scan", ColumnType.File)];
-        var program = Plans.Small().ForScript("own", "weight 3");
+        var program = TestPlans.Small().ForScript("own", "weight 3");
         var job = (program with
         {
             Settings = program.Settings with { Dictionary = [.. declared] },

@@ -4,9 +4,11 @@ using FedActors.Client.Faults;
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Learning.FedAvg;
 using FedActors.Learning.Models;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Rounds;
 using FedActors.Learning.Trainers;
-using FedActors.Learning.Training;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -42,8 +44,8 @@ public sealed class InProcessFederationTests
     [TestCase(Algorithm.FedYogi, false)]
     public async Task Every_committed_model_equals_the_integer_oracle(Algorithm algorithm, bool masks)
     {
-        var plan = Plans.Small(algorithm: algorithm);
-        var sites = Plans.Sites();
+        var plan = TestPlans.Small(algorithm: algorithm);
+        var sites = TestPlans.Sites();
 
         var records = await Run(plan, sites, masks: masks);
 
@@ -57,8 +59,8 @@ public sealed class InProcessFederationTests
     [TestCase(Algorithm.FedAvgM, true)]
     public async Task A_run_that_is_stopped_between_rounds_goes_on_to_the_same_model(Algorithm algorithm, bool masks)
     {
-        var sites = Plans.Sites();
-        var plan = Plans.Small(rounds: 6, algorithm: algorithm);
+        var sites = TestPlans.Sites();
+        var plan = TestPlans.Small(rounds: 6, algorithm: algorithm);
         var undisturbed = await Run(plan, sites, "undisturbed", masks: masks);
         RunTwoRounds(plan, sites, masks);
 
@@ -71,10 +73,10 @@ public sealed class InProcessFederationTests
     public async Task A_loss_beyond_the_range_arrives_and_shortens_no_update([Values] bool masks)
     {
         // The initial model has a loss of log 2 on every patient. The small steps keep the updates within the range.
-        var plan = Plans.Small(rounds: 1).WithSums(sums => sums with { Range = 0.5 })
+        var plan = TestPlans.Small(rounds: 1).WithSums(sums => sums with { Range = 0.5 })
             .WithTraining(training => training with { LearningRate = 0.01 });
 
-        var record = (await Run(plan, Plans.Sites(), masks: masks)).Single();
+        var record = (await Run(plan, TestPlans.Sites(), masks: masks)).Single();
 
         Assert.That(record.Loss, Is.EqualTo(Math.Log(2)).Within(1e-11));
         Assert.That((record.Shortened, record.Failed), Is.EqualTo((0, 0)));
@@ -84,7 +86,7 @@ public sealed class InProcessFederationTests
     public async Task A_hospital_whose_training_fails_keeps_its_weight_and_is_counted_as_a_failure_in_the_sum(
         [Values] bool masks)
     {
-        var sites = Plans.Sites();
+        var sites = TestPlans.Sites();
         sites[3] = sites[3] with { Patients = InAnotherUnit(sites[3].Patients) };
 
         var records = await Run(Perceptron.WithEvaluation(_ => ByHospitals), sites, masks: masks);
@@ -102,14 +104,14 @@ public sealed class InProcessFederationTests
         new() { Every = 2, Metric = "log-loss", MinimumPatients = 13 };
 
     private static SmallJob Perceptron =>
-        Plans.Small()
+        TestPlans.Small()
             .WithModel(model => model with { Kind = ModelKind.Mlp, Hidden = [5], Activation = Activation.Relu });
 
     [Test]
     public async Task All_hospitals_test_a_model_in_a_step_of_its_own([Values] bool masks)
     {
-        var sites = Plans.Sites();
-        var plan = Plans.Small(rounds: 4).WithEvaluation(_ => ByHospitals);
+        var sites = TestPlans.Sites();
+        var plan = TestPlans.Small(rounds: 4).WithEvaluation(_ => ByHospitals);
         var open = plan with { Settings = plan.Settings with { MinimumCount = 1 } };
         var records = await Run(open, sites, masks: masks);
 
@@ -128,11 +130,11 @@ public sealed class InProcessFederationTests
     [Test]
     public async Task A_test_that_fails_at_one_hospital_gives_a_warning_instead_of_figures_and_the_training_goes_on()
     {
-        var hospitals = Plans.Sites().ToDictionary(site => site.Hospital, site => site.ToData());
-        var last = Plans.Sites()[^1];
+        var hospitals = TestPlans.Sites().ToDictionary(site => site.Hospital, site => site.ToData());
+        var last = TestPlans.Sites()[^1];
         using var unused = new CancellationTokenSource();
         hospitals[last.Hospital] = new TrainerData(new TwoRounds(last.Patients, unused) { CanTest = false });
-        var plan = Plans.Small(rounds: 2).WithEvaluation(_ => ByHospitals with { Every = 1 });
+        var plan = TestPlans.Small(rounds: 2).WithEvaluation(_ => ByHospitals with { Every = 1 });
 
         var finished = await InProcessFederation.AnalyseAsync(plan.Compile(), hospitals, MadeUpSites.Setup);
 
@@ -144,8 +146,8 @@ public sealed class InProcessFederationTests
     [Test]
     public async Task Evaluation_by_hospitals_changes_no_model()
     {
-        var sites = Plans.Sites();
-        var plan = Plans.Small(rounds: 3);
+        var sites = TestPlans.Sites();
+        var plan = TestPlans.Small(rounds: 3);
         var counted = RoundRecord.ListIterations(await Run(plan.WithEvaluation(_ => ByHospitals), sites, "counted"));
         var uncounted = await Run(plan, sites, "uncounted");
         Assert.That(counted.Select(record => record.Model), Is.EqualTo(uncounted.Select(record => record.Model)));
@@ -156,9 +158,9 @@ public sealed class InProcessFederationTests
     [TestCase(FederationSetup.MaxMasked + 1, false)]
     public async Task The_result_says_whether_the_number_of_hospitals_allowed_masks(int hospitals, bool hasMasks)
     {
-        var plan = Plans.Small(rounds: 1, minimum: hospitals);
+        var plan = TestPlans.Small(rounds: 1, minimum: hospitals);
 
-        var finished = await MadeUpSites.TrainAsync(plan, Plans.Sites(hospitals), MadeUpSites.Setup);
+        var finished = await MadeUpSites.TrainAsync(plan, TestPlans.Sites(hospitals), MadeUpSites.Setup);
 
         Assert.That(finished.Rounds.Single().Included, Has.Length.EqualTo(hospitals));
         Assert.That(finished.Result.SecureAggregation!.Enabled, Is.EqualTo(hasMasks));
@@ -167,10 +169,10 @@ public sealed class InProcessFederationTests
     [Test]
     public async Task Sums_without_masks_give_the_same_models()
     {
-        var plan = Plans.Small().WithEvaluation(_ => ByHospitals);
+        var plan = TestPlans.Small().WithEvaluation(_ => ByHospitals);
 
-        var masked = await Run(plan, Plans.Sites(), "masked");
-        var unmasked = await Run(plan, Plans.Sites(), "unmasked", masks: false);
+        var masked = await Run(plan, TestPlans.Sites(), "masked");
+        var unmasked = await Run(plan, TestPlans.Sites(), "unmasked", masks: false);
 
         Assert.That(unmasked.Select(record => record.Model), Is.EqualTo(masked.Select(record => record.Model)));
     }
@@ -178,11 +180,11 @@ public sealed class InProcessFederationTests
     [Test]
     public async Task A_resumed_run_and_a_finished_one_have_the_held_out_metrics_of_earlier_rounds()
     {
-        var plan = Plans.Small(rounds: 4);
-        RunTwoRounds(plan, Plans.Sites());
+        var plan = TestPlans.Small(rounds: 4);
+        RunTwoRounds(plan, TestPlans.Sites());
 
-        var resumed = await Run(plan, Plans.Sites());
-        var finished = await Run(plan, Plans.Sites());
+        var resumed = await Run(plan, TestPlans.Sites());
+        var finished = await Run(plan, TestPlans.Sites());
 
         var metrics = resumed.Select(record => HeldOutEvaluation.FindMetrics(record)?.LogLoss).ToList();
         Assert.That(metrics.Select(loss => loss is not null), Is.EqualTo([false, true, false, true]));
@@ -194,8 +196,8 @@ public sealed class InProcessFederationTests
         [Values] bool stopped)
     {
         // Such steps overshoot: the loss rises from the first round on, and the initial model stays the best.
-        var sites = Plans.Sites();
-        var plan = Plans.Small(rounds: 9)
+        var sites = TestPlans.Sites();
+        var plan = TestPlans.Small(rounds: 9)
             .WithEvaluation(_ => ByHospitals with { Every = 1, Keep = ModelChoice.Best, Patience = 3 })
             .WithTraining(training => training with { LearningRate = 60 });
         if (stopped)
@@ -215,9 +217,9 @@ public sealed class InProcessFederationTests
     [Test]
     public async Task A_job_that_improves_in_every_round_keeps_the_model_of_its_last_requested_round()
     {
-        var plan = Plans.Small(rounds: 4).WithEvaluation(_ => ByHospitals with { Keep = ModelChoice.Best });
+        var plan = TestPlans.Small(rounds: 4).WithEvaluation(_ => ByHospitals with { Keep = ModelChoice.Best });
 
-        var records = RoundRecord.ListIterations(await Run(plan, Plans.Sites()));
+        var records = RoundRecord.ListIterations(await Run(plan, TestPlans.Sites()));
 
         Assert.That((records.Length, _finished!.Result.KeptRound), Is.EqualTo((4, 4)));
         Assert.That(_finished.Weights.Hash, Is.EqualTo(records[3].Model));
@@ -228,10 +230,10 @@ public sealed class InProcessFederationTests
         [Values(ModelKind.Softmax, ModelKind.LinearRegression)] ModelKind kind)
     {
         var outcome = ModelTraits.Of(kind).Outcomes[0];
-        var sites = Plans.Sites();
+        var sites = TestPlans.Sites();
         for (var i = 0; i < sites.Length; i++)
             sites[i] = sites[i] with { Patients = OfKind(outcome, sites[i].Patients) };
-        var small = WithTargetFor(kind, Plans.Small(rounds: 4)).WithModel(model => model with { Kind = kind })
+        var small = WithTargetFor(kind, TestPlans.Small(rounds: 4)).WithModel(model => model with { Kind = kind })
             .WithEvaluation(_ => new EvaluationPlan { Every = 1, MinimumPatients = 1, Keep = ModelChoice.Best });
         var plan = small.Bind();
 
@@ -261,7 +263,7 @@ public sealed class InProcessFederationTests
     [Test]
     public void A_model_whose_answers_are_no_numbers_ends_the_job_and_the_fault_names_the_learning_rate()
     {
-        var sites = Plans.Sites();
+        var sites = TestPlans.Sites();
 
         var failure = Assert.ThrowsAsync<FaultException>(() =>
             Run(Perceptron, sites, judged: InAnotherUnit(sites[0].Patients)))!;
@@ -273,10 +275,10 @@ public sealed class InProcessFederationTests
     [Test]
     public async Task A_hospital_with_other_inputs_is_dropped_and_the_reason_names_the_setting()
     {
-        var sites = Plans.Sites();
-        sites[3] = sites[3] with { Patients = Plans.Patients(12, features: 5, seed: 1) };
+        var sites = TestPlans.Sites();
+        sites[3] = sites[3] with { Patients = TestPlans.Patients(12, features: 5, seed: 1) };
 
-        var records = await Run(Plans.Small(rounds: 2), sites);
+        var records = await Run(TestPlans.Small(rounds: 2), sites);
 
         Assert.That(records.SelectMany(record => record.Dropped.Select(drop => (record.Id.Round, drop.Hospital))),
             Is.EqualTo(new[] { (1, sites[3].Hospital), (2, sites[3].Hospital) }));
@@ -286,10 +288,10 @@ public sealed class InProcessFederationTests
     [Test]
     public void If_mismatched_inputs_leave_too_few_hospitals_the_fault_names_hospital_round_and_setting()
     {
-        var sites = Plans.Sites();
-        sites[3] = sites[3] with { Patients = Plans.Patients(12, features: 5, seed: 1) };
+        var sites = TestPlans.Sites();
+        sites[3] = sites[3] with { Patients = TestPlans.Patients(12, features: 5, seed: 1) };
 
-        var fault = Assert.ThrowsAsync<FaultException>(() => Run(Plans.Small(minimum: 5, attempts: 3), sites))!
+        var fault = Assert.ThrowsAsync<FaultException>(() => Run(TestPlans.Small(minimum: 5, attempts: 3), sites))!
             .Faults.Single();
 
         Assert.That(fault.Number, Is.EqualTo(AnalysisFaults.HospitalUnfit));
@@ -328,11 +330,11 @@ public sealed class InProcessFederationTests
     [Test]
     public async Task Ten_thousand_hospitals_of_one_process_train_within_memory()
     {
-        var tables = Plans.Sites(hospitals: 10).Select(site => site.Patients).ToArray();
+        var tables = TestPlans.Sites(hospitals: 10).Select(site => site.Patients).ToArray();
         var sites = Enumerable.Range(0, 10_000)
-            .Select(h => new Plans.SampleSite(new HospitalId($"h{h:00000}"), tables[h % 10])).ToArray();
+            .Select(h => new TestPlans.SampleSite(new HospitalId($"h{h:00000}"), tables[h % 10])).ToArray();
         var patients = sites.Sum(site => site.Patients.Rows);
-        var plan = Plans.Small(rounds: 2, patients: patients, minimum: 10_000, weightCap: 24);
+        var plan = TestPlans.Small(rounds: 2, patients: patients, minimum: 10_000, weightCap: 24);
         var before = GC.GetTotalMemory(forceFullCollection: true);
 
         await using var federation =
@@ -347,9 +349,9 @@ public sealed class InProcessFederationTests
     [Test]
     public async Task A_journal_that_holds_one_job_refuses_another_job()
     {
-        await Run(Plans.Small(), Plans.Sites());
+        await Run(TestPlans.Small(), TestPlans.Sites());
 
-        var fault = Assert.ThrowsAsync<FaultException>(() => Run(Plans.Small(rounds: 4), Plans.Sites()));
+        var fault = Assert.ThrowsAsync<FaultException>(() => Run(TestPlans.Small(rounds: 4), TestPlans.Sites()));
 
         Assert.That(fault!.Faults.Single().Number, Is.EqualTo(ClientFaults.OutputHoldsAnotherJob));
     }
@@ -357,9 +359,9 @@ public sealed class InProcessFederationTests
     [Test]
     public async Task A_hospital_with_more_patients_than_the_weight_cap_counts_as_the_cap([Values] bool masks)
     {
-        var sites = Plans.Sites(hospitals: 4, rows: 12);
+        var sites = TestPlans.Sites(hospitals: 4, rows: 12);
 
-        var records = await Run(Plans.Small(rounds: 1, weightCap: 13, minimum: 3), sites, masks: masks);
+        var records = await Run(TestPlans.Small(rounds: 1, weightCap: 13, minimum: 3), sites, masks: masks);
 
         Assert.That(records.Single().Dropped, Is.Empty);
         Assert.That(records.Single().TotalWeight, Is.EqualTo(12 + 13 + 13 + 13));
@@ -369,13 +371,13 @@ public sealed class InProcessFederationTests
     public void Too_few_hospitals_end_the_job_with_a_fault_that_names_the_setting([Values] bool masks)
     {
         var fault = Assert.ThrowsAsync<FaultException>(
-            () => Run(Plans.Small(minimum: 5), Plans.Sites(hospitals: 4), masks: masks));
+            () => Run(TestPlans.Small(minimum: 5), TestPlans.Sites(hospitals: 4), masks: masks));
 
         Assert.That(fault!.Message, Does.Contain("job.participation.minimum"));
     }
 
     private async Task<ImmutableArray<RoundRecord>> Run(
-        SmallJob plan, Plans.SampleSite[] sites, string name = "state", PatientTable? judged = null, bool masks = true)
+        SmallJob plan, TestPlans.SampleSite[] sites, string name = "state", PatientTable? judged = null, bool masks = true)
     {
         _finished = await MadeUpSites.TrainAsync(plan, sites, SetUp(name, judged ?? sites[0].Patients, masks));
         return _finished.Rounds;
@@ -389,7 +391,7 @@ public sealed class InProcessFederationTests
     };
 
     // Leaves the journal of a job that was interrupted in its third round.
-    private void RunTwoRounds(SmallJob plan, Plans.SampleSite[] sites, bool masks = true)
+    private void RunTwoRounds(SmallJob plan, TestPlans.SampleSite[] sites, bool masks = true)
     {
         using var interrupt = new CancellationTokenSource();
         var hospitals = sites.ToDictionary(
@@ -399,13 +401,13 @@ public sealed class InProcessFederationTests
             () => InProcessFederation.AnalyseAsync(plan.Compile(), hospitals, setup, interrupt.Token));
     }
 
-    private async Task<ImmutableArray<double>> ModelAfter(Plans.SampleSite[] sites, int round)
+    private async Task<ImmutableArray<double>> ModelAfter(TestPlans.SampleSite[] sites, int round)
     {
-        await Run(Plans.Small(rounds: round), sites, "plain");
+        await Run(TestPlans.Small(rounds: round), sites, "plain");
         return FinalWeights;
     }
 
-    private static Metrics BareRecount(Plans.SampleSite[] sites, ImmutableArray<double> model)
+    private static Metrics BareRecount(TestPlans.SampleSite[] sites, ImmutableArray<double> model)
     {
         var all = PatientTable.Concat([.. sites.Select(site => site.Patients)]);
         var scores = new double[all.Rows];
@@ -414,7 +416,7 @@ public sealed class InProcessFederationTests
     }
 
     // Repeats the rounds in a plain loop: encodes each update, adds them as 64-bit integers, decodes, and takes a step.
-    private static List<Digest> Oracle(TrainingPlan plan, Plans.SampleSite[] sites)
+    private static List<Digest> Oracle(TrainingPlan plan, TestPlans.SampleSite[] sites)
     {
         var model = ModelCatalog.Create(plan.Model);
         var server = NextGlobalModel.For(plan);

@@ -35,7 +35,7 @@ public sealed class PrivateFederationTests
         // Epsilon is in the thousands, so this test needs a policy that allows that.
         var plan = Plan(PrivacyMode.PatientDistributed, rounds: 3)
             .WithPrivacy(privacy => privacy with { Epsilon = null, NoiseMultiplier = 0.05, Clip = 0.5 });
-        var sites = Plans.Sites().Select(site => site with { Patients = Joined(site.Patients, rowsOfAPatient) })
+        var sites = TestPlans.Sites().Select(site => site with { Patients = Joined(site.Patients, rowsOfAPatient) })
             .ToArray();
         var (records, model) =
             await Run(plan, sites, policy: p => p with { PerJob = new(1e6, 1e-5), Lifetime = new(1e6, 1e-4) });
@@ -69,7 +69,7 @@ public sealed class PrivateFederationTests
     public async Task A_perceptron_trains_under_the_modes_that_protect_patients(PrivacyMode mode)
     {
         var plan = Plan(mode, rounds: 3).WithModel(model => model with { Kind = ModelKind.Mlp, Hidden = [3] });
-        var sites = Plans.Sites();
+        var sites = TestPlans.Sites();
         using var privacy = Privacy(sites, null);
         var (records, model) = await Run(plan, sites, privacy);
 
@@ -88,7 +88,7 @@ public sealed class PrivateFederationTests
     public async Task Every_mode_trains_and_every_ledger_is_charged_once_a_round(PrivacyMode mode, bool masks)
     {
         var plan = Plan(mode, rounds: 4);
-        var sites = Plans.Sites();
+        var sites = TestPlans.Sites();
         using var privacy = Privacy(sites, null);
         var (records, _) = await Run(plan, sites, privacy, masks: masks);
 
@@ -104,7 +104,7 @@ public sealed class PrivateFederationTests
     [Test]
     public async Task A_budget_that_is_spent_refuses_the_next_run_whatever_becomes_of_the_hubs_state()
     {
-        var (plan, sites) = (Plan(PrivacyMode.PatientDistributed, rounds: 2, epsilon: 6), Plans.Sites());
+        var (plan, sites) = (Plan(PrivacyMode.PatientDistributed, rounds: 2, epsilon: 6), TestPlans.Sites());
         for (var run = 1; run <= 2; run++)
             await RunOnce($"hub-{run}");
         // Two runs compose to about 9 of the budget of 10. Further runs are refused, even on a new hub.
@@ -125,7 +125,7 @@ public sealed class PrivateFederationTests
     [Test]
     public void A_simulated_ledger_shows_its_cap_before_anything_is_granted()
     {
-        using var privacy = Privacy(Plans.Sites(), _folder);
+        using var privacy = Privacy(TestPlans.Sites(), _folder);
         foreach (var (hospital, _, limit) in privacy.Spent)
             Assert.That(LedgerContents.Of(Path.Combine(_folder, $"{hospital}.ledger")).Ledger!.Limit,
                 Is.EqualTo(limit));
@@ -134,7 +134,7 @@ public sealed class PrivateFederationTests
     [Test]
     public async Task One_hospital_that_refuses_is_a_planned_dropout_with_its_reason_and_the_others_go_on()
     {
-        var sites = Plans.Sites(hospitals: 6);
+        var sites = TestPlans.Sites(hospitals: 6);
         var plan = Plan(PrivacyMode.PatientLocal, rounds: 2);
         using var privacy = Privacy(sites, null, (hospital, policy) =>
             hospital == sites[2].Hospital ? policy with { Modes = [PrivacyMode.PatientDistributed] } : policy);
@@ -147,19 +147,19 @@ public sealed class PrivateFederationTests
         Assert.That(privacy.Of(sites[2].Hospital)!.Ledger!.Ledger.Grants, Is.Empty, "a refusal spends no budget");
     }
 
-    private static SmallJob Plan(PrivacyMode mode, int rounds, double epsilon = 3) => Plans.Small(rounds)
+    private static SmallJob Plan(PrivacyMode mode, int rounds, double epsilon = 3) => TestPlans.Small(rounds)
         .WithTraining(training => training with { LocalSteps = mode == PrivacyMode.PatientLocal ? 3 : 1 })
         .With(new PrivacyPlan(mode, Epsilon: epsilon, Delta: 1e-5, MinimumSurvivors: 4));
 
     private static SimulatedPrivacy Privacy(
-        Plans.SampleSite[] sites, string? folder,
+        TestPlans.SampleSite[] sites, string? folder,
         Func<HospitalId, HospitalPolicy, HospitalPolicy>? change = null) =>
         SimulatedPrivacy.Open(
             folder, sites.Select(site => KeyValuePair.Create(site.Hospital, (long)site.Patients.Units)),
             TimeProvider.System, change);
 
     private async Task<(ImmutableArray<RoundRecord> Records, ImmutableArray<double> Model)> Run(
-        SmallJob plan, Plans.SampleSite[] sites,
+        SmallJob plan, TestPlans.SampleSite[] sites,
         Func<HospitalPolicy, HospitalPolicy> policy)
     {
         using var privacy = Privacy(sites, null, (_, known) => policy(known));
@@ -167,7 +167,7 @@ public sealed class PrivateFederationTests
     }
 
     private async Task<(ImmutableArray<RoundRecord> Records, ImmutableArray<double> Model)> Run(
-        SmallJob plan, Plans.SampleSite[] sites, SimulatedPrivacy privacy, string hub = "hub", bool masks = true)
+        SmallJob plan, TestPlans.SampleSite[] sites, SimulatedPrivacy privacy, string hub = "hub", bool masks = true)
     {
         var folder = Directory.CreateDirectory(Path.Combine(_folder, hub)).FullName;
         var setup = MadeUpSites.Setup with { Storage = SimulationStorage.In(folder), Privacy = privacy, Masks = masks };

@@ -1,4 +1,4 @@
-using FedActors.Learning.Training;
+using FedActors.Learning.Plans;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
 using static FedActors.Simulation.Tests.MadeUpWards;

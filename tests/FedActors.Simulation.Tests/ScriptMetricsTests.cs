@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using FedActors.Core.Results;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
-using FedActors.Learning.Training;
+using FedActors.Learning.Rounds;
 using FedActors.Protocol.Faults;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;

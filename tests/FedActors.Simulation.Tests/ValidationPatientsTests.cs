@@ -1,6 +1,6 @@
 using FedActors.Core.Privacy.Sampling;
 using FedActors.Core.Results;
-using FedActors.Learning.Training;
+using FedActors.Learning.Rounds;
 using FedActors.Protocol.Identity;
 using FedActors.Simulation.Tests.Papers;
 using FedActors.Tables.Faults;

@@ -5,7 +5,7 @@ using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Training;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;

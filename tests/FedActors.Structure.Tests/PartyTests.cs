@@ -2,7 +2,7 @@ using System.Reflection;
 using System.Text.RegularExpressions;
 using FedActors.Analyses;
 using FedActors.Core.Steps;
-using FedActors.Hub.Jobs;
+using FedActors.Hub.Coordinators;
 using FedActors.Hub.Scheduling;
 using FedActors.Statistics.Regression;
 using FedActors.Tables.Formulas;

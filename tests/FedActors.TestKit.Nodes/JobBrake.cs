@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
-using FedActors.Hospital.Agent;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
+using FedActors.Hospital.Steps;
 using FedActors.Protocol.Cryptography;
 
 namespace FedActors.TestKit;

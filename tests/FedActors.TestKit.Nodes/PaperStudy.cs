@@ -5,7 +5,7 @@ using FedActors.Core.Dictionaries;
 using FedActors.Core.Steps;
 using FedActors.Datasets;
 using FedActors.Datasets.Queries;
-using FedActors.Hub.Jobs;
+using FedActors.Hub.Coordinators;
 using FedActors.Hub.Scheduling;
 using FedActors.Hub.Services;
 using FedActors.Protocol.Cryptography;
@@ -75,7 +75,7 @@ public sealed class PaperStudy
 
     /// <summary>What a hospital without a study log needs to take part in a training.</summary>
     public JobAuthorization Allow(SmallJob job) =>
-        new(Signed, Sign(job.Compile(), Plans.OnlyTraining).Job, Snapshot: default);
+        new(Signed, Sign(job.Compile(), TestPlans.OnlyTraining).Job, Snapshot: default);
 
     /// <summary>What the scheduler tells a coordinator once all hospitals have approved a job.</summary>
     public static JobProtocol.StartJob Start(JobAuthorization authorization)

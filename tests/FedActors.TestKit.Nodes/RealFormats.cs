@@ -1,5 +1,5 @@
 using FedActors.Hospital.Agent;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
 using FedActors.Hub.Scheduling;
 using FedActors.Infrastructure.Storage;
 using FedActors.Infrastructure.Transport;

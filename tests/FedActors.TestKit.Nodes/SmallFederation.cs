@@ -14,6 +14,7 @@ using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Identity;
 using FedActors.Runners.Jobs;
+using FedActors.Runners.Patients;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Rehearsals;
 using FedActors.Tables.Patients;

@@ -1,6 +1,8 @@
 using FedActors.Core.Privacy.Clipping;
 using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Rounds;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;

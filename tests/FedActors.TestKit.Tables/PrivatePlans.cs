@@ -15,7 +15,7 @@ public static class PrivatePlans
         var privacy = new PrivacyPlan(
             mode, epsilon, hasMultiplier ? noise : null, Delta: 1e-5, clip, rate, Spare: 0,
             MinimumSurvivors: survivors, AssumedColluders: 1);
-        var job = Plans.Small(rounds, features, patients, weightCap: weightCap, name: "private").With(privacy)
+        var job = TestPlans.Small(rounds, features, patients, weightCap: weightCap, name: "private").With(privacy)
             .WithTraining(_ => SameSteps.Take(rounds, steps, learningRate, batchSize: null, l2));
         return job with { Terms = job.Terms with { Seed = 3 } };
     }

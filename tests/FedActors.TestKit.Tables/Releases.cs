@@ -1,9 +1,9 @@
 using FedActors.Core.Noise;
 using FedActors.Core.Privacy.Clipping;
 using FedActors.Core.Privacy.Sampling;
+using FedActors.Learning.DpSgd;
 using FedActors.Learning.Models;
-using FedActors.Learning.Trainers;
-using FedActors.Learning.Training;
+using FedActors.Learning.Plans;
 using FedActors.Protocol.Randomness;
 using FedActors.Tables.Patients;
 using FedActors.Tables.PrivateQueries;

@@ -1,4 +1,6 @@
-using FedActors.Learning.Algorithms;
+using FedActors.Learning.FedAvg;
+using FedActors.Learning.Newton;
+using FedActors.Learning.Plans;
 
 namespace FedActors.TestKit.Tables;
 

@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using FedActors.Analyses;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Learning.Algorithms;
+using FedActors.Learning.FedAvg;
 using FedActors.Learning.Models;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
@@ -22,12 +22,12 @@ public sealed record SmallJob(JobTerms Terms, JobSettings Settings, TrainSetting
     /// <summary>The job as it is signed and sent.</summary>
     public CompiledJob Compile() => new JobContext(Terms, Settings.WithOwn(Train)) { Start = Start }.Compile();
 
-    /// <param name="analyses">Null for <see cref="Plans.OnlyTraining"/>.</param>
+    /// <param name="analyses">Null for <see cref="TestPlans.OnlyTraining"/>.</param>
     public AnalysisRun Open(AnalysisFactory? analyses = null) =>
-        AnalysisRun.Open(Compile(), analyses ?? Plans.OnlyTraining);
+        AnalysisRun.Open(Compile(), analyses ?? TestPlans.OnlyTraining);
 
     /// <summary>The job as a node derives it.</summary>
-    public TrainingPlan Bind() => Plans.BindUnscaled(JobContext.Read(Compile()));
+    public TrainingPlan Bind() => TestPlans.BindUnscaled(JobContext.Read(Compile()));
 
     /// <summary>Why no node opens the job, or why so many hospitals cannot carry it out; empty if they can.</summary>
     public ImmutableArray<Fault> FindFaults(int hospitals = 5)

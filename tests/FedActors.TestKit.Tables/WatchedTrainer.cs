@@ -1,4 +1,5 @@
 using FedActors.Core.Steps;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
 

@@ -14,7 +14,7 @@ using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Randomness;
 using FedActors.Protocol.Studies;
-using FedActors.Runners.Jobs;
+using FedActors.Runners.Patients;
 using FedActors.Runners.Processes;
 using FedActors.Runners.Scripts;
 using FedActors.Runners.Scripts.Folders;

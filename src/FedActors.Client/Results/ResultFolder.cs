@@ -5,7 +5,7 @@ using FedActors.Client.Faults;
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Learning.Export;
-using FedActors.Learning.Training;
+using FedActors.Learning.Newton;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Reports;

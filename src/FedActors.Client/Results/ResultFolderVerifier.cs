@@ -4,7 +4,7 @@ using System.Text.Json;
 using FedActors.Client.Faults;
 using FedActors.Core.Results;
 using FedActors.Learning.Export;
-using FedActors.Learning.Training;
+using FedActors.Learning.Rounds;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;

@@ -3,7 +3,7 @@ using FedActors.Core.Results;
 using FedActors.Infrastructure.Api;
 using FedActors.Infrastructure.Membership;
 using FedActors.Learning.Models;
-using FedActors.Learning.Training;
+using FedActors.Learning.Rounds;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;

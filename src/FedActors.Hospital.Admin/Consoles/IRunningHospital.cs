@@ -2,11 +2,11 @@ using System.Collections.Immutable;
 using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Records;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
 using FedActors.Infrastructure.Membership;
 using FedActors.Infrastructure.Monitoring;
 using FedActors.Protocol.Faults;
-using FedActors.Runners.Jobs;
+using FedActors.Runners.Patients;
 
 namespace FedActors.Hospital.Admin.Consoles;
 

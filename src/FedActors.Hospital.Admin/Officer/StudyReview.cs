@@ -7,7 +7,6 @@ using FedActors.Core.Studies;
 using FedActors.Datasets;
 using FedActors.Datasets.Faults;
 using FedActors.Hospital.Admin.Setup;
-using FedActors.Hospital.Agent;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
@@ -18,7 +17,7 @@ using FedActors.Protocol.Keys;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using FedActors.Protocol.Text;
-using FedActors.Runners.Jobs;
+using FedActors.Runners.Patients;
 using FedActors.Web.Components;
 
 namespace FedActors.Hospital.Admin.Officer;

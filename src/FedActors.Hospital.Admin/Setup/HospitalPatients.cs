@@ -5,7 +5,7 @@ using FedActors.Hospital.Records;
 using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Runners.Jobs;
+using FedActors.Runners.Patients;
 using FedActors.Runners.Scripts;
 
 namespace FedActors.Hospital.Admin.Setup;

@@ -1,6 +1,8 @@
 using Akka.Actor;
 using FedActors.Hospital.Approvals;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.SecureAggregation;
+using FedActors.Hospital.Site;
+using FedActors.Hospital.Steps;
 using FedActors.Infrastructure.Actors;
 using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Machines;

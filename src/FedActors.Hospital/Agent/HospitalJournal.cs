@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Akka.Configuration;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
 using FedActors.Infrastructure.Storage;
 using static FedActors.Infrastructure.Storage.RecordSchema;
 

@@ -1,6 +1,8 @@
 using FedActors.Core.Privacy.Ledgers;
 using FedActors.Hospital.Approvals;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.SecureAggregation;
+using FedActors.Hospital.Site;
+using FedActors.Hospital.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;

@@ -1,4 +1,4 @@
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.SecureAggregation;
 using FedActors.Protocol.Machines;
 
 namespace FedActors.Hospital.Agent;

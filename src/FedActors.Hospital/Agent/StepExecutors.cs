@@ -1,3 +1,4 @@
+using FedActors.Hospital.Steps;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
 using FedActors.Infrastructure.Logs;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;

@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
 using FedActors.Infrastructure.Actors;
 using FedActors.Protocol.Messages;
 

@@ -3,7 +3,7 @@ using Akka.Event;
 using FedActors.Core.Quantization;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Faults;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
 using FedActors.Infrastructure.Logs;
 using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Cryptography;

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using FedActors.Hospital.Agent;
 using FedActors.Infrastructure.Membership;
 using FedActors.Infrastructure.Storage;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
 using FedActors.Hospital.Faults;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
 using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;

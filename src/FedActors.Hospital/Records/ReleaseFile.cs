@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Releases;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 

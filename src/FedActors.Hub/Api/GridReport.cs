@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Hub.Jobs;
+using FedActors.Hub.Coordinators;
 using FedActors.Infrastructure.Api;
 using FedActors.Infrastructure.Commands;
 using FedActors.Protocol.Identity;

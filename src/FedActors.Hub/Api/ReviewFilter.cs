@@ -1,5 +1,5 @@
+using FedActors.Hub.Coordinators;
 using FedActors.Hub.Faults;
-using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
 using FedActors.Infrastructure.Commands;
 using FedActors.Protocol.Faults;

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
+using FedActors.Hub.Coordinators;
 using FedActors.Hub.Faults;
-using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
 using FedActors.Infrastructure.Api;
 using FedActors.Protocol.Faults;

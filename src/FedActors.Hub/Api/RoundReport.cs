@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Hub.Jobs;
-using FedActors.Hub.Rounds;
+using FedActors.Hub.Coordinators;
+using FedActors.Hub.RoundSupervisors;
 using FedActors.Hub.Scheduling;
 using FedActors.Infrastructure.Api;
 using FedActors.Infrastructure.Commands;

@@ -1,8 +1,8 @@
-using FedActors.Hub.Aggregation;
+using FedActors.Hub.SecureAggregators;
 using FedActors.Infrastructure.Storage;
 using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Exchanges;
-using static FedActors.Hub.Aggregation.AggregationProtocol;
+using static FedActors.Hub.SecureAggregators.AggregationProtocol;
 using static FedActors.Infrastructure.Storage.RecordSchema;
 
 namespace FedActors.Hub.Cluster;

@@ -9,7 +9,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using Hyperion;
-using static FedActors.Hub.Aggregation.AggregationProtocol;
+using static FedActors.Hub.SecureAggregators.AggregationProtocol;
 
 namespace FedActors.Hub.Cluster;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
-using FedActors.Hub.Aggregation;
+using FedActors.Hub.SecureAggregators;
 using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Identity;
 

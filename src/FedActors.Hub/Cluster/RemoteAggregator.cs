@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Hub.Aggregation;
+using FedActors.Hub.SecureAggregators;
 using FedActors.Hub.Services;
 using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Cryptography;

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Configuration;
-using FedActors.Hub.Jobs;
-using FedActors.Hub.Rounds;
+using FedActors.Hub.Coordinators;
+using FedActors.Hub.RoundSupervisors;
 using FedActors.Infrastructure.Storage;
 using static FedActors.Infrastructure.Storage.RecordSchema;
 

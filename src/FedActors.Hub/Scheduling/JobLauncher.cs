@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using FedActors.Hub.Coordinators;
 using FedActors.Hub.Faults;
-using FedActors.Hub.Jobs;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;

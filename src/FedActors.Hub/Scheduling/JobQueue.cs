@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Hub.Jobs;
+using FedActors.Hub.Coordinators;
 using FedActors.Protocol.Machines;
 
 namespace FedActors.Hub.Scheduling;

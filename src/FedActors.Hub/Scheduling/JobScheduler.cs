@@ -1,6 +1,6 @@
 using Akka.Actor;
-using FedActors.Hub.Jobs;
-using FedActors.Hub.Rounds;
+using FedActors.Hub.Coordinators;
+using FedActors.Hub.RoundSupervisors;
 using FedActors.Hub.Services;
 using FedActors.Infrastructure.Actors;
 using FedActors.Infrastructure.Storage;

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Persistence;
+using FedActors.Hub.Coordinators;
 using FedActors.Hub.Faults;
-using FedActors.Hub.Jobs;
 using FedActors.Infrastructure.Actors;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Hub.Blobs;
-using FedActors.Hub.Jobs;
+using FedActors.Hub.Coordinators;
 using FedActors.Hub.Services;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;

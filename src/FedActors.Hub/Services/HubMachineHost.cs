@@ -1,5 +1,5 @@
 using Akka.Actor;
-using FedActors.Hub.Aggregation;
+using FedActors.Hub.SecureAggregators;
 using FedActors.Infrastructure.Actors;
 using FedActors.Protocol.Machines;
 

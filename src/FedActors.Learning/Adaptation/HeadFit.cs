@@ -12,7 +12,7 @@
 
 using System.Numerics.Tensors;
 using FedActors.Learning.Models;
-using FedActors.Learning.Training;
+using FedActors.Learning.Newton;
 using FedActors.Statistics.Fits;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Protocol.Text;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;

@@ -3,6 +3,7 @@ using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Models;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;

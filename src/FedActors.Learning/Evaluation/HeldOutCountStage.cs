@@ -1,6 +1,7 @@
 using FedActors.Core.Privacy.Clipping;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation.Noisy;
 

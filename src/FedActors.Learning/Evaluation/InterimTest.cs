@@ -1,6 +1,7 @@
 using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
 using FedActors.Learning.Models;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;

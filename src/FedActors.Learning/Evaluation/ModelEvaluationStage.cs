@@ -1,6 +1,6 @@
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.BySubgroup;
 using FedActors.Statistics.Evaluation.Measures;

@@ -1,5 +1,5 @@
 using FedActors.Core.Steps;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Protocol.Studies;
 using FedActors.Statistics.Describe;
 using FedActors.Statistics.Evaluation;

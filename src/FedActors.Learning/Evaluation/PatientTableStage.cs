@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Statistics.Describe;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;

@@ -2,7 +2,7 @@ using System.Numerics.Tensors;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using FedActors.Core.Steps;
-using FedActors.Learning.Algorithms;
+using FedActors.Learning.FedAvg;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Text;
 using FedActors.Statistics.Evaluation;

@@ -1,4 +1,5 @@
 using FedActors.Core.Steps;
+using FedActors.Learning.Plans;
 using FedActors.Protocol.Cryptography;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Patients;

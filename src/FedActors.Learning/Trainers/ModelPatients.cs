@@ -4,6 +4,7 @@ using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
+using FedActors.Learning.Plans;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Formulas;

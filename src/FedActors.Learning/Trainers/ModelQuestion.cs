@@ -5,6 +5,7 @@ using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
+using FedActors.Learning.Plans;
 using FedActors.Statistics.Evaluation.Noisy;
 using FedActors.Tables.Designs;
 using FedActors.Tables.PrivateQueries;

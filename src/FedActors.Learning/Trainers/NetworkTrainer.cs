@@ -1,9 +1,11 @@
 using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
 using FedActors.Core.Steps;
-using FedActors.Learning.Algorithms;
+using FedActors.Learning.FedAvg;
+using FedActors.Learning.FedSgd;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
+using FedActors.Learning.Plans;
 using FedActors.Protocol.Buffers;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;

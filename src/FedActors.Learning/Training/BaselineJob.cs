@@ -1,8 +1,12 @@
 using System.Numerics.Tensors;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Learning.Algorithms;
+using FedActors.Learning.FedAvg;
+using FedActors.Learning.FedSgd;
 using FedActors.Learning.Models;
+using FedActors.Learning.Newton;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Rounds;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Studies;
 using FedActors.Statistics.Fits;

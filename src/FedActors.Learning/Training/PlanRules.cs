@@ -1,7 +1,10 @@
 using FedActors.Core.Faults;
-using FedActors.Learning.Algorithms;
+using FedActors.Learning.DpAuto;
+using FedActors.Learning.DpSgd;
+using FedActors.Learning.FedAvg;
+using FedActors.Learning.FedSgd;
 using FedActors.Learning.Models;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
 using FedActors.Tables.Faults;

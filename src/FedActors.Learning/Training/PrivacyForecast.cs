@@ -2,7 +2,8 @@ using System.Collections.Immutable;
 using FedActors.Core.Noise;
 using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Steps;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Rounds;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
@@ -54,8 +55,8 @@ public sealed record PrivacyForecast(
     /// <summary>Null if the patients are unknown.</summary>
     public SampleSizeVerdict? Sufficiency => Need?.IsMet switch
     {
-        true => Training.SampleSizeVerdict.Enough,
-        false => Training.SampleSizeVerdict.TooFew,
+        true => SampleSizeVerdict.Enough,
+        false => SampleSizeVerdict.TooFew,
         null => Supply?.Verdict,
     };
 

@@ -1,7 +1,10 @@
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Learning.Algorithms;
+using FedActors.Learning.DpAuto;
+using FedActors.Learning.FedSgd;
 using FedActors.Learning.Models;
+using FedActors.Learning.Newton;
+using FedActors.Learning.Plans;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Training;

@@ -1,9 +1,13 @@
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Learning.Algorithms;
+using FedActors.Learning.DpAuto;
+using FedActors.Learning.DpSgd;
 using FedActors.Learning.Evaluation;
+using FedActors.Learning.FedAvg;
 using FedActors.Learning.Models;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Newton;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Rounds;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
 

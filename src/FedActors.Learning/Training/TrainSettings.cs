@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using FedActors.Learning.Algorithms;
+using FedActors.Learning.FedAvg;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
 using FedActors.Statistics.Fits;

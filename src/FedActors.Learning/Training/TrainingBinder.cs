@@ -1,10 +1,11 @@
 using System.Text.Json;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Settings;
-using FedActors.Learning.Algorithms;
+using FedActors.Learning.DpAuto;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Newton;
+using FedActors.Learning.Plans;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Statistics.Evaluation.TimeToEvent;

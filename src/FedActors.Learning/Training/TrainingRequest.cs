@@ -3,7 +3,7 @@ using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 

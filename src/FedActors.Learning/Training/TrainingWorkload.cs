@@ -1,6 +1,9 @@
 using FedActors.Core.Results;
-using FedActors.Learning.Algorithms;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.DpAuto;
+using FedActors.Learning.FedAvg;
+using FedActors.Learning.FedSgd;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Rounds;
 
 namespace FedActors.Learning.Training;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Dictionaries;
 using FedActors.Learning.Models;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Protocol.Settings;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;

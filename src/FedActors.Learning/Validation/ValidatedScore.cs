@@ -4,7 +4,7 @@ using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Statistics.Evaluation;

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Learning.Evaluation;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.BySubgroup;

@@ -5,7 +5,7 @@ using FedActors.Infrastructure.Monitoring;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Runners.Jobs;
+using FedActors.Runners.Patients;
 
 namespace FedActors.Node.Diagnostics;
 

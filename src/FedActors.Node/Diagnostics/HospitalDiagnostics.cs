@@ -8,8 +8,8 @@ using FedActors.Infrastructure.Monitoring;
 using FedActors.Learning.Networks;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
-using FedActors.Runners.Jobs;
 using FedActors.Runners.Networks;
+using FedActors.Runners.Patients;
 using FedActors.Runners.Processes;
 
 namespace FedActors.Node.Diagnostics;

@@ -8,7 +8,7 @@ using FedActors.Node.Configuration;
 using FedActors.Node.Monitoring;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
-using FedActors.Runners.Jobs;
+using FedActors.Runners.Patients;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

@@ -3,14 +3,14 @@ using FedActors.Hospital.Admin.Consoles;
 using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Records;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
 using FedActors.Infrastructure.Membership;
 using FedActors.Infrastructure.Monitoring;
 using FedActors.Node.Diagnostics;
 using FedActors.Node.Monitoring;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
-using FedActors.Runners.Jobs;
+using FedActors.Runners.Patients;
 
 namespace FedActors.Node.Hosting;
 

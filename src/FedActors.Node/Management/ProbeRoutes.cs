@@ -1,4 +1,4 @@
-using FedActors.Hub.Rounds;
+using FedActors.Hub.RoundSupervisors;
 using FedActors.Node.Configuration;
 using FedActors.Node.Monitoring;
 using FedActors.Protocol.Faults;

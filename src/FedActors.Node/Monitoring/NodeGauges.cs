@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Globalization;
-using FedActors.Hub.Rounds;
+using FedActors.Hub.RoundSupervisors;
 using FedActors.Hub.Scheduling;
 using FedActors.Infrastructure.Hocon;
 using FedActors.Infrastructure.Membership;

@@ -13,7 +13,7 @@ using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
 using FedActors.Infrastructure.Actors;
 using FedActors.Infrastructure.Hocon;
 using FedActors.Infrastructure.Logs;
@@ -29,7 +29,7 @@ using FedActors.Protocol.Machines;
 using FedActors.Protocol.Randomness;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Studies;
-using FedActors.Runners.Jobs;
+using FedActors.Runners.Patients;
 using Microsoft.Extensions.Hosting;
 
 namespace FedActors.Node.Roles;

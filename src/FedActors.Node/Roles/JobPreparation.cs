@@ -5,7 +5,7 @@ using Akka.Event;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Records;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
 using FedActors.Infrastructure.Logs;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;

@@ -4,7 +4,7 @@ using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Records;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Protocol.Buffers;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;

@@ -1,7 +1,7 @@
 using Akka.Event;
 using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Faults;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Node.Roles;

@@ -1,5 +1,5 @@
 using FedActors.Core.Results;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Reports.Wording;
 
 namespace FedActors.Reports.Cards;

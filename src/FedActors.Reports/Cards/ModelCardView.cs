@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
-using FedActors.Learning.Training;
+using FedActors.Learning.Rounds;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Sections;
 using FedActors.Tables.Patients;

@@ -1,5 +1,5 @@
 using FedActors.Core.Results;
-using FedActors.Learning.Training;
+using FedActors.Learning.Rounds;
 using FedActors.Reports.Papers;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Evaluation;

@@ -1,6 +1,6 @@
 using FedActors.Core.Results;
 using FedActors.Learning.Models;
-using FedActors.Learning.Training;
+using FedActors.Learning.Rounds;
 using FedActors.Protocol.Text;
 using FedActors.Reports.Plots;
 using FedActors.Reports.Wording;

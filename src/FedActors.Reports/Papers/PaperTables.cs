@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Reports.TableOne;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Describe;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Learning.Models;
-using FedActors.Learning.Training;
+using FedActors.Learning.Rounds;
 using FedActors.Reports.Comparisons;
 using FedActors.Tables.Patients;
 

@@ -4,7 +4,7 @@ using FedActors.Core.Dictionaries;
 using FedActors.Core.Studies;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Studies;
 using FedActors.Protocol.Text;

@@ -7,6 +7,7 @@
 using System.Numerics.Tensors;
 using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Trainers;
 using FedActors.Runners.Processes;
 using FedActors.Runners.Scripts.Folders;

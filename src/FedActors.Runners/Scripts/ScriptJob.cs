@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Learning.Models;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Studies;
 using FedActors.Runners.Scripts.Folders;

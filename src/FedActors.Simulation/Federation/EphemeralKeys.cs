@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
 using FedActors.Hub.Services;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;

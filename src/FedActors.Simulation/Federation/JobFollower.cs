@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Hub.Jobs;
+using FedActors.Hub.Coordinators;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Messages;

@@ -1,6 +1,7 @@
 using FedActors.Core.Steps;
 using FedActors.Hospital.Releases;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.SecureAggregation;
+using FedActors.Hospital.Site;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Keys;

@@ -5,7 +5,7 @@ using FedActors.Core.Privacy.Ledgers;
 using FedActors.Core.Settings;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Randomness;

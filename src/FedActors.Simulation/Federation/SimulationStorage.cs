@@ -1,5 +1,5 @@
 using FedActors.Hospital.Records;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
 using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Faults;
 

@@ -7,7 +7,7 @@ using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Datasets.Queries;
 using FedActors.Learning.Networks;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;

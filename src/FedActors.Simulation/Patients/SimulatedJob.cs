@@ -3,6 +3,7 @@ using FedActors.Client.JobFiles;
 using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
 using FedActors.Datasets.Queries;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;

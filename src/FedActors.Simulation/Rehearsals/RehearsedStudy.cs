@@ -4,7 +4,7 @@ using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Studies;
 using FedActors.Infrastructure.Hocon;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Faults;

@@ -2,6 +2,8 @@ using FedActors.Client.Results;
 using FedActors.Core.Results;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Rounds;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Studies;

@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Infrastructure.Hocon;
 using FedActors.Learning.Export;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Rounds;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Identity;

@@ -4,7 +4,7 @@ using FedActors.Cli.Shell;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Results;
 using FedActors.Hospital.Records;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;
 

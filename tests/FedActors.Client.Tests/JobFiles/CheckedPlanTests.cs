@@ -1,6 +1,7 @@
 using FedActors.Client.JobFiles;
 using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
+using FedActors.Learning.Rounds;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 
@@ -85,7 +86,7 @@ public sealed class CheckedPlanTests
         var invited = run.Job.Participation.CountInvited(hospitals);
         var code = TrainingEncoding.Choose(job, invited);
         code.Encode(Enumerable.Repeat(code.Range, code.Values).ToArray(), code.WeightCap, new byte[code.Bytes]);
-        var training = AnalysisRun.Open(run.Compiled, Plans.OnlyTraining);
+        var training = AnalysisRun.Open(run.Compiled, TestPlans.OnlyTraining);
         var first = training.PlanRound(training.Start(GlobalModel.None), MadeUpStudy.NameHospitals(invited));
         Assert.That(first.Overflows(), Is.False);
     }

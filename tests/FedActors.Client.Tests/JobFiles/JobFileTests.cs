@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
-using FedActors.Learning.Algorithms;
+using FedActors.Learning.FedAvg;
 using FedActors.Learning.Models;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;

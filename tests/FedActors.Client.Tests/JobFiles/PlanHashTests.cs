@@ -15,7 +15,7 @@ public sealed class PlanHashTests
     [Test]
     public void Each_property_changes_the_hash_unless_it_may_change_during_a_run()
     {
-        var job = Plans.Small();
+        var job = TestPlans.Small();
 
         // Compiling fills in these two.
         var changes = ChangeEach(job).Where(change => change.Property is not ("Settings" or "Own"));

@@ -4,7 +4,7 @@ using FedActors.Core.Settings;
 using FedActors.Datasets.Faults;
 using FedActors.Datasets.Queries;
 using FedActors.Infrastructure.Hocon;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Approvals;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
 using FedActors.Protocol.Messages;
 
 namespace FedActors.Hospital.Tests.Agent;
@@ -11,9 +11,9 @@ public sealed class HeldJobTests : ActorTest
     [Test]
     public void A_job_whose_session_is_busy_delays_no_other_job()
     {
-        using var hub = new PlayedHub(Plans.Small());
+        using var hub = new PlayedHub(TestPlans.Small());
         var book = hub.Approve(0, MadeUpSite.Lenient);
-        var other = hub.Study.Allow(Plans.Small(name: "other")).Job;
+        var other = hub.Study.Allow(TestPlans.Small(name: "other")).Job;
         var name = other.Job.Terms.FullName;
         book.Add(new StudyEvent.JobReceived(default, name, other));
         book.Add(new StudyEvent.JobDecided(default, name, "officer", IsApproved: true, ""));

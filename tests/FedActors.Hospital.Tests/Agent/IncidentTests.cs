@@ -1,8 +1,8 @@
 using FedActors.Core.Settings;
-using FedActors.Hospital.Agent;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
+using FedActors.Hospital.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
@@ -17,7 +17,7 @@ public sealed class IncidentTests : IDisposable
 {
     private const string Secret = "Mrs Miller, 97";
 
-    private static readonly SmallJob Job = Plans.Small()
+    private static readonly SmallJob Job = TestPlans.Small()
         .With(new PrivacyPlan(PrivacyMode.PatientLocal, Epsilon: 1, Delta: 1e-6, Spare: 1));
 
     private readonly PlayedHub _hub = new(Job);

@@ -5,12 +5,13 @@ using FedActors.Core.Privacy.Ledgers;
 using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Hospital.Agent;
 using FedActors.Hospital.Records;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
+using FedActors.Hospital.Steps;
 using FedActors.Learning.Networks;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Rounds;
 using FedActors.Learning.Trainers;
-using FedActors.Learning.Training;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -180,7 +181,7 @@ public sealed class PrivateRoundTests : IDisposable
         Assert.That(_log.Single(line => line.Template.Contains("shortened")).Values, Does.Contain("weights"));
     }
 
-    private static SmallJob Plan(PrivacyMode mode, double epsilon = 2) => Plans.Small()
+    private static SmallJob Plan(PrivacyMode mode, double epsilon = 2) => TestPlans.Small()
         .WithTraining(training => training with { LocalSteps = mode == PrivacyMode.PatientLocal ? 2 : 1 })
         .With(new PrivacyPlan(mode, Epsilon: epsilon, Delta: 1e-5, MinimumSurvivors: 4));
 
@@ -189,7 +190,7 @@ public sealed class PrivateRoundTests : IDisposable
 
     private HospitalSite Site(PrivacyLedgerFile ledger, IRandomSource random, int rows = 12)
     {
-        var site = _study.CreateSite(new TrainerData(new TabularTrainer(Plans.Patients(rows, 4, seed: 3))));
+        var site = _study.CreateSite(new TrainerData(new TabularTrainer(TestPlans.Patients(rows, 4, seed: 3))));
         var policy = MadeUpSite.Lenient with { NominalPatients = Nominal };
         var privacy =
             new HospitalPrivacyOptions(policy, ledger, null, random, TimeProvider.System) { AllowsRepeats = true };

@@ -1,6 +1,6 @@
-using FedActors.Hospital.Agent;
 using FedActors.Hospital.Releases;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
+using FedActors.Hospital.Steps;
 
 namespace FedActors.Hospital.Tests.Agent;
 
@@ -19,7 +19,7 @@ public sealed class ReleaseTests : IDisposable
     [Test]
     public async Task An_update_has_its_entry_when_the_trainer_hands_it_over()
     {
-        var trained = (StepExecutor.Trained)await RunAsync(CreateTask(Plans.Small(name: "fit").Within("heparin")));
+        var trained = (StepExecutor.Trained)await RunAsync(CreateTask(TestPlans.Small(name: "fit").Within("heparin")));
 
         var entry = _releases.Entries.Single();
         Assert.That((entry.Person, entry.Study, entry.Job), Is.EqualTo(("ada", "heparin", "fit")));
@@ -45,7 +45,7 @@ public sealed class ReleaseTests : IDisposable
     [Test]
     public async Task A_question_gets_no_entry_and_is_refused_if_the_record_is_damaged()
     {
-        var task = CreateTask(Plans.Small());
+        var task = CreateTask(TestPlans.Small());
         task = task with { AsksOnly = true };
         Assert.That(await RunAsync(task), Is.InstanceOf<StepExecutor.Prepared>());
         Assert.That(_releases.Entries, Is.Empty);

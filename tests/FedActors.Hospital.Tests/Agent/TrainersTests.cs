@@ -1,4 +1,5 @@
 using FedActors.Hospital.Agent;
+using FedActors.Hospital.Steps;
 using FedActors.Protocol.Machines;
 
 namespace FedActors.Hospital.Tests.Agent;
@@ -57,7 +58,7 @@ public sealed class TrainersTests : IDisposable
 
     private string Add(string job)
     {
-        var task = _study.CreateTask(Plans.Small(name: job));
+        var task = _study.CreateTask(TestPlans.Small(name: job));
         _trainers.Add(task, Peer.Parent);
         return task.Offer.Id.Job;
     }

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Connection;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
 using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
@@ -28,7 +28,7 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
     [Test]
     public void Files_for_jobs_that_do_not_exist_are_never_fetched()
     {
-        using var hub = new PlayedHub(Plans.Small());
+        using var hub = new PlayedHub(TestPlans.Small());
         hub.Approve(0, MadeUpSite.Lenient);
         var inbox = Open(Sys.ActorOf(HospitalAgent.Props(hub[0].Site)));
 
@@ -136,7 +136,7 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
     [Test]
     public void The_agent_confirms_a_receipt_only_after_its_workers_have_answered()
     {
-        using var hub = new PlayedHub(Plans.Small());
+        using var hub = new PlayedHub(TestPlans.Small());
         hub.Approve(0, MadeUpSite.Lenient);
         var agent = Sys.ActorOf(HospitalAgent.Props(hub[0].Site));
         var test = TestActor;

@@ -2,12 +2,14 @@ using FedActors.Core.Faults;
 using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Hospital.Agent;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
-using FedActors.Hospital.Sessions;
-using FedActors.Learning.Algorithms;
+using FedActors.Hospital.Site;
+using FedActors.Hospital.Steps;
+using FedActors.Learning.FedAvg;
 using FedActors.Learning.Models;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Rounds;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Messages;
@@ -37,7 +39,7 @@ public sealed class PolicyRulesTests
     private static readonly PrivacyPlan Shared =
         Local with { Mode = PrivacyMode.PatientDistributed, MinimumSurvivors = 5 };
 
-    private static readonly SmallJob Plan = Plans.Small(features: 1, patients: 1000, minimum: 4, name: "job")
+    private static readonly SmallJob Plan = TestPlans.Small(features: 1, patients: 1000, minimum: 4, name: "job")
         .WithTraining(_ => SameSteps.Take(20, 1, 1, null, 0)).With(Local);
 
     private static readonly SmallJob PlanWithoutNoise = Plan.With(new PrivacyPlan(PrivacyMode.Off));

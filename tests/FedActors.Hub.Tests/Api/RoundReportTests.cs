@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Hub.Api;
-using FedActors.Hub.Jobs;
-using FedActors.Hub.Rounds;
+using FedActors.Hub.Coordinators;
+using FedActors.Hub.RoundSupervisors;
 using FedActors.Hub.Scheduling;
 using FedActors.Infrastructure.Api;
 using FedActors.Infrastructure.Commands;

@@ -4,7 +4,7 @@ using Akka.Actor;
 using FedActors.Hub.Blobs;
 using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Cryptography;
-using static FedActors.Hub.Tests.Aggregation.BlobStoreContract;
+using static FedActors.Hub.Tests.Blobs.BlobStoreContract;
 
 namespace FedActors.Hub.Tests.Blobs;
 

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.TestKit;
-using FedActors.Hub.Aggregation;
 using FedActors.Hub.Cluster;
+using FedActors.Hub.SecureAggregators;
 using FedActors.Hub.Services;
 using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Cryptography;

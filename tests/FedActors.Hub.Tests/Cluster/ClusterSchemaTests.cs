@@ -1,6 +1,6 @@
 using CsCheck;
-using FedActors.Hub.Aggregation;
 using FedActors.Hub.Cluster;
+using FedActors.Hub.SecureAggregators;
 using FedActors.Infrastructure.Transport;
 
 namespace FedActors.Hub.Tests.Cluster;

@@ -5,7 +5,7 @@ using FedActors.Hub.Cluster;
 using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
-using static FedActors.Hub.Aggregation.AggregationProtocol;
+using static FedActors.Hub.SecureAggregators.AggregationProtocol;
 
 namespace FedActors.Hub.Tests.Cluster;
 

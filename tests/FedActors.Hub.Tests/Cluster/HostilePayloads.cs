@@ -2,7 +2,7 @@ using CsCheck;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
 using Hyperion;
-using static FedActors.Hub.Aggregation.AggregationProtocol;
+using static FedActors.Hub.SecureAggregators.AggregationProtocol;
 
 namespace FedActors.Hub.Tests.Cluster;
 

@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Akka.Pattern;
-using FedActors.Hub.Jobs;
+using FedActors.Hub.Coordinators;
 using FedActors.Hub.Scheduling;
 using FedActors.Infrastructure.Faults;
 using FedActors.Infrastructure.Storage;

@@ -4,8 +4,8 @@ using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Learning.Evaluation;
 using FedActors.Learning.Models;
-using FedActors.Learning.Trainers;
-using FedActors.Learning.Training;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Rounds;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Inputs;
@@ -198,7 +198,7 @@ public class InterimTestTests
 
     private static TrainingPlan Plan(
         OutcomeKind outcome = OutcomeKind.Binary, int minimum = 5) => new(
-        Plans.Small(patients: 100).Bind().Job,
+        TestPlans.Small(patients: 100).Bind().Job,
         new ModelPlan(ModelKind.Mlp, ["x"])
         {
             Outcome = outcome,

@@ -5,9 +5,10 @@ using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Learning.Optimizers;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Rounds;
+using FedActors.Learning.Tests.Rounds;
 using FedActors.Learning.Trainers;
-using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
@@ -218,7 +219,7 @@ public sealed class NetworkTrainingTests
             float variance = 1, string[]? tensors = null)
         {
             _patients = patients;
-            Plan = Plans.Small(patients: total ?? patients.Sum(), algorithm: algorithm)
+            Plan = TestPlans.Small(patients: total ?? patients.Sum(), algorithm: algorithm)
                 .ForScript("network", [.. tensors ?? Tensors])
                 .WithModel(model => model with { Numbers = ElementType.Float32 })
                 .WithSums(sums => sums with { RingBits = ringBits })

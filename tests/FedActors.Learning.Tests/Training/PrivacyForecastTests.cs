@@ -6,7 +6,7 @@ namespace FedActors.Learning.Tests.Training;
 public sealed class PrivacyForecastTests
 {
     private static readonly JobSize Size = new(Hospitals: 10, Patients: 1000, Parameters: 25);
-    private static readonly SmallJob Plan = Plans.Small(rounds: 20, features: 1, patients: 1000, minimum: 8)
+    private static readonly SmallJob Plan = TestPlans.Small(rounds: 20, features: 1, patients: 1000, minimum: 8)
         .WithTraining(training => training with { LocalSteps = 1 })
         .With(new PrivacyPlan(PrivacyMode.PatientLocal, NoiseMultiplier: 2, SamplingRate: 0.1));
 

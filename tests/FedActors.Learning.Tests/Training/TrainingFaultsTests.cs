@@ -1,12 +1,12 @@
 using FedActors.Core.Settings;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 
 namespace FedActors.Learning.Tests.Training;
 
 /// <summary>Whether some hospitals can carry out a training.</summary>
 public class TrainingFaultsTests
 {
-    private static readonly SmallJob Job = Plans.Small(rounds: 20, features: 1, patients: 100)
+    private static readonly SmallJob Job = TestPlans.Small(rounds: 20, features: 1, patients: 100)
         .WithTraining(training => training with { LocalSteps = 1 })
         .WithEvaluation(_ => new EvaluationPlan());
 

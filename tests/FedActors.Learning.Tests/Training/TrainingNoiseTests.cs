@@ -5,7 +5,8 @@ using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Learning.Models;
-using FedActors.Learning.Training;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Rounds;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Inputs;
@@ -15,7 +16,7 @@ namespace FedActors.Learning.Tests.Training;
 
 public sealed class TrainingNoiseTests
 {
-    private static readonly SmallJob Local = Plans.Small(rounds: 20, features: 1, patients: 1000)
+    private static readonly SmallJob Local = TestPlans.Small(rounds: 20, features: 1, patients: 1000)
         .WithTraining(_ => SameSteps.Take(20, 5, 1, null, 0))
         .With(new PrivacyPlan(PrivacyMode.PatientLocal, Epsilon: 2, SamplingRate: 0.2));
 
@@ -122,7 +123,7 @@ public sealed class TrainingNoiseTests
     {
         var job = mode switch
         {
-            PrivacyMode.Off => Plans.Small(),
+            PrivacyMode.Off => TestPlans.Small(),
             PrivacyMode.PatientLocal => Local,
             _ => Shared.WithPrivacy(privacy => privacy with { MinimumSurvivors = hospitals }),
         };

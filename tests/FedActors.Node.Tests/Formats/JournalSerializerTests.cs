@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.Serialization;
 using FedActors.Hospital.Agent;
-using FedActors.Hospital.Sessions;
-using FedActors.Hub.Jobs;
-using FedActors.Hub.Rounds;
+using FedActors.Hospital.Site;
+using FedActors.Hub.Coordinators;
+using FedActors.Hub.RoundSupervisors;
 using FedActors.Hub.Scheduling;
 using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Cryptography;

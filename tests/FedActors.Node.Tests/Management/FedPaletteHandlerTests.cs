@@ -1,6 +1,6 @@
 using Akka.Actor;
 using FedActors.Hub.Api;
-using FedActors.Hub.Jobs;
+using FedActors.Hub.Coordinators;
 using FedActors.Hub.Scheduling;
 using FedActors.Hub.Services;
 using FedActors.PetabridgeCmd;

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.TestKit;
+using FedActors.Hub.Coordinators;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Gateway;
-using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
 using FedActors.Hub.Services;
 using FedActors.Protocol.Identity;

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using System.Runtime.Versioning;
 using Akka.Actor;
 using FedActors.Hub.Blobs;
-using FedActors.Hub.Tests.Aggregation;
+using FedActors.Hub.Tests.Blobs;
 using FedActors.Infrastructure.Faults;
 using FedActors.Infrastructure.Hocon;
 using FedActors.Infrastructure.Storage;

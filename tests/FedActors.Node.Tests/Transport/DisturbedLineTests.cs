@@ -3,9 +3,9 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Connection;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
+using FedActors.Hub.Coordinators;
 using FedActors.Hub.Gateway;
-using FedActors.Hub.Jobs;
 using FedActors.Hub.Services;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Cryptography;
@@ -36,9 +36,9 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
     [Test]
     public async Task A_job_ends_with_the_undisturbed_model_and_one_commit_a_round([Values(1, 2, 3)] int seed)
     {
-        var plan = Plans.Small(patients: 39, deadline: Timeout);
+        var plan = TestPlans.Small(patients: 39, deadline: Timeout);
         plan = plan with { Train = plan.Train with { Model = Large } };
-        var sites = Plans.Sites(3);
+        var sites = TestPlans.Sites(3);
         ImmutableArray<HospitalId> cohort = [.. sites.Select(site => site.Hospital)];
         var consortium = EphemeralKeys.Of(cohort);
         var hospitals = new RemoteHospitals(() => cohort, Timeout, Clock);
@@ -58,7 +58,7 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
             var security = consortium.SecurityOf(site.Hospital);
             var own =
                 new HospitalSite(
-                    site.Hospital, site.ToData(), security, Plans.OnlyTraining)
+                    site.Hospital, site.ToData(), security, TestPlans.OnlyTraining)
                 { FixedAuthorization = permit };
             stores.Add(own.Store);
             var agent = Sys.ActorOf(HospitalAgent.Props(own));
@@ -112,10 +112,10 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
         return told;
     }
 
-    private static async Task<Digest> UndisturbedAsync(SmallJob job, Plans.SampleSite[] sites)
+    private static async Task<Digest> UndisturbedAsync(SmallJob job, TestPlans.SampleSite[] sites)
     {
         var hospitals = sites.ToDictionary(site => site.Hospital, site => site.ToData());
-        var setup = new FederationSetup { Analyses = Plans.OnlyTraining };
+        var setup = new FederationSetup { Analyses = TestPlans.OnlyTraining };
         return (await InProcessFederation.AnalyseAsync(job.Compile(), hospitals, setup)).Weights.Hash;
     }
 }

@@ -1,6 +1,7 @@
 using FedActors.Core.Steps;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Runners.Networks;
@@ -103,7 +104,7 @@ public sealed class PythonRunnerTests : IDisposable
         Assert.That(await CountSumsAsync(runner, cancellationToken), Is.EqualTo(1));
         var nobody = MadeUpColumns.RecordsOf(0);
         var records = new HospitalRecords(new("own"), nobody, nobody);
-        var trainer = new NetworkTrainer(runner, ((ITableModel)Plans.Small().Bind()).Facts, records);
+        var trainer = new NetworkTrainer(runner, ((ITableModel)TestPlans.Small().Bind()).Facts, records);
         IJobData patients = new ModelPatients(nobody, nobody, trainer);
         Task<GpuLock> other;
         using (await patients.ReserveAsync(cancellationToken))

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using FedActors.Datasets.Faults;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Runners.Processes;
@@ -24,7 +25,7 @@ public sealed class ScriptIsolationTests : IDisposable
         return len((task.folder / "tasks").read_text())
         """;
 
-    private static readonly SmallJob Probe = Plans.Small(patients: 5, name: "job").ForScript("probe", "weight 1")
+    private static readonly SmallJob Probe = TestPlans.Small(patients: 5, name: "job").ForScript("probe", "weight 1")
         .WithTarget(new TargetSettings());
 
     private static readonly TrainingPlan Job = Probe.Bind();

@@ -4,6 +4,7 @@ using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Text;
 using FedActors.Core.Steps;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Runners.Processes;
@@ -26,7 +27,7 @@ public sealed class ScriptTrainerTests
 {
     private const string Python = Needs.Python;
 
-    private static readonly SmallJob Small = Plans.Small(features: 3, patients: 5, name: "job");
+    private static readonly SmallJob Small = TestPlans.Small(features: 3, patients: 5, name: "job");
 
     private readonly PatientFiles _disk = new();
     private readonly List<string> _log = [];

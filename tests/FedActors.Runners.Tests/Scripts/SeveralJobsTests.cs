@@ -3,10 +3,12 @@ using FedActors.Analyses;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Steps;
 using FedActors.Datasets;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Runners.Jobs;
+using FedActors.Runners.Patients;
 using FedActors.Runners.Processes;
 using FedActors.Runners.Scripts;
 using FedActors.Runners.Scripts.Folders;
@@ -226,7 +228,7 @@ public sealed class SeveralJobsTests
 
     private static TrainingPlan Plan(string dataset)
     {
-        var job = Plans.Small(patients: 5, name: dataset).ForScript("counts-patients", "weight 4")
+        var job = TestPlans.Small(patients: 5, name: dataset).ForScript("counts-patients", "weight 4")
             .WithTarget(new TargetSettings());
         return (job with { Settings = job.Settings with { Dataset = dataset, Dictionary = Dictionary.Entries } })
             .Bind();

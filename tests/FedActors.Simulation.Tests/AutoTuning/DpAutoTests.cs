@@ -1,6 +1,7 @@
-using FedActors.Learning.Algorithms;
+using FedActors.Learning.DpAuto;
 using FedActors.Learning.Export;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Rounds;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Randomness;
 using FedActors.Statistics.Evaluation;

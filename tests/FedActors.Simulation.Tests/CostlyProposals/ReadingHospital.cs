@@ -5,7 +5,7 @@ using FedActors.Core.Studies;
 using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Approvals;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Randomness;

@@ -1,5 +1,5 @@
 using FedActors.Core.Steps;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
 using FedActors.Hub.Gateway;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;

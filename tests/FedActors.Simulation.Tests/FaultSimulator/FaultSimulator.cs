@@ -2,7 +2,7 @@ using System.Text;
 using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Hospital.Faults;
-using FedActors.Hub.Jobs;
+using FedActors.Hub.Coordinators;
 using FedActors.Hub.Scheduling;
 using FedActors.Hub.Services;
 using FedActors.Protocol.Faults;

@@ -4,7 +4,7 @@ using System.Text;
 using FedActors.Core.Faults;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
-using FedActors.Hub.Jobs;
+using FedActors.Hub.Coordinators;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
-using FedActors.Hub.Aggregation;
 using FedActors.Hub.Blobs;
 using FedActors.Hub.Cluster;
-using FedActors.Hub.Jobs;
-using FedActors.Hub.Rounds;
+using FedActors.Hub.Coordinators;
+using FedActors.Hub.RoundSupervisors;
 using FedActors.Hub.Scheduling;
+using FedActors.Hub.SecureAggregators;
 using FedActors.Hub.Services;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;

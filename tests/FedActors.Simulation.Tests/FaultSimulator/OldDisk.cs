@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Hospital.Approvals;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Site;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;

@@ -1,4 +1,4 @@
-using FedActors.Hub.Jobs;
+using FedActors.Hub.Coordinators;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;

@@ -3,6 +3,7 @@ using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Learning.Rounds;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
@@ -224,10 +225,10 @@ internal sealed record Scenario(
             return AnalysisCatalog.BuiltIn.Create(job);
         // A later job can only start from a result that describes its model.
         var description =
-            new PublicationStage(new AnalysisLimits(0), (_, result) => result.WithModel(Plans.BindUnscaled(job)));
-        return new AnalysisSequence(Plans.OnlyTraining(job), description);
+            new PublicationStage(new AnalysisLimits(0), (_, result) => result.WithModel(TestPlans.BindUnscaled(job)));
+        return new AnalysisSequence(TestPlans.OnlyTraining(job), description);
     }
 
     private static SmallJob Plan(string name, int rounds) =>
-        Plans.Small(rounds, deadline: Deadline, attempts: 3, name: name).Within(ChooseStudy(name));
+        TestPlans.Small(rounds, deadline: Deadline, attempts: 3, name: name).Within(ChooseStudy(name));
 }

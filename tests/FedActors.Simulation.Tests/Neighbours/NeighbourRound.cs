@@ -4,8 +4,8 @@ using FedActors.Core.Noise;
 using FedActors.Core.Privacy.Clipping;
 using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
-using FedActors.Hospital.Agent;
-using FedActors.Learning.Training;
+using FedActors.Hospital.Steps;
+using FedActors.Learning.Rounds;
 
 namespace FedActors.Simulation.Tests.Neighbours;
 

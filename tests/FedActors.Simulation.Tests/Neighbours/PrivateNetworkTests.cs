@@ -4,6 +4,7 @@ using FedActors.Client.JobFiles;
 using FedActors.Core.Privacy.Sampling;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;

@@ -3,7 +3,7 @@ using FedActors.Client.JobFiles;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Statistics.Evaluation;

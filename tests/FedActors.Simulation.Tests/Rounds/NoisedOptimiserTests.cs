@@ -1,9 +1,8 @@
 using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Quantization;
-using FedActors.Hospital.Agent;
 using FedActors.Hospital.Records;
-using FedActors.Learning.Trainers;
-using FedActors.Learning.Training;
+using FedActors.Hospital.Steps;
+using FedActors.Learning.Rounds;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Randomness;

@@ -5,8 +5,8 @@ using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Settings;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Records;
-using FedActors.Hospital.Sessions;
-using FedActors.Hub.Jobs;
+using FedActors.Hospital.Site;
+using FedActors.Hub.Coordinators;
 using FedActors.Hub.Services;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
@@ -29,7 +29,7 @@ public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon
     private JobAuthorization? _authorization;
 
     protected static ImmutableArray<HospitalId> Participants { get; } =
-        [.. Plans.Sites().Select(site => site.Hospital)];
+        [.. TestPlans.Sites().Select(site => site.Hospital)];
 
     protected HospitalLines Lines { get; } = new();
 
@@ -41,7 +41,7 @@ public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon
     protected List<object> Told { get; } = [];
 
     /// <summary>The hospitals and their training patients.</summary>
-    protected virtual Plans.SampleSite[] Sites => Plans.Sites();
+    protected virtual TestPlans.SampleSite[] Sites => TestPlans.Sites();
 
     [SetUp]
     public void StartHospitals()
@@ -96,7 +96,7 @@ public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon
         string job, bool sharesNoise = true, int rounds = 1, Algorithm algorithm = Algorithm.FedAvg)
     {
         var mode = sharesNoise ? PrivacyMode.PatientDistributed : PrivacyMode.PatientLocal;
-        return Plans.Small(rounds, attempts: 2, algorithm: algorithm, name: job)
+        return TestPlans.Small(rounds, attempts: 2, algorithm: algorithm, name: job)
             .WithTraining(training => training with { LocalSteps = 1 })
             .With(new PrivacyPlan(mode, Epsilon: 2, Delta: 1e-5, MinimumSurvivors: 4));
     }
@@ -109,7 +109,7 @@ public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon
     {
         var policy = SimulatedPrivacy.PolicyOf(hospital, 12) with { Scope = "ward" };
         var data = Sites.Single(site => site.Hospital == hospital).ToData();
-        return new HospitalSite(hospital, data, _keys.SecurityOf(hospital), Plans.OnlyTraining)
+        return new HospitalSite(hospital, data, _keys.SecurityOf(hospital), TestPlans.OnlyTraining)
         {
             Privacy = new HospitalPrivacyOptions(policy, ledger, null, random, TimeProvider.System),
             FixedAuthorization = _authorization,

@@ -6,9 +6,9 @@ namespace FedActors.Simulation.Tests.Rounds;
 /// <summary>What all actors log, at every level, while a job with noise runs.</summary>
 public sealed class PrivateLogTests() : PrivateConsortiumTest("akka.loglevel = DEBUG")
 {
-    private Plans.SampleSite[] _sites = Plans.Sites();
+    private TestPlans.SampleSite[] _sites = TestPlans.Sites();
 
-    protected override Plans.SampleSite[] Sites => _sites;
+    protected override TestPlans.SampleSite[] Sites => _sites;
 
     [SetUp]
     public void Listen() => Sys.EventStream.Subscribe(TestActor, typeof(LogEvent));
@@ -21,7 +21,7 @@ public sealed class PrivateLogTests() : PrivateConsortiumTest("akka.loglevel = D
         // Two and forty patients instead of twelve, other values, other outcomes.
         List<string> Logged(string job)
         {
-            _sites = Plans.Sites(rows: job == "few" ? 2 : 40, seed: job == "few" ? 5u : 77u);
+            _sites = TestPlans.Sites(rows: job == "few" ? 2 : 40, seed: job == "few" ? 5u : 77u);
             Run(Plan(job, rounds: 2));
 
             // The hospitals hear of the end after the submitter.

@@ -1,7 +1,9 @@
 using System.Numerics.Tensors;
-using FedActors.Learning.Algorithms;
+using FedActors.Learning.FedAvg;
 using FedActors.Learning.Models;
-using FedActors.Learning.Optimizers;
+using FedActors.Learning.Newton;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Rounds;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Simulation.Comparisons;
@@ -30,7 +32,7 @@ internal static class BareFederation
             job = job with { Model = job.Model.WithPlainForm() };
         var hospitals = data.Hospitals.Select(one =>
             new ModelPatients(one.TrainRecords!, one.TestRecords!, new TabularTrainer(one.Train)));
-        var run = Plans.Small().Open(_ => new TrainedRegression(job, _ => job));
+        var run = TestPlans.Small().Open(_ => new TrainedRegression(job, _ => job));
         var (state, _) = DirectFederation.RunAsync(run, [.. hospitals]).GetAwaiter().GetResult();
         return [.. state.Weights.Parameters];
     }
@@ -107,7 +109,7 @@ internal static class BareFederation
     /// <summary>A job on these patients; the baselines read its model and its l2.</summary>
     public static TrainingPlan Job(FederatedData data, long seed = 7)
     {
-        var small = Plans.Small();
+        var small = TestPlans.Small();
         return (small with { Terms = small.Terms with { Seed = seed } }).Bind() with
         {
             Patients = data.Hospitals.Sum(hospital => hospital.Train.Rows),

@@ -1,6 +1,7 @@
 using System.Globalization;
-using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
+using FedActors.Learning.Newton;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;

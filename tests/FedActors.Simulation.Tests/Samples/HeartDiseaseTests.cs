@@ -1,5 +1,5 @@
-using FedActors.Learning.Algorithms;
-using FedActors.Learning.Optimizers;
+using FedActors.Learning.FedAvg;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Patients;

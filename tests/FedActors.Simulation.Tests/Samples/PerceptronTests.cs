@@ -1,4 +1,5 @@
 using FedActors.Learning.Models;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;

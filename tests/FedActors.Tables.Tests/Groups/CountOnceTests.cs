@@ -21,7 +21,7 @@ public sealed class CountOnceTests
             AdditionalCounts = new ExtraCounts(1, _ => [Interlocked.Increment(ref counts)]),
             Outcome = new Expression(ValueKind.Boolean, _ => ValueReader.ReadEach(ReadOutcome)),
         };
-        var run = Plans.Small(features: 1).Open(job =>
+        var run = TestPlans.Small(features: 1).Open(job =>
         {
             selection.Require("inputs", Expression.FromColumn(job.Columns.Find("x0")!));
             var cohort = new CohortCountStage(job, selection);

@@ -11,7 +11,7 @@ using FedActors.Client.Results;
 using FedActors.Client.Signing;
 using FedActors.Core.Dictionaries;
 using FedActors.Infrastructure.Api;
-using FedActors.Learning.Training;
+using FedActors.Learning.Rounds;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Wording;

@@ -4,7 +4,7 @@
 //  Privacy:  the name has the whole hash of the job. So no job gets the files of another.
 //  Deletion: 30 days after the job's last task, by the confirmed time. See WorkFolderSweep.
 
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Protocol.Identity;
 using FedActors.Runners.Processes;
 

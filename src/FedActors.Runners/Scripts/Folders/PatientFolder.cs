@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using CsvHelper;
 using FedActors.Datasets.Queries;
 using FedActors.Learning.Models;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Runners.Scripts.Evaluation;

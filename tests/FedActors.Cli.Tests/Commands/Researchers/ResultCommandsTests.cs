@@ -5,8 +5,8 @@ using FedActors.Client.Connection;
 using FedActors.Client.Results;
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
-using FedActors.Learning.Trainers;
-using FedActors.Learning.Training;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Rounds;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -259,7 +259,7 @@ public sealed class ResultCommandsTests
 
     private static TrainingPlan PlanModel()
     {
-        var plan = Plans.Small(1, name: "fit").Bind();
+        var plan = TestPlans.Small(1, name: "fit").Bind();
         var inputs = plan.Model.Features.Select(column => PlainInput.Number(column));
         return plan.With(PlainForm.Create([.. inputs], new TargetPlan { Column = "ill", Kind = OutcomeKind.Binary }));
     }

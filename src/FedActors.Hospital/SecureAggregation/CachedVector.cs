@@ -1,0 +1,39 @@
+using System.Buffers.Binary;
+using FedActors.Hospital.Site;
+using FedActors.Protocol.Cryptography;
+using FedActors.Protocol.SecureSum;
+
+namespace FedActors.Hospital.SecureAggregation;
+
+/// <summary>The vector of a round without differential privacy. Each repeat of the round gets it again. Two different
+/// vectors of a program could reveal more than one.</summary>
+/// <param name="Plan">As <see cref="SumShape.Plan"/>.</param>
+internal sealed record CachedVector(int Round, Digest Plan, byte[] Vector)
+{
+    /// <summary>Whether the job's file has this vector.</summary>
+    public bool IsStored { get; private init; }
+
+    /// <summary>Null if the job has no file.</summary>
+    public static CachedVector? Read(SessionContext context)
+    {
+        if (context.Read(
+            context.JobName, JobFileKind.Vector) is not [{ Length: sizeof(int) + Digest.Size } header, var vector])
+            return null;
+        var round = BinaryPrimitives.ReadInt32LittleEndian(header);
+        return new CachedVector(round, new Digest(header.AsSpan(sizeof(int))), vector) { IsStored = true };
+    }
+
+    /// <summary>Returns when the vector is on the disk.</summary>
+    public CachedVector Store(SessionContext context)
+    {
+        if (IsStored)
+            return this;
+        var header = new byte[sizeof(int) + Digest.Size];
+        BinaryPrimitives.WriteInt32LittleEndian(header, Round);
+        Plan.CopyTo(header.AsSpan(sizeof(int)));
+        context.Write(context.JobName, JobFileKind.Vector, header, Vector);
+        return this with { IsStored = true };
+    }
+
+    public override string ToString() => "kept vector";
+}

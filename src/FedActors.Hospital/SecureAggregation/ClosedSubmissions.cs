@@ -1,0 +1,46 @@
+using FedActors.Hospital.Site;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+
+namespace FedActors.Hospital.SecureAggregation;
+
+/// <summary>
+/// The submissions of a job that the hub has closed. A hospital answers no further round for them. Each submission has
+/// a new signature of the job's author. The first half of that signature names the submission, because anybody can
+/// make a second valid signature by negating the other half. So the hub can neither invent a submission nor fill the
+/// file.
+/// </summary>
+internal static class ClosedSubmissions
+{
+    // Stands for all submissions.
+    private static readonly byte[] All = [];
+
+    /// <summary>Whether the hub has closed this submission, or has the job's last result.</summary>
+    /// <param name="submission">If the author has not made this signature, the approved job's own one counts.</param>
+    public static bool Contains(Signature submission, SessionContext context)
+    {
+        if (context.Read(context.JobName, JobFileKind.Closed) is not { } closed)
+            return false;
+        return Contains(closed, Name(HasValidSignature(submission, context) ? submission : context.Job.Signature));
+    }
+
+    /// <summary>Returns when the end is on the disk.</summary>
+    public static void Add(RoundProtocol.JobClosed end, SessionContext context)
+    {
+        var submission = end.Submission == default ? context.Job.Signature : end.Submission;
+        if (!end.IsFinal && !HasValidSignature(submission, context))
+            return;
+        var name = end.IsFinal ? All : Name(submission);
+        var closed = context.Read(context.JobName, JobFileKind.Closed) ?? [];
+        if (!Contains(closed, name))
+            context.Write(context.JobName, JobFileKind.Closed, [.. closed.Select(known => known.AsMemory()), name]);
+    }
+
+    private static bool Contains(IReadOnlyList<byte[]> closed, byte[] name) =>
+        closed.Any(known => known.SequenceEqual(All) || known.SequenceEqual(name));
+
+    private static bool HasValidSignature(Signature submission, SessionContext context) =>
+        (context.Job with { Signature = submission }).HasValidSignature(context.Roster);
+
+    private static byte[] Name(Signature submission) => submission.Span[..(Signature.Size / 2)].ToArray();
+}

@@ -1,0 +1,267 @@
+using System.Collections.Immutable;
+using FedActors.Core.Quantization;
+using FedActors.Core.Steps;
+using FedActors.Hospital.Releases;
+using FedActors.Hospital.Site;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Payloads;
+using FedActors.Protocol.SecureSum;
+
+namespace FedActors.Hospital.SecureAggregation;
+
+/// <summary>
+/// Brings a hospital's <see cref="JobHistory"/> up to the round that the hub asks about, by verifying and applying each
+/// aggregate. It starts from the job's beginning, or from a state that this hospital has stored. It never accepts a
+/// state from another party.
+/// </summary>
+internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
+{
+    // A hub that sends false sums again and again must not fill the release record.
+    private const int MaxRejections = 10;
+
+    private readonly List<SignedLedgerHead> _unjournaledHeads = [];
+    private GlobalModel _formerModel = GlobalModel.None;
+    private long _nominalPatients;
+    private LastRelease? _lastRelease;
+    private bool? _hasLastResult;
+    private bool _isClosed;
+    private long _unstoredBytes;
+    private int _rejections;
+
+    /// <summary>Null until the hospital has the job's start.</summary>
+    public JobHistory? History { get; private set; }
+
+    /// <inheritdoc cref="RoundProtocol.Upload.Stored"/>
+    public int Stored { get; private set; }
+
+    public bool HasHeads => _unjournaledHeads.Count > 0;
+
+    public bool IsStorageDue => HasHeads || IsStateDue;
+
+    private bool IsStateDue => _unstoredBytes >= IJobStore.BytesBetweenStates && History is { CanBeStored: true };
+
+    /// <summary>
+    /// Checks that the hub's job is the approved job, and stores the hub's nominal number of patients.
+    /// </summary>
+    public void AcceptJobAnnouncement(KeyProtocol.AnnouncementRequested request, SessionContext context)
+    {
+        if (request.Job != context.Job.Hash)
+            throw new RoundRefusedException(DropReason.NotApproved, JobFaults.OfferNotSigned,
+                $"The hub's job is not the job that {context.Job.Author} signed.");
+        if (History is not null && request.NominalPatients != _nominalPatients)
+            throw new RoundRefusedException(DropReason.NotApproved, StudyFaults.JobRunsOnce,
+                "The job has begun with another plan. Give it another name.");
+        if (context.Site.Studies?.FindObstacle(context.Job.Job) is { } obstacle)
+            throw new RoundRefusedException(DropReason.ApprovalPending, obstacle.Number, obstacle.What);
+        _nominalPatients = request.NominalPatients;
+        _isClosed = ClosedSubmissions.Contains(request.Submission, context);
+        _hasLastResult = null;
+    }
+
+    /// <inheritdoc cref="KeyAnnouncement.LastRound"/>
+    public int FindLastRound(SessionContext context) =>
+        Math.Max(ReadLastRelease(context).Round, History?.Rounds.Count ?? 0);
+
+    public LastRelease ReadLastRelease(SessionContext context) =>
+        _lastRelease ??= context.UseDisk(() => context.Site.Releases?.FindLast(context.JobName)) ?? LastRelease.None;
+
+    /// <summary>The release record has a vector for the next round.</summary>
+    public void RecordRelease() => _lastRelease = _lastRelease!.AfterVector(History!.NextRound, History.StateHash);
+
+    /// <summary>Checks that the job may go on. Without differential privacy, a second model would reveal the sums in
+    /// between.</summary>
+    public void RequireOpen(SessionContext context)
+    {
+        _hasLastResult ??= !context.Job.Outline.HasNoise && StoredResult.Read(context.JobName, context) is not null;
+        if (_hasLastResult.Value)
+            throw new RoundRefusedException(DropReason.NotApproved, StudyFaults.JobRunsOnce,
+                "The hospital has signed a result of this job. To go on, submit a new job with start-from.");
+        if (_isClosed)
+            throw new RoundRefusedException(DropReason.Refused, StudyFaults.JobRunsOnce,
+                "The hub has closed this job, and its author has not submitted it again since.");
+    }
+
+    /// <summary>
+    /// Applies all aggregates that are available locally. Returns the request for what is still missing, or null if the
+    /// history has reached the round of the question.
+    /// </summary>
+    public IRoundAnswer? CatchUp(IRoundMessage question, SessionContext context)
+    {
+        var id = question.Id;
+        if (question is not RoundProtocol.Offered)
+            _hasLastResult = null;
+        RequireNotAhead(id, ReadLastRelease(context).Round);
+        if (History is null && !TryBegin(context))
+            return new RoundProtocol.StartRequested(id, context.Hospital);
+        TryAdoptSharedHistory(context);
+        RequireNotAhead(id, History!.NextRound);
+        if (History.NextRound < id.Round && question is RoundProtocol.Offered { Previous: { } previous }
+            && previous.Offer.Id.Round == History.NextRound)
+            Update(previous, context);
+        return History.NextRound < id.Round
+            ? new RoundProtocol.SumsRequested(id, context.Hospital, History.NextRound)
+            : null;
+    }
+
+    public bool Awaits(RoundProtocol.Sums sums) => sums.Round == History?.NextRound;
+
+    /// <summary>The bytes of the next round's sum; null if that round cannot have had this sum's offer.</summary>
+    public int? GetSumLength(SealedSum sum) => FindShape(sum.Offer)?.Bytes;
+
+    /// <inheritdoc cref="StartWeights.Expects"/>
+    public bool ExpectsStart(Payload file, SessionContext context) =>
+        new StartWeights(_nominalPatients, context).Expects(file);
+
+    /// <summary>Applies the aggregates that the hospital has requested.</summary>
+    /// <param name="before">The round of the hub's question.</param>
+    public void Update(RoundProtocol.Sums sums, int before, SessionContext context)
+    {
+        if (sums.Rounds.IsEmpty)
+            throw new RoundRefusedException(DropReason.CannotCatchUp, SumFaults.CannotCatchUp,
+                $"The hub no longer has the sum of aggregation {sums.Round}, which this hospital lacks.");
+        foreach (var sum in sums.Rounds.Take(before - sums.Round).TakeWhile(_ => !TryAdoptSharedHistory(context)))
+            Update(sum, context);
+    }
+
+    /// <summary>Begins with what the hub has sent.</summary>
+    /// <param name="jobKey">Of the current key generation.</param>
+    public void Begin(Payload sent, SecretKey jobKey, SessionContext context)
+    {
+        WarmStartResult.Import(sent, jobKey, context);
+        Begin(() => new StartWeights(_nominalPatients, context).TryBegin()!, context);
+    }
+
+    /// <summary>
+    /// Persists new ledger heads and, if due, the job's state. No round waits for this. After a failure, the hub only
+    /// retains its aggregates for longer.
+    /// </summary>
+    public void Store(SessionContext context)
+    {
+        var others = _unjournaledHeads.Where(head => head.Hospital != context.Hospital);
+        if (context.Witness.SelectNewVerifiedHeads([.. others], context.Roster) is [_, ..] newHeads)
+            context.Effects.Write(new LedgerHeadsSeen(newHeads));
+        _unjournaledHeads.Clear();
+        if (!IsStateDue)
+            return;
+        context.Write(context.JobName, JobFileKind.State, History!.Write());
+        Stored = History.Rounds.Count;
+        _unstoredBytes = 0;
+    }
+
+    /// <summary>Lets a later model use the memory of the model before the last sum. Call this only when the trainer has
+    /// answered the newest round. Until then, it may still read that model for a round that has ended.</summary>
+    public void ReturnFormerModel()
+    {
+        var state = History!.State;
+        if (!_formerModel.SharesMemory(state.Weights) && !_formerModel.SharesMemory(state.Kept))
+            buffers.ReturnIfRented(_formerModel.ToBytes().AsMemory());
+        _formerModel = GlobalModel.None;
+    }
+
+    /// <summary>The bytes of the newest model; 0 if there is none.</summary>
+    public int GetModelLength() => History?.State.Weights.Bytes ?? 0;
+
+    /// <summary>Leaves all models to the garbage collector. The session has ended.</summary>
+    public void Forget()
+    {
+        _formerModel = GlobalModel.None;
+        History = null;
+    }
+
+    private static void RequireNotAhead(RoundId id, int reachedRound)
+    {
+        if (reachedRound > id.Round)
+            throw new RoundRefusedException(
+                new RoundRefusal(DropReason.Ahead, $"It has reached aggregation {reachedRound} of this job."));
+    }
+
+    private bool TryBegin(SessionContext context)
+    {
+        var start = new StartWeights(_nominalPatients, context);
+        if ((context.Site.SharedHistory?.Newest ?? start.TryBegin()) is not { } first)
+            return false;
+        Begin(() => first, context);
+        return true;
+    }
+
+    private void Begin(Func<JobHistory> begin, SessionContext context)
+    {
+        History = context.Site.SharedHistory is { } shared ? shared.Begin(begin) : begin();
+        Stored = History.Rounds.Count;
+    }
+
+    // In a simulation, hospitals share one history. Adopts that history, and returns true, if it is ahead.
+    private bool TryAdoptSharedHistory(SessionContext context)
+    {
+        if (context.Site.SharedHistory?.Newest is not { } shared || shared.NextRound <= History!.NextRound)
+            return false;
+        History = shared;
+        return true;
+    }
+
+    private void Update(SealedSum sum, SessionContext context)
+    {
+        var before = History!;
+        var id = new RoundId(context.JobName, before.NextRound, sum.Offer.Id.Attempt);
+        var isWellFormed = false;
+        JobHistory? next = null;
+        if (sum.Offer.Id == id && FindShape(sum.Offer) is { } shape
+            && protection.Open(sum, shape, context, out isWellFormed) is { } words)
+        {
+            next = context.Site.SharedHistory is { } shared
+                ? shared.Update(before, sum, () => before.Update(sum, words))
+                : before.Update(sum, words, buffers);
+            buffers.ReturnIfRented(words);
+        }
+
+        History = next ?? throw RecordRejection(id, isWellFormed ? sum.ListHospitals() : [], context);
+        _formerModel = before.State.Weights;
+        if (context.Job.Outline.HasNoise)
+            RecordLedgerHeads(sum);
+        if (sum.Vector.Words.IsLarge && context.Site.SharedHistory is null)
+            _unstoredBytes += sum.Vector.Words.Length;
+    }
+
+    // Only the newest heads matter.
+    private void RecordLedgerHeads(SealedSum sum)
+    {
+        if (sum.Contributions[0].Note is null)
+            return;
+        var heads = sum.Contributions.Select(part => part.Note).OfType<SignedLedgerHead>().ToList();
+        _unjournaledHeads.RemoveAll(old => heads.Exists(head => head.Hospital == old.Hospital));
+        _unjournaledHeads.AddRange(heads);
+    }
+
+    // Null if no round of this job can have had this offer.
+    private SumShape? FindShape(RoundOffer offer)
+    {
+        try
+        {
+            return History!.NextStep is null ? null : History.GetSumShape(History.PlanOfferedRound(offer));
+        }
+        catch (Exception e) when (e is FaultException or ArgumentException)
+        {
+            return null;
+        }
+    }
+
+    private RoundRefusedException RecordRejection(
+        RoundId id, ImmutableArray<HospitalId> hospitals, SessionContext context)
+    {
+        var entry = ReleaseEntry.DescribeRejection(context.Authorization, id, hospitals);
+        _lastRelease = ReadLastRelease(context).After(entry);
+        if (_rejections++ < MaxRejections)
+        {
+            context.Effects.Error("{Hospital} rejects the sum of {RoundId}. {Note}", context.Hospital, id, entry.Note);
+            context.UseDisk(() => context.Site.Releases?.Append(entry));
+        }
+
+        var refusal = RoundRefusal.Of(
+            DropReason.Rejected, SumFaults.SecaggBadSum,
+            $"The sum of aggregation {id.Round} has failed the hospital's check.");
+        return new RoundRefusedException(refusal with { Subject = id.Round });
+    }
+}

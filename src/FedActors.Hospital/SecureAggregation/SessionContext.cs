@@ -1,0 +1,73 @@
+using System.Collections.Immutable;
+using FedActors.Hospital.Site;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Randomness;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Hospital.SecureAggregation;
+
+/// <summary>What a session may use while it handles one request.</summary>
+/// <param name="Site">With the members for which the job is approved.</param>
+/// <param name="Witness">The heads of the other hospitals' ledgers that the journal holds.</param>
+/// <param name="Sender">Gets the answer.</param>
+public sealed record SessionContext(
+    HospitalSite Site, JobAuthorization Authorization, LedgerWitness Witness, Peer Sender, DateTimeOffset Now)
+{
+    public ReactionBuilder Effects { get; } = new();
+
+    public HospitalId Hospital => Site.Hospital;
+
+    public SignedJob Job => Authorization.Job;
+
+    public string JobName => Job.Job.Terms.FullName;
+
+    public Roster Roster => Site.Security.Roster;
+
+    public IRandomSource Random => Site.Security.Random;
+
+    /// <summary>The study's hospitals, sorted.</summary>
+    public ImmutableArray<HospitalId> StudyHospitals => Authorization.Study.Plan.Hospitals;
+
+    /// <summary>What the hub may know of a file that cannot be used. Only the hospital's log names the file.</summary>
+    public static RoundRefusal DescribeStorage(FaultNumber number) => RoundRefusal.Of(DropReason.StateNotKept, number,
+        "The hospital cannot write its records, so it releases nothing. Ask its data officer.");
+
+    /// <summary>The study's people who are members now. An approved study has no key that the officer has not seen.
+    /// </summary>
+    public ImmutableArray<Person> ListReaders() =>
+        [.. Authorization.Readers.Distinct().Select(Roster.FindPerson).OfType<Person>()];
+
+    public void Reply(IWireMessage message) => Effects.Send(Sender, message);
+
+    public void Tell(SessionNotification notification) => Effects.Send(Peer.Self, notification);
+
+    /// <summary>Uses the release record or the job's files.</summary>
+    /// <exception cref="RoundRefusedException">They cannot be used.</exception>
+    public T UseDisk<T>(Func<T> use)
+    {
+        try
+        {
+            return use();
+        }
+        catch (FaultException e)
+        {
+            Effects.Error("{Hospital} releases nothing for job {Job}: {Fault}", Hospital, JobName, e.Faults[0]);
+            throw new RoundRefusedException(DescribeStorage(e.Faults[0].Number));
+        }
+    }
+
+    /// <inheritdoc cref="IJobStore.Read"/>
+    public IReadOnlyList<byte[]>? Read(string job, JobFileKind file) => UseDisk(() => Site.Store.Read(job, file));
+
+    /// <inheritdoc cref="IJobStore.Write"/>
+    public void Write(string job, JobFileKind file, params ImmutableArray<ReadOnlyMemory<byte>> parts) => UseDisk(() =>
+    {
+        Site.Store.Write(job, file, parts);
+        return true;
+    });
+}

@@ -1,0 +1,101 @@
+using Akka.Actor;
+using Akka.Event;
+using FedActors.Core.Steps;
+using FedActors.Hospital.Site;
+using FedActors.Infrastructure.Actors;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+
+namespace FedActors.Hospital.Steps;
+
+/// <summary>
+/// Runs the <see cref="StepExecutor"/> of one job on a thread of its own. So a long round delays no other job. Parent:
+/// HospitalAgent. Children: none.
+/// </summary>
+internal sealed class StepWorker : ReceiveActor
+{
+    private static readonly TimeSpan ProgressEvery = TimeSpan.FromSeconds(30);
+
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly StepExecutor _trainer;
+
+    public StepWorker(HospitalSite site)
+    {
+        _trainer = new StepExecutor(site, line => MachineHost.Write(_log, line))
+        {
+            IsVerbose = _log.IsInfoEnabled,
+            Watch = id => _log.IsInfoEnabled ? new ProgressLog(_log, site.Hospital, id) : null,
+        };
+        Receive<StepExecutor.Train>(task => Answer(RunAsync(site, task)));
+        Receive<StepExecutor.CloseExecutor>(_ => Context.Stop(Self));
+    }
+
+    /// <summary>A failpoint: tests set it to hold a job before a round. No file or message can set it.</summary>
+    internal static Func<HospitalSite, StepExecutor.Train, Task>? BeforeRound { get; set; }
+
+    public static Props Props(HospitalSite site) =>
+        Akka.Actor.Props.Create<StepWorker>(site).WithDispatcher("fedactors.training-dispatcher");
+
+    // Reply, or the agent waits forever.
+    protected override void PreRestart(Exception reason, object message)
+    {
+        if (message is StepExecutor.Train task)
+            Sender.Tell(new StepExecutor.StepFailed(task, UnexpectedError.Locate(reason)));
+        base.PreRestart(reason, message);
+    }
+
+    // A node that shuts down leaves its jobs open: a program's finished task serves the next start.
+    protected override void PostStop()
+    {
+        if (CoordinatedShutdown.Get(Context.System).ShutdownReason is null)
+            _ = CloseAsync();
+    }
+
+    private async ValueTask<StepExecutor.Result> RunAsync(HospitalSite site, StepExecutor.Train task)
+    {
+        if (BeforeRound is { } hold)
+            await hold(site, task);
+        return await _trainer.RunAsync(task);
+    }
+
+    private async Task CloseAsync()
+    {
+        try
+        {
+            await _trainer.CloseAsync();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            _log.Warning("The files of an ended job cannot be deleted: {Reason}", e.Message);
+        }
+    }
+
+    // A trainer in this process has finished when the call returns, so reply at once. A trainer in another process is
+    // still working. Await its result without blocking a thread.
+    private void Answer(ValueTask<StepExecutor.Result> work)
+    {
+        if (work.IsCompletedSuccessfully)
+            Sender.Tell(work.Result);
+        else
+            RunTask(async () => Sender.Tell(await work));
+    }
+
+    /// <summary>Tells the hospital's own log how far a long training is.</summary>
+    private sealed class ProgressLog(ILoggingAdapter log, HospitalId hospital, RoundId id) : IProgress<StepProgress>
+    {
+        private readonly long _start = Environment.TickCount64;
+        private long _next = Environment.TickCount64 + (long)ProgressEvery.TotalMilliseconds;
+
+        public void Report(StepProgress value)
+        {
+            var now = Environment.TickCount64;
+            if (now < _next || value.Done == 0)
+                return;
+            _next = now + (long)ProgressEvery.TotalMilliseconds;
+            var left = TimeSpan.FromMilliseconds((double)(now - _start) / value.Done * (value.Total - value.Done));
+            log.Info("{Hospital} trains {RoundId}: {Done} of {Total} steps are done, about {TimeLeft} are left",
+                hospital, id, value.Done, value.Total, Invariant($"{left:hh\\:mm\\:ss}"));
+        }
+    }
+}

@@ -1,0 +1,194 @@
+//  dp-auto's steps
+//      Full-batch descent on the noisy mean of clipped gradients. The result is the mean of the last models.
+//  Steps:    their number grows with the noisy count of patients, divided by the noise of the whole budget.
+//  State:    after the weights come the mean of the models so far, and two vectors of the optimizer.
+//  Source:   Abadi et al., CCS 2016; Polyak, Juditsky, SIAM J. Control Optim. 1992;30:838.
+
+using System.Numerics.Tensors;
+using FedActors.Core.Noise;
+using FedActors.Core.Quantization;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Learning.Evaluation;
+using FedActors.Learning.Models;
+using FedActors.Learning.Networks;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Rounds;
+using FedActors.Learning.Trainers;
+
+namespace FedActors.Learning.DpAuto;
+
+/// <summary>Spends all of the budget that the preparation has left and that no later sum needs.</summary>
+internal abstract class GradientDescent(TrainingPlan job) : IAnalysis
+{
+    // The number of steps is a multiple of this.
+    private const int Multiple = 10;
+
+    public AnalysisLimits Limits => field ??= new(Job.Rounds) { Sums = [.. ListSums()], Noise = [Job.Noise!] };
+
+    public MaxVectorLengths MaxVectorLengths => new() { InTraining = Job.StepLength };
+
+    protected TrainingPlan Job => job;
+
+    /// <summary>The share of the steps whose models are averaged.</summary>
+    protected abstract double Tail { get; }
+
+    protected int Weights => Job.Model.Layout.Length;
+
+    /// <summary>The planned number of steps. It is known once the patients are counted.</summary>
+    public int CountSteps(AnalysisState state)
+    {
+        var useful = Multiple * Math.Ceiling(CountUsefulSteps(state) / Multiple);
+        return (int)Math.Min(Job.Rounds, Math.Max(DpAutoSettings.MinSteps, useful));
+    }
+
+    public AnalysisState Start(AnalysisState before)
+    {
+        // A module's random weights do not suit the scale of its features. Like any regression, a probe starts at 0.
+        var isNewProbe = Job.Model.IsProbe && Job.Job.Terms.StartFrom is null;
+        var start = before.Weights;
+        if (isNewProbe || start.IsEmpty)
+        {
+            var weights = isNewProbe ? new double[Weights] : Job.ReadWeights(start);
+            Initialize(before, weights);
+            start = GlobalModel.Of(weights, element: Job.Model.Element);
+        }
+        return before with { Weights = CreateUpdate(before, noise: 0).Start(start) };
+    }
+
+    // Each step has an equal share of the parts that are left for the steps.
+    public Step? NextStep(AnalysisState state)
+    {
+        var steps = CountSteps(state) - state.Sums;
+        if (steps <= 0)
+            return null;
+        var later = RecalibrationStage.CountParts(Job, state) + Job.Budget!.MeanRiskParts.Sum();
+        var left =
+            Job.Budget.Whole.Parts - SpentBudget.Read(state, HeldOutTestDecision.ChooseTraining(Job, state)) - later;
+        var noise = StepNoise.ForGradients(Job.Job, Job.Budget.Whole, Job.StepLength, Math.Max(1, left / steps));
+        var step = Job.Ask(state, "train", noise, CreateQuestion(state));
+        return step with
+        {
+            Iteration = state.Sums + 1,
+            PlannedIterations = CountSteps(state),
+            FullWeight = Job.Patients,
+            EarlyEnd = EarlyEnd.AfterTraining(state.Sums, CountSteps(state)),
+        };
+    }
+
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum)
+    {
+        state = Observe(state, sum);
+        var next = CreateUpdate(state, sum.Noise).Advance(state.Weights.As(Job.Model.Layout), sum.Decoded);
+        var isLast = state.Sums + 1 == CountSteps(state);
+        return state with { Weights = isLast ? next.Slice(Weights, Weights) : next };
+    }
+
+    // The mean so far divides by the planned number of models. If it has none yet, the newest model is the result.
+    public AnalysisState EndEarly(AnalysisState state)
+    {
+        var model = state.Weights.As(Job.Model.Layout);
+        var steps = CountSteps(state);
+        var planned = CountAveraged(steps);
+        var averaged = planned - (steps - state.Sums);
+        var weights = model.Read(averaged > 0 ? Weights : 0, Weights);
+        if (averaged > 0)
+            TensorPrimitives.Multiply(weights, (double)planned / averaged, weights);
+        state = state.With(new Shortened(state.Sums, IsAveraged: averaged > 1));
+        return state with { Weights = GlobalModel.Of(weights, [], Job.Model.Element) };
+    }
+
+    public JobResult Finish(AnalysisState state, JobResult result) => result;
+
+    /// <summary>The steps that the finished descent has taken, in sentences for the methods.</summary>
+    public string DescribeSteps(AnalysisState state)
+    {
+        var taken = state.Find<Shortened>() ?? new Shortened(CountSteps(state), IsAveraged: true);
+        var model = taken.IsAveraged ? "the mean of the last ones" : "that of the last step";
+        return $"It took {taken.Steps} steps on the noisy mean of all patients' clipped gradients. Their number and "
+            + $"length follow from the budget. The model is {model}.";
+    }
+
+    /// <summary>The noisy count of patients, divided by the noise of a sum that takes the whole budget.</summary>
+    protected double MeasureSignalToNoise(AnalysisState state)
+    {
+        var counts = state.Find<NoisyCounts>()!;
+        return counts.Patients / counts.MeasureNoise(Job.Budget!.TrainingParts);
+    }
+
+    /// <summary>Further steps would add more noise than they remove error.</summary>
+    protected abstract double CountUsefulSteps(AnalysisState state);
+
+    /// <summary>Fits the job's random first weights to the centres and scales that the preparation has found.</summary>
+    protected abstract void Initialize(AnalysisState state, Span<double> weights);
+
+    /// <summary>Asks for each patient's gradient, in units of the clip.</summary>
+    protected abstract IQuestion CreateQuestion(AnalysisState state);
+
+    /// <summary>Records what a sum says besides its gradient, before the step is taken.</summary>
+    protected abstract AnalysisState Observe(AnalysisState state, DecryptedSum sum);
+
+    /// <summary>Takes one step for a block of weights, and may change all three vectors. Only a general network is
+    /// split into blocks, because the other models have a preconditioner.</summary>
+    /// <param name="offset">The index of the block's first weight.</param>
+    /// <param name="noise">The standard deviation of the noise in each coordinate of the mean gradient.</param>
+    /// <param name="memory">Twice as long as the block, and at first all zeros.</param>
+    protected abstract void Move(
+        AnalysisState state, int offset, Span<double> gradient, double noise, Span<double> weights,
+        Span<double> memory);
+
+    private NextGlobalModel CreateUpdate(AnalysisState state, double noise) =>
+        new(new Strategy(this, state, noise), Job.Model.Layout)
+        {
+            NoisyLength = Job.Noise!.Dimension,
+            NeedsWholeModel = !Job.Model.IsGeneralNetwork,
+        };
+
+    private int CountAveraged(int steps) => (int)Math.Ceiling(Tail * steps);
+
+    private IEnumerable<string> ListSums()
+    {
+        yield return Invariant(
+            $"gradients of the model's {Weights:#,0} weights, with differential privacy");
+        if (Job.HasNoisyLoss)
+            yield return GradientAndLoss.Sum;
+    }
+
+    /// <param name="noise">The standard deviation of each total in the step's sum.</param>
+    private sealed class Strategy(GradientDescent descent, AnalysisState before, double noise) : IAggregationStrategy
+    {
+        private readonly NoisyCounts _counts = before.Find<NoisyCounts>()!;
+        private readonly int _steps = descent.CountSteps(before);
+        private double[] _gradient = [];
+
+        public double[] FirstState(int parameters) => new double[3 * parameters];
+
+        public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
+        {
+            var next = parameters.ToArray();
+            Move(next, state, sum);
+            return next;
+        }
+
+        public void Move(Span<double> parameters, Span<double> state, AggregatedUpdate sum)
+        {
+            var length = parameters.Length;
+            if (_gradient.Length < length)
+                _gradient = new double[length];
+            // The sum arrives as a mean over the nominal patients, but the step needs that over the counted ones.
+            var gradient = _gradient.AsSpan(..length);
+            var patients = _counts.CountIn(sum.Weight);
+            TensorPrimitives.Multiply(sum.Mean.Span, sum.Weight, gradient);
+            TensorPrimitives.Divide(gradient, patients, gradient);
+            descent.Move(before, sum.Offset, gradient, noise / patients, parameters, state[length..]);
+
+            var averaged = descent.CountAveraged(_steps);
+            var mean = state[..length];
+            if (before.Sums >= _steps - averaged)
+                TensorPrimitives.MultiplyAdd(parameters, 1.0 / averaged, mean, mean);
+        }
+    }
+
+    [StatePart("shortened-descent")]
+    private sealed record Shortened(int Steps, bool IsAveraged);
+}

@@ -1,0 +1,177 @@
+using System.Collections.Immutable;
+using System.Numerics.Tensors;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Learning.Evaluation;
+using FedActors.Learning.Models;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Trainers;
+using FedActors.Tables.Designs;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.PrivateQueries;
+
+namespace FedActors.Learning.DpAuto;
+
+/// <summary>dp-auto's preprocessing. Differentially private sums estimate the centre and scale of the inputs, and then
+/// of a numeric target.</summary>
+internal sealed class InputScalingStage(TrainingPlan job) : IAnalysis
+{
+    private const double Reach = DataIndependentDefaults.MaxScaledValue;
+
+    // A few table inputs would drown among many features. So they start larger, as if there were only so many.
+    private const int MaxFeaturesPerTerm = 32;
+
+    // For each kind of sum: the length of the noise that it aims at, and the largest share of the budget.
+    private static readonly BudgetAllocation Mean = new(Precision: 0.3, TrainingBudget.MaxShare) { MinShare = 0.02 };
+    private static readonly BudgetAllocation Radius = new(Precision: 0.04, LargestShare: 0.02);
+    private static readonly BudgetAllocation Spreads = new(Precision: 0.05, LargestShare: 0.05);
+
+    // Even rough spreads help, so they are measured as long as their share reaches this precision.
+    private static readonly BudgetAllocation RoughSpreads = Spreads with { Precision = 0.15 };
+
+    public AnalysisLimits Limits => field ??= new(LocationScale.CountMaxSums(MaxPasses) + MaxSumsOfTarget)
+    {
+        Sums = ["means and spreads of the columns, with differential privacy"],
+        Noise = [job.Budget!.PlanNoise(job.Budget.ToParts(Mean.LargestShare))],
+    };
+
+    public MaxVectorLengths MaxVectorLengths => new(job.Model.Features.Length + (Probe?.Features ?? 0));
+
+    // Features can lie far from 0, and no declared range says where.
+    private int MaxPasses => (FeatureSizeStage.AppliesTo(job) ? 2 : 1) * LocationScale.UsualPasses;
+
+    private int MaxSumsOfTarget => HasNumericTarget ? LocationScale.CountMaxSums(LocationScale.UsualPasses) : 0;
+
+    private LinearProbe? Probe => job.Model.IsProbe ? job.Model.Network!.Probe : null;
+
+    private bool HasNumericTarget => job.Model is { IsGeneralNetwork: false, Outcome: OutcomeKind.Real };
+
+    /// <summary>Whether the job has a table to prepare. A general network that continues an earlier one keeps its
+    /// scales.</summary>
+    public static bool AppliesTo(TrainingPlan job) =>
+        !job.Model.IsGeneralNetwork || !job.Model.Network!.Terms.IsEmpty && job.Job.Terms.StartFrom is null;
+
+    public AnalysisState Start(AnalysisState before)
+    {
+        var design = job.Model.AsTableModel().Design;
+        var columns = design.Matrix.Design.Columns;
+        var canWiden = RoughSpreads.IsAffordable(job, before, columns.Length)
+            && columns.Length > 1 + design.Marked.Length;
+        ImmutableArray<bool> mayWiden = [.. columns.Select(column => canWiden && !column.IsIndicator)];
+        var inputs = LocationScale.Begin(Math.Sqrt(DataIndependentDefaults.GetMaxSquaredNorm(design)), mayWiden) with
+        {
+            // If the spreads are affordable, each pass takes only a small share of the budget.
+            MaxPasses = canWiden ? MaxPasses : LocationScale.UsualPasses,
+            WidensIndicators = FeatureSizeStage.AppliesTo(job),
+            Known = [.. columns.Select(column => MissingValueCountStage.ReadKnown(before, column.Factors[0].Variable))],
+        };
+        var target = HasNumericTarget ? LocationScale.Begin(Reach, [false]) : null;
+        if (job.Model.IsProbe)
+            return before.With(ScaleProbe(inputs, target, FeatureSizeStage.ReadSize(before)));
+        return before.With(new InputLocationScales(inputs, target));
+    }
+
+    public Step? NextStep(AnalysisState state)
+    {
+        var scales = state.Find<InputLocationScales>()!;
+        if (scales.Open is not { } location)
+            return null;
+        var allocation = location.Stage switch
+        {
+            LocationStage.Mean => Mean,
+            LocationStage.Radius => Radius,
+            _ => Spreads,
+        };
+        var question = job.CreateQuestion(state, location.Length, () => new LocationQuery(location, scales.HasInputs));
+        return job.Ask(state, "prepare", allocation.ChooseParts(job, state, location.Length), question);
+    }
+
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum)
+    {
+        var counts = state.Find<NoisyCounts>()!;
+        var scales = state.Find<InputLocationScales>()!;
+        var next = scales.Open!.Update(counts.Divide(sum), counts.Noise / counts.Patients);
+        if (!scales.HasInputs)
+            return WithEstimatedFeatures(state, next).With(scales with { Inputs = next });
+        var scale = new TargetScale(next.Centre[0], next.Radius / next.Gains[0]);
+        return state.With(scales with { Target = next }).With(scale);
+    }
+
+    public JobResult Finish(AnalysisState state, JobResult result) => result;
+
+    // A probe's regression leaves its features and its target unscaled, so their first scales go into the gains.
+    private InputLocationScales ScaleProbe(LocationScale inputs, LocationScale? target, double featureSize)
+    {
+        var terms = job.Model.Network!.Terms.Length;
+        var termUnit = Math.Min(1, Math.Sqrt((double)MaxFeaturesPerTerm * terms / Math.Max(1, Probe!.Features)));
+        var units = Probe.Arrange(Enumerable.Repeat(featureSize, Probe.Features), Enumerable.Repeat(termUnit, terms));
+        inputs = inputs with { Gains = [.. inputs.Gains.Zip(units, (gain, unit) => gain / unit)] };
+        if (target is null)
+            return new InputLocationScales(inputs, Target: null);
+        var centre = job.Model.Design.Target.Centre!.Value;
+        return new(inputs, target with { Centre = [centre], Gains = [target.Gains[0] / job.Model.Unit] });
+    }
+
+    // Updates each imputation value to the new centre. A general network's weights cannot absorb centres and scales,
+    // so its features store them once they are final.
+    private AnalysisState WithEstimatedFeatures(AnalysisState state, LocationScale inputs)
+    {
+        var design = job.Model.Design;
+        if (job.Model.Network is { Terms.IsEmpty: true })
+            return state;
+        var firstTerm = Probe?.TermsAt ?? 0;
+        var appliesScaling = job.Model.IsGeneralNetwork && inputs.Stage == LocationStage.Done;
+        var hasNewCentre = design.FillsMissing && inputs.Stage == LocationStage.Radius;
+        return appliesScaling || hasNewCentre
+            ? state.With(new EstimatedFeatures([.. design.Features.Select(UpdateFeature)]))
+            : state;
+
+        // Noise can move a mean out of the declared range.
+        Feature UpdateFeature(Feature feature, int k)
+        {
+            var isIndicator = design.Matrix.Design.Columns[k].IsIndicator;
+            var mean = isIndicator
+                ? Math.Clamp(inputs.Centre[firstTerm + k], 0, 1)
+                : feature.Centre + feature.Scale * Math.Clamp(inputs.Centre[firstTerm + k], -Reach, Reach);
+            if (design.FillsMissing)
+                feature = feature with { Fill = mean };
+            if (!appliesScaling || isIndicator)
+                return feature;
+            return feature with { Centre = mean, Scale = feature.Scale / inputs.FindLayerGain(k) };
+        }
+    }
+
+    // A patient counts with the mean of her rows.
+    private sealed record LocationQuery(LocationScale Location, bool IsOfTarget) : IPatientQuery
+    {
+        public int ScratchLength => Location.Centre.Length;
+
+        public void Write(PatientRows patient, Span<double> vector)
+        {
+            var mean = patient.Scratch;
+            foreach (var row in patient)
+                TensorPrimitives.MultiplyAdd(IsOfTarget ? [row.Outcome] : row.Terms, row.Weight, mean, mean);
+            Location.WriteContribution(mean, vector);
+        }
+    }
+}
+
+/// <summary>The state part that is written by <see cref="InputScalingStage"/>.</summary>
+/// <param name="Target">Null unless the target is a number.</param>
+[StatePart("locations")]
+internal sealed record InputLocationScales(LocationScale Inputs, LocationScale? Target)
+{
+    public bool HasInputs => Inputs.Stage == LocationStage.Done;
+
+    /// <summary>The location that the next sum improves; null if both are done.</summary>
+    public LocationScale? Open
+    {
+        get
+        {
+            if (!HasInputs)
+                return Inputs;
+            return Target?.Stage == LocationStage.Done ? null : Target;
+        }
+    }
+}

@@ -1,0 +1,93 @@
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Learning.Evaluation;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Text;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.PrivateQueries;
+
+namespace FedActors.Learning.DpAuto;
+
+/// <summary>Measures how often each number is missing. A missing value stands for the centre so far, so the mean of the
+/// known values needs their share. There is no such sum unless the first count has clearly found patients with missing
+/// values.
+/// </summary>
+internal sealed class MissingValueCountStage(TrainingPlan job) : IAnalysis
+{
+    // A column that is nearly empty must not get a long step.
+    private const double MinKnown = 0.2;
+
+    private static readonly BudgetAllocation Allocation = new(Precision: 0.01, LargestShare: 0.03);
+
+    public AnalysisLimits Limits => field ??= new(MaxRounds: 1)
+    {
+        Sums = ["counts of missing values, with differential privacy"],
+        Noise = [job.Budget!.PlanNoise(job.Budget.ToParts(Allocation.LargestShare))],
+    };
+
+    public MaxVectorLengths MaxVectorLengths => new(Inputs.Length);
+
+    private Variable[] Inputs =>
+        field ??= job.Model.Design.Columns.IsEmpty ? [] : [.. job.Model.Design.Matrix.ImputedVariables];
+
+    private double Weight => 1 / Math.Sqrt(Inputs.Length);
+
+    /// <summary>The share of the patients with a value in this column.</summary>
+    public static double ReadKnown(AnalysisState state, Variable input)
+    {
+        var column =
+            state.Find<MissingShares>()?.Columns.FirstOrDefault(share => share.Column == input.Value.Column?.Name);
+        return Math.Max(MinKnown, 1 - (column?.Share ?? 0));
+    }
+
+    public Step? NextStep(AnalysisState state)
+    {
+        if (state.Sums > 0 || state.Find<NoisyCounts>()!.WithMissing == 0 || Inputs.Length == 0)
+            return null;
+        var question = job.CreateQuestionAboutInputs(Inputs.Length, () => new MissingQuery(Weight));
+        return job.Ask(state, "prepare", Allocation.ChooseParts(job, state, Inputs.Length), question);
+    }
+
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum)
+    {
+        var means = state.Find<NoisyCounts>()!.Divide(sum);
+        var clear = Inputs.Zip(means.Values).Where(item => item.Second > 2 * means.Noise);
+        var shares = clear.Select(item => new MissingShare(item.First.Value.Column!.Name, item.Second / Weight));
+        return state.With(new MissingShares([.. shares]));
+    }
+
+    public JobResult Finish(AnalysisState state, JobResult result)
+    {
+        if (state.Find<MissingShares>() is not { } shares)
+            return result;
+        var counts = state.Find<NoisyCounts>()!;
+        var named = shares.Columns.Select(column => $"'{column.Column}'").ToList();
+        var columns = named.Count == 0 ? "" : $", above all in {TruncatedList.Of(named)}";
+        var filling = InputScalingStage.AppliesTo(job)
+            ? "The noisy mean of a column stands for its missing values."
+            : "They are filled as in the model that the job started from.";
+        return result.Warn(EvaluationFaults.ValuesFilledIn,
+            Invariant($"About {100 * counts.WithMissing / counts.Patients:0} % of the patients lack a value{columns}. ")
+            + filling,
+            shares.Columns.Select(column => column.Column));
+    }
+
+    private sealed record MissingQuery(double Weight) : IPatientQuery
+    {
+        public void Write(PatientRows patient, Span<double> vector)
+        {
+            foreach (var row in patient)
+            {
+                for (var k = 0; k < vector.Length; k++)
+                    vector[k] += double.IsNaN(row.Values[k]) ? row.Weight * Weight : 0;
+            }
+        }
+    }
+
+    private sealed record MissingShare(string Column, double Share);
+
+    [StatePart("missing")]
+    private sealed record MissingShares(MissingShare[] Columns);
+}

@@ -1,0 +1,101 @@
+using System.Collections.Immutable;
+using FedActors.Core.Privacy.Sampling;
+using FedActors.Protocol.Settings;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
+
+namespace FedActors.Learning.Plans;
+
+/// <summary>Which model is the result of a job.</summary>
+public enum ModelChoice { Last = 1, Best = 2 }
+
+/// <summary>How the hospitals test a model: <c>job.evaluation</c>.</summary>
+public sealed record EvaluationPlan
+{
+    public const int DefaultMinimumPatients = 10;
+
+    /// <summary>Beside the usual fifth of test patients, this leaves 70 % for training and 10 % for validation.
+    /// </summary>
+    public const double DefaultValidation = 0.125;
+
+    [Setting("Number of rounds between two evaluations. The last model is always evaluated. auto: 5, 1 for newton, "
+        + "and a twentieth of the rounds for fedsgd.", IsAutomatic = true, Minimum = 1, Maximum = 1_000_000)]
+    [Caption("Rounds between evaluations")]
+    public int Every { get; init; } = 5;
+
+    [Setting("The metric that tables and plots show, and by which the best model is chosen. For yes or no: auroc, "
+        + "accuracy, log-loss, sensitivity, specificity. For classes and labels: macro-auroc, accuracy, log-loss. "
+        + "For a number: rmse, r-squared. For survival: c-index, partial-log-loss (stratified by hospital). "
+        + "Or a name in metrics. auto chooses the first name in metrics, or else the first metric for the job's "
+        + "target.", Default = "auto")]
+    [Caption("Main metric")]
+    public string Metric { get; init; } = "auto";
+
+    [Setting("Hospitals also evaluate the model on their own patients, in secure sums. A hospital uses its "
+        + "test patients. If it has none, it uses its training patients. They evaluate the models of rounds "
+        + "every, 2 every, ... in a step of its own. With keep = best or patience, the validation patients evaluate "
+        + "those. With differential privacy or participation.fraction, they test only the final model. "
+        + "off: they evaluate no model.")]
+    [Caption("Evaluation at hospitals")]
+    public bool ByHospitals { get; init; } = true;
+
+    [Setting("Minimum number of patients for showing the hospitals' combined metrics.",
+        Minimum = 1, Maximum = 1_000_000)]
+    [Caption("Minimum patients per metric")]
+    public int MinimumPatients { get; init; } = DefaultMinimumPatients;
+
+    [Setting("Final model of the job: last, or best by the metric on the validation patients. Only a model that the "
+        + "hospitals evaluated can be the best. If they have evaluated no trained model, the job keeps the last one.")]
+    [Caption("Model to keep")]
+    public ModelChoice Keep { get; init; } = ModelChoice.Last;
+
+    [Setting("Number of evaluations by hospitals without a better model after which the job stops. off: never.",
+        Minimum = 1, Maximum = 1_000_000, Word = "off")]
+    [Caption("Early stopping patience")]
+    public int Patience { get; init; }
+
+    [Setting("Probability from which a case counts as positive. auto: the share of positive training patients. A "
+        + "simulation uses it for all models that it compares, and model.json contains it. With differential privacy, "
+        + "model.json has no automatic threshold. "
+        + "The evaluation during the training always uses one half.",
+        Maximum = 1, Word = "auto")]
+    [Caption("Decision threshold", IsTechnical = true)]
+    public double? Threshold { get; init; }
+
+    [Setting("The report gives the sensitivity at this specificity.", Minimum = 0.01, Maximum = 0.999)]
+    [Caption("Target specificity", IsTechnical = true)]
+    public double Specificity { get; init; } = EvaluationGoal.DefaultSpecificity;
+
+    [Setting("Share of each hospital's patients that only tests the model. If the patients have a column held_out, "
+        + "that column decides instead. 0: all patients train, whatever that column says.", Maximum = 0.9)]
+    [Caption("Test set share")]
+    public double HeldOut { get; init; } = KeyedHoldout.DefaultShare;
+
+    [Setting(
+        "With differential privacy: the held-out patients never train. off: they train too, if no test with "
+            + "differential privacy can follow.")]
+    [Caption("Always hold out a test set")]
+    public bool AlwaysHoldOut { get; init; }
+
+    [Setting("Share of the remaining patients that validates: keep = best and patience choose on them, and a script "
+        + "gets them as its held-out rows while it trains. They neither train nor test the model. auto: 0.125 for "
+        + "such a job, and else 0. A script without a validation loop can set 0, and so train on more patients.",
+        Maximum = 0.9, Word = "auto")]
+    [Caption("Validation set share")]
+    public double? Validation { get; init; }
+
+    [Setting("Metrics that the script computes for each held-out patient. Each has a range, and says "
+        + "whether higher or lower is better. The result gives their means. See docs/research/scripts.md.",
+        Example = "{ dice { minimum = 0, maximum = 1, better = higher } }")]
+    [Caption("Script metrics")]
+    public ImmutableArray<Metric> Metrics { get; init; } = [];
+
+    [Setting("Categories or conditions. The table performance has the metrics of the final model in each of their "
+        + "levels. They need not be inputs. hospital needs the approval for that column.",
+        Example = "[hospital, sex, \"age >= 75\"]")]
+    [Caption("Evaluation subgroups", SettingText.Expression)]
+    public ImmutableArray<string> Subgroups { get; init; } = [];
+
+    /// <summary>Whether the hospitals' evaluations decide which model is kept or when the job stops.</summary>
+    public bool Selects => Keep == ModelChoice.Best || Patience > 0;
+}

@@ -1,0 +1,24 @@
+using System.Collections.Immutable;
+using FedActors.Core.Steps;
+using FedActors.Tables.Designs;
+using FedActors.Tables.Formulas;
+
+namespace FedActors.Learning.Plans;
+
+/// <summary>What the first sums of a training without differential privacy have decided.</summary>
+/// <param name="Patients">Those who train.</param>
+/// <param name="Rows">The rows of these patients.</param>
+/// <param name="HasSmallTest">Whether the held-out patients are a small group.</param>
+/// <param name="HasSmallValidation">Whether the validation patients are a small group.</param>
+[StatePart("prepared-inputs")]
+internal sealed record PreparedInputs(long Patients, long Rows, bool HasSmallTest, bool HasSmallValidation)
+{
+    /// <summary>Null for a script.</summary>
+    public ModelDesign? Design { get; init; }
+
+    /// <summary>A term or an outcome with a group that is too small for robust errors; null if there is none.</summary>
+    public string? RareGroup { get; init; }
+
+    /// <summary>The warnings about constant inputs.</summary>
+    public ImmutableArray<ChangeNote> Notes { get; init; } = [];
+}

@@ -1,0 +1,73 @@
+//  Whether the patients suffice for a training with differential privacy
+//      If the whole budget paid for one mean gradient, its noise would have the length sqrt(weights) * noise /
+//      patients. A patient's own gradient has a length of at most 1, and the useful part of the mean is far shorter.
+//  Limits: from the tables in docs/research/accuracy.md. They are a rule of thumb. A rare outcome needs more patients.
+
+using FedActors.Learning.Plans;
+
+namespace FedActors.Learning.Rounds;
+
+/// <summary>Whether a job has enough patients for its noise.</summary>
+public enum SampleSizeVerdict { TooFew, Scarce, Enough }
+
+/// <summary>Compares a training's number of patients with the number that its differential privacy noise
+/// requires.</summary>
+/// <param name="Patients">0 if their number is unknown.</param>
+/// <param name="NoiseLength">The L2 norm of the noise of one sum that takes the whole training's budget.</param>
+public sealed record SampleSizeCheck(long Patients, int Weights, double NoiseLength)
+{
+    private const double EnoughPerNoise = 30;
+    private const double MinPerNoise = 2;
+
+    /// <summary>With so many patients, the model often comes near one without noise.</summary>
+    public long Enough => RoundUp(EnoughPerNoise * NoiseLength);
+
+    /// <summary>With fewer patients, even a strong signal is lost.</summary>
+    public long Fewest => RoundUp(MinPerNoise * NoiseLength);
+
+    /// <summary>Null if the number of patients is unknown.</summary>
+    public SampleSizeVerdict? Verdict => Patients switch
+    {
+        0 => null,
+        _ when Patients >= Enough => SampleSizeVerdict.Enough,
+        _ when Patients >= Fewest => SampleSizeVerdict.Scarce,
+        _ => SampleSizeVerdict.TooFew,
+    };
+
+    /// <summary>Null unless the job clips patients and knows its model.</summary>
+    /// <param name="hospitals">Those invited to a round.</param>
+    public static SampleSizeCheck? TryCreate(TrainingPlan job, int hospitals)
+    {
+        if (!job.HasNoise || !job.IsDecided)
+            return null;
+        var weights = job.Model.Layout.Length;
+        return new SampleSizeCheck(job.Patients, weights, Math.Sqrt(weights) * job.Budget!.ComputeMinNoise(hospitals));
+    }
+
+    /// <summary>The verdict in plain words.</summary>
+    public string Describe()
+    {
+        var model = Invariant($"{Weights:#,0} weights with this noise");
+        var need = Invariant(
+            $"As a rule of thumb, a model near one without differential privacy needs about {Enough:#,0} patients.");
+        return Verdict switch
+        {
+            SampleSizeVerdict.Enough => $"The patients suffice: they can train {model}. A rare outcome needs more.",
+            SampleSizeVerdict.Scarce =>
+                $"The patients suffice only if the inputs predict the outcome very well: they are "
+                + $"few for {model}. {need}",
+            SampleSizeVerdict.TooFew => $"The patients do not suffice: they are too few for {model}. {need} "
+                + "Include more, train fewer weights, or raise privacy.epsilon.",
+            _ => Invariant($"Fewer than {Fewest:#,0} patients do not suffice for {model}. {need}"),
+        };
+    }
+
+    // To two digits.
+    private static long RoundUp(double patients)
+    {
+        var unit = 1L;
+        while (patients >= 100 * unit)
+            unit *= 10;
+        return (long)Math.Ceiling(patients / unit) * unit;
+    }
+}

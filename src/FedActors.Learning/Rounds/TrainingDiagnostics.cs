@@ -1,0 +1,123 @@
+using System.Collections.Immutable;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Learning.FedSgd;
+using FedActors.Learning.Networks;
+using FedActors.Learning.Plans;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
+using FedActors.Tables.Faults;
+
+namespace FedActors.Learning.Rounds;
+
+/// <summary>Adds to a result what the records of a training's rounds show.</summary>
+internal static class TrainingDiagnostics
+{
+    /// <summary>Adds the training curve, the participation of each hospital, and warnings.</summary>
+    /// <param name="job">With its inputs decided.</param>
+    /// <param name="rounds">All committed rounds of the job.</param>
+    public static JobResult AddTo(JobResult result, TrainingPlan job, IReadOnlyList<RoundRecord> rounds)
+    {
+        var iterations = RoundRecord.ListIterations(rounds);
+        if (iterations.IsEmpty)
+            return result;
+
+        var summary =
+            new TrainingSummary(job.Training.Name, iterations.Length, job.Training.Penalty, job.Job.Terms.Seed);
+        var included = RoundSummary.CountRounds(iterations);
+        var rows = result.Hospitals.Select(name => new ParticipationRow(name, included.GetValueOrDefault(name)));
+        var tests = rounds.ListEvaluations();
+        result = WarnOfUnvalidatedClasses(result, job, tests.Values).WithTraining(summary)
+            .Add(TraceTraining(job, iterations, tests))
+            .Add(ParticipationRow.Table.Write(rows));
+        result = WarnOfOtherCount(result, counted: rounds[0], [.. included.Keys.Order(StringComparer.Ordinal)]);
+
+        if (DescribePath(job) is { } path)
+            result = result with { Methods = [path, .. result.Methods] };
+        if (job.Training is FedSgdSettings plan)
+            result = result.Explain(plan.Describe(job.Model, job.Patients));
+        if (job.HasNoisyLoss)
+            result = result.Explain("The loss curve has noise. Each patient's loss was cut to the range from 0 to "
+                + $"{NumberText.Of(GradientAndLoss.ChooseMaxLoss(job.Model), 3)}.");
+
+        foreach (var fault in ConvergenceCheck.ListWarnings(job, rounds))
+            result = result.Warn(fault.Number, $"{fault.What} {fault.Fix}");
+        var sampleSize = SampleSizeCheck.TryCreate(job, RoundSummary.CountInvited(rounds));
+        if (sampleSize?.Verdict != SampleSizeVerdict.TooFew || result.Metrics is not null)
+            return result;
+        return result.Warn(AnalysisFaults.NoiseCaveat, "The hospitals have not tested the model, and the patients were "
+            + Invariant(
+                $"very few for {sampleSize.Weights:#,0} weights with this noise. Test the model before any use."));
+    }
+
+    // Says whether a network was trained as a linear probe. A network without frozen weights needs no such sentence.
+    private static string? DescribePath(TrainingPlan job)
+    {
+        if (job.Model.Network is not { } network)
+            return null;
+        if (job.Model.IsProbe)
+            return DescribeProbe(job);
+        if (network.Probe is not null)
+            return "Only the last layer was trained, but not as a linear probe, because the job chose "
+                + $"{job.Training.Name}.";
+        return network.FrozenWeights == 0
+            ? null
+            : "The network has frozen weights, but it is not a linear probe, so it was trained as a general network.";
+    }
+
+    private static string DescribeProbe(TrainingPlan job)
+    {
+        var kind = EnumText.Of(job.Model.AsTableModel().Kind);
+        var features = job.Model.Network!.Probe!.Features;
+        var source = features == 0 ? "" : Invariant($" on {features:#,0} features from the frozen layers");
+        var start = job.Job.Terms.StartFrom is null ? ", and its initial weights were not used" : "";
+        return $"The network is a linear probe. Its last layer was trained as a built-in model ({kind})"
+            + $"{source}{start}.";
+    }
+
+    // The validation patients are fewer than the test patients, so they can lack a class that the final test has.
+    private static JobResult WarnOfUnvalidatedClasses(JobResult result, TrainingPlan job, IEnumerable<Metrics> tests)
+    {
+        var missing = tests.SelectMany(test => test.ListClassesWithoutDice()).Distinct().ToList();
+        if (!job.Evaluation.Selects || missing.Count == 0)
+            return result;
+        return result.Warn(EvaluationFaults.ClassWithoutDice,
+            $"Too few validation patients have {MaskMetrics.NameClasses(missing)}, so the Dice that compares the "
+            + "rounds is incomplete. Raise evaluation.validation.");
+    }
+
+    private static JobResult WarnOfOtherCount(JobResult result, RoundRecord counted, List<string> trainers)
+    {
+        var names = counted.Included.Select(hospital => $"{hospital}").ToHashSet();
+        if (counted.Iteration > 0 || names.SetEquals(trainers))
+            return result;
+        var sentence = "The numbers of patients are not those of the training. They were counted at "
+            + $"{TruncatedList.Of(names.Order(StringComparer.Ordinal))}, but {TruncatedList.Of(trainers)} trained the "
+            + "model.";
+        return result.Explain(sentence).Warn(JobFaults.HospitalsAbsent, sentence);
+    }
+
+    // A round has the loss of the model that it starts from. All points have the same metric: the first declared one
+    // that has a value, under its own name, or else the first metric of the target.
+    private static ResultCurve TraceTraining(
+        TrainingPlan job, ImmutableArray<RoundRecord> rounds, Dictionary<int, Metrics> tests)
+    {
+        var declared = job.Evaluation.Metrics
+            .FirstOrDefault(metric => tests.Values.Any(test => test.FindCustom(metric) is not null));
+        var shown = declared ?? Metric.ListFor(job.Model.Outcome).FirstOrDefault(Metric.Auto);
+
+        var column = declared?.Name ?? TrainingPoint.FirstMetric;
+        var points = new List<TrainingPoint>();
+        foreach (var (round, loss) in rounds.Select(record => record.Loss).Append(double.NaN).Index())
+        {
+            var test = tests.GetValueOrDefault(round);
+            var metric = new NamedValue(column, test?.GetValue(shown) ?? double.NaN);
+            if (double.IsFinite(loss) || test is not null)
+                points.Add(new TrainingPoint(round, loss, metric));
+        }
+
+        return TrainingPoint.Curve.Write(points);
+    }
+}

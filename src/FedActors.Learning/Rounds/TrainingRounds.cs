@@ -1,0 +1,267 @@
+using FedActors.Core.Quantization;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Learning.Evaluation;
+using FedActors.Learning.FedSgd;
+using FedActors.Learning.Models;
+using FedActors.Learning.Networks;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Training;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
+using FedActors.Tables.Faults;
+
+namespace FedActors.Learning.Rounds;
+
+/// <summary>
+/// The loop of federated learning, as in FedAvg. In each round the hospitals train the global model, secure aggregation
+/// adds their updates, and the server optimiser turns the mean update into the next model. Some rounds are followed by
+/// an evaluation (<see cref="InterimTest"/>), which serves model selection and early stopping.
+/// </summary>
+/// <param name="resolveJob">Returns the job with the features that earlier steps have chosen. It returns the same
+/// object for the same choices.</param>
+internal sealed class TrainingRounds(TrainingPlan job, Func<AnalysisState, TrainingPlan> resolveJob) : IAnalysis
+{
+    public AnalysisLimits Limits => field ??= job.Disclose(job.Rounds + CountTests()) with { Sums = [.. ListSums()] };
+
+    public MaxVectorLengths MaxVectorLengths
+    {
+        get
+        {
+            var weights = CountMaxWeights();
+            var vectors = 1 + job.CreateStrategy(round: 1).FirstState(1).Length;
+            var testLength = CountTests() > 0 ? new InterimTest(job.WithWidestDesign(), GlobalModel.None).Length : 0;
+            return new MaxVectorLengths(testLength)
+            {
+                InTraining = job.HasNoise && HasLayout ? job.StepLength : weights,
+                WeightBytes = weights * vectors * job.Model.Element.Size(),
+            };
+        }
+    }
+
+    public IJobModel Model => job;
+
+    private bool HasLayout => job.Bytes > 0;
+
+    /// <summary>Only the training rounds, for a job whose features are already fixed.</summary>
+    public static IAnalysis Alone(TrainingPlan job) => new TrainingRounds(job, _ => job);
+
+    public IEnumerable<Fault> FindFaults(int hospitals) =>
+        TrainingEncoding.CheckCapacity(job, Math.Max(1, hospitals)) is { } overflow ? [overflow] : [];
+
+    public AnalysisState Start(AnalysisState before)
+    {
+        var resolved = resolveJob(before);
+        var layout = resolved.Model.Layout;
+        var start = before.Weights.IsEmpty
+            ? GlobalModel.Of(layout.CreateInitialParameters(resolved.Job.Terms.Seed).AsSpan(), element: layout.Element)
+            : ZeroExcludedFeatures(resolved.Model, before.Weights);
+        return before with { Weights = NextGlobalModel.For(resolved).Start(start) };
+    }
+
+    public Step? NextStep(AnalysisState state)
+    {
+        var resolved = resolveJob(state);
+        var trained = CountTrainedRounds(state);
+        if (IsTestDue(state))
+        {
+            var test = resolved.CreateSumStep("test", new InterimTest(resolved, state.Weights));
+            return trained > 0 ? test with { Model = resolved } : test;
+        }
+        if (IsFinished(state, trained))
+            return null;
+        var step = new TrainingStep(resolved, trained + 1, state.Weights);
+        if (!job.HasNoise)
+            return step;
+        return step with
+        {
+            Sets = HeldOutTestDecision.ChooseTraining(job, state),
+            EarlyEnd = EarlyEnd.AfterTraining(trained, job.Rounds),
+        };
+    }
+
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum)
+    {
+        var resolved = resolveJob(state);
+        if (IsTestDue(state))
+            return ApplyTestResult(resolved, state, sum);
+        var round = CountTrainedRounds(state) + 1;
+        if (job.Model.IsScript)
+        {
+            var before = state.Find<ScriptRounds>() ?? ScriptRounds.None;
+            state = state.With(before.Add(round, sum.Decoded));
+        }
+        var next = Advance(resolved, round, state.Weights.As(resolved.Model.Layout), sum.Decoded);
+        return state with { Weights = next, Loss = ReadLoss(state, sum) };
+    }
+
+    public JobResult Finish(AnalysisState state, JobResult result)
+    {
+        if (state.Find<TestsSoFar>() is { Failed: > 0 } tests)
+            result = result.Warn(AnalysisFaults.MetricIncomplete, $"{tests.Failed} of {tests.Count} tests during the "
+                + "training have no metrics: a hospital could not apply the model. "
+                + $"{ModelEvaluationStage.FailureCause}");
+        result = state.Find<ScriptRounds>()?.AddWarnings(result) ?? result;
+        result = ReportModelSelection(state, result);
+        result = result.WithWeights(resolveJob(state), state.Weights);
+        var selection = state.Find<ModelSelection>();
+        return selection is { KeepsBest: true } ? result.WithKeptRound(selection.Round) : result;
+    }
+
+    public JobResult Review(AnalysisState state, JobResult result, IReadOnlyList<RoundRecord> rounds)
+    {
+        var resolved = resolveJob(state);
+        result = TrainingDiagnostics.AddTo(result, resolved, rounds);
+        if (result.SecureAggregation is not { } security)
+            return result;
+        var ringBits = TrainingEncoding.ChooseRingBits(resolved, RoundSummary.CountInvited(rounds));
+        return result with { SecureAggregation = security with { RingBits = ringBits } };
+    }
+
+    // A feature that is left out has no gradient. So its weights stay 0, and the finished model ignores it too.
+    private static GlobalModel ZeroExcludedFeatures(ModelPlan model, GlobalModel earlier)
+    {
+        var features = model.Design.Features;
+        if (!features.Any(feature => feature.IsLeftOut))
+            return earlier;
+        double[] weights = [.. earlier.As(model.Layout).Parameters];
+        var inputLayer = model.Layout.Tensors[0];
+        for (var i = 0; i < inputLayer.Length; i++)
+        {
+            // A perceptron has a row of weights for each feature, and a regression has a column.
+            var feature = model.Kind == ModelKind.Mlp ? i / inputLayer.Shape[1] : i % features.Length;
+            if (features[feature].IsLeftOut)
+                weights[i] = 0;
+        }
+        return GlobalModel.Of(weights, element: model.Element);
+    }
+
+    private static int CountTrainedRounds(AnalysisState state) => state.Sums - (state.Find<TestsSoFar>()?.Count ?? 0);
+
+    private double ReadLoss(AnalysisState state, DecryptedSum sum)
+    {
+        if (!job.HasNoise || !job.Model.IsNetwork)
+            return sum.Decoded.Loss;
+        var total = AuxiliaryTotals.Decode(job.StepLength - 1, job.Noise!, job.SecureAggregation.Range, sum.Decoded);
+        return GradientAndLoss.ReadLoss(job.Model, total / state.Find<NoisyCounts>()!.CountIn(sum));
+    }
+
+    private int CountTests() => Enumerable.Range(0, job.Rounds + 1).Count(job.IsEvaluatedAfter);
+
+    private bool IsTestDue(AnalysisState state)
+    {
+        var trained = CountTrainedRounds(state);
+        return state.Find<TestsSoFar>()?.LastRound != trained && resolveJob(state).IsEvaluatedAfter(trained);
+    }
+
+    private AnalysisState ApplyTestResult(TrainingPlan resolved, AnalysisState state, DecryptedSum sum)
+    {
+        var round = CountTrainedRounds(state);
+        var totals = sum.Totals.AsSpan();
+        var before = state.Find<TestsSoFar>() ?? new TestsSoFar(0, 0, 0);
+        var failed = before.Failed + (InterimTest.HasFailed(totals) ? 1 : 0);
+        state = state.With(new TestsSoFar(before.Count + 1, failed, round));
+        var metrics = new InterimTest(resolved, state.Weights).Read(totals, sum.Decoded.Parties);
+        if (metrics is not null)
+        {
+            // If hospitals are absent, too few patients may remain to publish a metric.
+            var smallCounts = new SmallCounts(job.Job.MinimumCount);
+            if (!smallCounts.IsSmall(metrics.N))
+                state = state with { Figures = [metrics.RoundCounts(smallCounts).ToFigure(resolved.Metric, round)] };
+            if (job.Evaluation.Selects)
+                state = SelectModel(resolved, state, metrics, round);
+        }
+        if (!IsFinished(state, round))
+            return state;
+        if (state.Find<ModelSelection>() is { KeepsBest: true })
+            state = state with { Weights = state.Kept.As(resolved.Model.Layout) };
+        return state.DropKept();
+    }
+
+    private static AnalysisState SelectModel(TrainingPlan resolved, AnalysisState state, Metrics metrics, int round)
+    {
+        var selection = state.Find<ModelSelection>() ?? ModelSelection.None;
+        var metric = resolved.Metric;
+        var cases = metrics.FindCustom(metric)?.Patients ?? metrics.N;
+        var best = selection.After(round, metrics.GetValue(metric), cases, metric, resolved.Evaluation.Keep);
+        state = state.With(best);
+        var isNewBest = best.IsKept && best.Round == round;
+        return isNewBest ? state.KeepWeights() : state;
+    }
+
+    private IEnumerable<string> ListSums()
+    {
+        var weights = DescribeWeights();
+        if (job.HasNoise)
+        {
+            yield return $"changes of {weights}, with differential privacy";
+            if (job.Model.IsNetwork)
+                yield return GradientAndLoss.Sum;
+            yield break;
+        }
+
+        yield return job.Training is FedSgdSettings ? $"mini-batch gradients of {weights}" : $"changes of {weights}";
+        yield return "the model's mean error on the training patients";
+        var split = job.Evaluation.Selects ? "validation" : "test";
+        if (CountTests() > 0)
+            yield return $"counts of {split} patients by outcome and by range of prediction";
+    }
+
+    // A model has no layout if it is too large, or if earlier steps must still choose its features. The bound then
+    // assumes that each column gets a missing-value indicator.
+    private long CountMaxWeights() =>
+        HasLayout ? job.Model.Layout.Length : (long)TrainingLimits.WeightsOf(job.WithWidestDesign().Model);
+
+    private string DescribeWeights()
+    {
+        var count = CountMaxWeights();
+        if (HasLayout)
+            return Invariant($"the model's {count:#,0} weights");
+        return Invariant($"the model's weights (at most {count:#,0})");
+    }
+
+    private JobResult ReportModelSelection(AnalysisState state, JobResult result)
+    {
+        if (!job.Evaluation.Selects)
+            return result;
+        var best = state.Find<ModelSelection>() ?? ModelSelection.None;
+        if (best.Incomplete > 0)
+            result = result.Warn(AnalysisFaults.MetricIncomplete,
+                $"{best.Incomplete} evaluations during the training had "
+                + "fewer patients than another one. They could neither choose the model nor stop the training, so a "
+                + "better model may have been missed. A hospital was absent, or a metric was undefined.");
+        if (best is { Round: 0, Worse: 0 })
+            return result.Warn(AnalysisFaults.NotEvaluated, "The hospitals measured no trained model that they could "
+                + "compare. So the job could neither choose a model nor stop early, and it keeps the last model. If "
+                + "the validation patients are too few, raise evaluation.validation.");
+        if (best is { Round: 0, IsKept: true })
+            result = result.Warn(AnalysisFaults.ModelDoubtful,
+                "No trained model was better than the model that the job started from. The job keeps that model.");
+        return result.Explain("Validation patients decided which model is kept, or when the training stops. They "
+            + "neither trained nor tested the model. The curve of the training shows their metric.");
+    }
+
+    private static GlobalModel Advance(TrainingPlan resolved, int round, GlobalModel model, DecodedSum sum)
+    {
+        // The model would not change, so the next round would fail in the same way.
+        if (sum.Failed == sum.Parties)
+            throw new FaultException(DivergenceAdvice.Fault("Training diverged at all hospitals."));
+        try
+        {
+            return NextGlobalModel.For(resolved, round).Advance(model, sum);
+        }
+        catch (FaultException e) when (resolved.Model.IsScript)
+        {
+            throw new FaultException(
+                e.Faults[0] with { Where = "job.model.run", Fix = DivergenceAdvice.ChecksOfScripts });
+        }
+    }
+
+    private bool IsFinished(AnalysisState state, int rounds) =>
+        rounds >= job.Rounds || state.Find<ModelSelection>()?.IsExhausted(job.Evaluation) == true;
+
+    /// <param name="LastRound">The training round whose model was tested last.</param>
+    [StatePart("tests-so-far")]
+    private sealed record TestsSoFar(int Count, int Failed, int LastRound);
+}
