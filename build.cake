@@ -12,6 +12,9 @@ var isPublic = HasArgument("public");
 const string solution = "FedActors.sln";
 const string endToEndTests = "tests/FedActors.EndToEnd.Tests";
 const string nodeTests = "tests/FedActors.Node.Tests";
+const string analysisTests = "tests/FedActors.Analyses.Tests";
+const string attackTests = "tests/FedActors.Attacks.Tests";
+const string faultTests = "tests/FedActors.Faults.Tests";
 const string pythonTests = "python/tests";
 const string networkTests = "python/tests/networks";
 const string artifacts = "artifacts";
@@ -51,7 +54,7 @@ Task("ExtendedTests").IsDependentOn("Build").Does(() =>
 {
     var projects = GetDirectories("tests/*.Tests").Select(folder => $"tests/{folder.GetDirectoryName()}").Order();
     string[] longest =
-        ["tests/FedActors.Simulation.Tests", "tests/FedActors.Structure.Tests", pythonTests, networkTests];
+        [analysisTests, attackTests, faultTests, "tests/FedActors.Structure.Tests", pythonTests, networkTests];
     var waiting = new ConcurrentQueue<string>(longest.Union(projects).Except([endToEndTests, nodeTests]));
     var failed = new ConcurrentQueue<string>();
 
@@ -95,7 +98,7 @@ Task("Failovers").IsDependentOn("Build").Does(() => DotNetTest(endToEndTests, ne
 }));
 
 // Runs the fault simulator with new seeds for --minutes=N. With --seed=N, it repeats one run and prints every move.
-Task("Faults").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
+Task("Faults").IsDependentOn("Build").Does(() => DotNetTest(faultTests, new DotNetTestSettings
 {
     Configuration = configuration,
     NoBuild = true,
@@ -153,7 +156,7 @@ Task("LyingHub").IsDependentOn("Build").Does(() =>
     Fuzz("No_lie_of_the_hub_changes_what_any_command_signs_sends_or_saves", minutes: "0"));
 
 // Deals the stroke trial and the biopsies to hospitals 200 times, and counts the findings of the checks.
-Task("FalseAlarms").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
+Task("FalseAlarms").IsDependentOn("Build").Does(() => DotNetTest(analysisTests, new DotNetTestSettings
 {
     Configuration = configuration,
     NoBuild = true,
@@ -165,7 +168,7 @@ Task("FalseAlarms").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActor
 
 // Measures dp-auto and local adaptation on real patients, draws the plots of docs/research/accuracy.md, and attacks
 // dp-auto with 1,000 runs in each of two worlds. The first run computes image features into artifacts/image-features.
-Task("DpAuto").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
+Task("DpAuto").IsDependentOn("Build").Does(() => DotNetTest(analysisTests, new DotNetTestSettings
 {
     Configuration = configuration,
     NoBuild = true,
@@ -176,7 +179,7 @@ Task("DpAuto").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Sim
 }));
 
 // Fits many resampled data sets of each model with differential privacy, and reports the coverage and the width of the intervals.
-Task("Coverage").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
+Task("Coverage").IsDependentOn("Build").Does(() => DotNetTest(analysisTests, new DotNetTestSettings
 {
     Configuration = configuration,
     NoBuild = true,
@@ -247,7 +250,7 @@ RunTarget(target);
 // A test that passes is silent by default, but these targets exist for their figures.
 ProcessArgumentBuilder ShowOutput(ProcessArgumentBuilder arguments) => arguments.Append("-- NUnit.ConsoleOut=1");
 
-void Fuzz(string test, string minutes) => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
+void Fuzz(string test, string minutes) => DotNetTest(attackTests, new DotNetTestSettings
 {
     Configuration = configuration,
     NoBuild = true,

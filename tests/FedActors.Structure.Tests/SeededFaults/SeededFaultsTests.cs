@@ -1,6 +1,6 @@
 using System.Reflection;
 using System.Runtime.Loader;
-using FedActors.Simulation.Tests.LyingHub;
+using FedActors.Attacks.Tests.LyingHub;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 using NUnit.Framework.Api;
@@ -43,6 +43,7 @@ public class SeededFaultsTests
     [
         "FedActors.Protocol.Tests", "FedActors.Core.Tests", "FedActors.Tables.Tests", "FedActors.Statistics.Tests",
         "FedActors.Learning.Tests", "FedActors.Hospital.Tests", "FedActors.Hub.Tests", "FedActors.Simulation.Tests",
+        "FedActors.Analyses.Tests", "FedActors.Attacks.Tests", "FedActors.Faults.Tests",
     ];
 
     private static readonly List<SeededFault> Faults = SeededFault.All;
