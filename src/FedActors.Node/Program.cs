@@ -3,7 +3,7 @@ using FedActors.Infrastructure.Logs;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Faults;
-using FedActors.Runners.Jobs;
+using FedActors.Runners.Patients;
 using Microsoft.Extensions.Logging;
 
 var config = new Option<string>("--config")
@@ -39,7 +39,7 @@ root.SetAction(async parsed =>
     try
     {
         var options = NodeFile.Read(parsed.GetValue(config)!, parsed.GetValue(set), format => log = format);
-        await NodeHost.RunAsync(options, TimeProvider.System, HospitalTrainers.Load, cancellationToken);
+        await NodeHost.RunAsync(options, TimeProvider.System, LoadedTrainer.Load, cancellationToken);
         return (int)ExitCode.Done;
     }
     catch (FaultException refused)

@@ -4,7 +4,6 @@ using FedActors.Core.Steps;
 using FedActors.Learning.FedAvg;
 using FedActors.Learning.Models;
 using FedActors.Learning.Plans;
-using FedActors.Learning.Rounds;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Studies;
@@ -20,7 +19,7 @@ internal sealed record MadeUpTraining(int Features, long Patients, FedAvgSetting
 {
     public const string Dataset = "made-up";
 
-    public static AnalysisFactory Analyses { get; } = context => TrainingRounds.Alone(BindUnscaled(context));
+    public static AnalysisFactory Analyses { get; } = context => TrainKind.CreateRounds(BindUnscaled(context));
 
     public ModelSettings Model { get; init; } = new();
 

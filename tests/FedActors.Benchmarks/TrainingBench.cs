@@ -8,7 +8,6 @@ using FedActors.Infrastructure.Hocon;
 using FedActors.Learning.DpSgd;
 using FedActors.Learning.FedAvg;
 using FedActors.Learning.Models;
-using FedActors.Learning.Rounds;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Randomness;
 using FedActors.Tables.Inputs;
@@ -69,7 +68,7 @@ public static class TrainingBench
             (new double[model.Layout.Length], new double[model.Layout.Length], new TrainingScratch());
         model.Layout.CreateInitialParameters(plan.Job.Terms.Seed).CopyTo(start);
         var data = new TrainerData(new TabularTrainer(patients));
-        var step = new TrainingStep(plan, round: 1, GlobalModel.Of(start));
+        var step = new DpSgdStep(plan, round: 1, GlobalModel.Of(start));
 
         var began = CpuClock.Milliseconds;
         Plain();

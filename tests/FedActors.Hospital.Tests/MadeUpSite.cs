@@ -7,7 +7,6 @@ using FedActors.Hospital.Policy;
 using FedActors.Hospital.Site;
 using FedActors.Hospital.Steps;
 using FedActors.Learning.Plans;
-using FedActors.Learning.Rounds;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
@@ -65,6 +64,6 @@ internal static class MadeUpSite
         var run = job.Open();
         var training = (TrainingPlan)run.Model!;
         var start = run.Start(GlobalModel.Of(new double[training.Model.Layout.Length]));
-        return run.PlanRound(start, participants) with { Step = new TrainingStep(training, round, start.Weights) };
+        return run.PlanRound(start, participants) with { Step = TestPlans.CreateStep(training, round, start.Weights) };
     }
 }

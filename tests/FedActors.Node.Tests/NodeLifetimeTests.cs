@@ -4,7 +4,6 @@ using System.Net.Sockets;
 using Akka.Event;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
-using FedActors.Runners.Jobs;
 using FedActors.Runners.Patients;
 
 namespace FedActors.Node.Tests;
@@ -43,7 +42,7 @@ public sealed class NodeLifetimeTests
         var lines = 0;
         var end = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var node = await NodeHost.StartAsync(
-            plan, TimeProvider.System, HospitalTrainers.Load, new LogListener(Count));
+            plan, TimeProvider.System, LoadedTrainer.Load, new LogListener(Count));
 
         for (var line = 0; line < 2000; line++)
             node.System.Log.Warning("A message of the hub cannot be read: {Reason}", line);

@@ -3,7 +3,7 @@ using FedActors.Hospital.Records;
 using FedActors.Node.Backups;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
-using FedActors.Runners.Jobs;
+using FedActors.Runners.Patients;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Node.Tests;
@@ -105,7 +105,7 @@ public sealed class OldDiskTests : StudyFixture
 
         var lines = new ConcurrentQueue<string>();
         await using var restored = await NodeHost.StartAsync(
-            NodeFile.Read(NodeOf("paris")), TimeProvider.System, HospitalTrainers.Load,
+            NodeFile.Read(NodeOf("paris")), TimeProvider.System, LoadedTrainer.Load,
             new LogListener(lines.Enqueue));
         Assert.That(ListAnswers, Is.EqualTo("pending pending pending").After(60_000, 50));
         Decide("paris", "withdraw trial --officer Ada");

@@ -14,7 +14,6 @@ using FedActors.Node.Hosting;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
-using FedActors.Runners.Jobs;
 using FedActors.Runners.Patients;
 using FedActors.Runners.Scripts;
 using Microsoft.Data.Sqlite;
@@ -124,7 +123,7 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         {
             var data =
                 new MadeUpData(new HospitalId("paris")) { OnRead = () => throw new InsufficientMemoryException() };
-            return HospitalTrainers.Load(datasets, runnerOptions, key, snapshots) with { Data = data };
+            return LoadedTrainer.Load(datasets, runnerOptions, key, snapshots) with { Data = data };
         }
     }
 

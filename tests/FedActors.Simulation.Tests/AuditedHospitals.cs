@@ -13,7 +13,7 @@ using FedActors.Learning.Trainers;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
-using FedActors.Runners.Jobs;
+using FedActors.Runners.Patients;
 using FedActors.Runners.Scripts;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;
@@ -118,7 +118,7 @@ internal sealed class AuditedHospitals : IDisposable
         var dictionary = new DataDictionary(JobContext.Read(Read("analysis = describe")).Dictionary);
         var programs = new RunnerOptions([], folder, _ => { });
         var snapshots = new SnapshotFolder(folder, _ => { });
-        var data = HospitalTrainers.Load([], programs, new byte[32], snapshots).Data;
+        var data = LoadedTrainer.Load([], programs, new byte[32], snapshots).Data;
         return new WatchedData(name, data, PaperStudy.StoreSnapshot(new(snapshots), source, dictionary), _answers);
     }
 

@@ -419,7 +419,7 @@ public sealed class InProcessFederationTests
     private static List<Digest> Oracle(TrainingPlan plan, TestPlans.SampleSite[] sites)
     {
         var model = ModelCatalog.Create(plan.Model);
-        var server = NextGlobalModel.For(plan);
+        var server = TestPlans.CreateServerUpdate(plan);
         var code = TrainingEncoding.Choose(plan, sites.Length);
         var global = server.Start(GlobalModel.Of(new double[model.Layout.Length]));
         var models = new List<Digest>();

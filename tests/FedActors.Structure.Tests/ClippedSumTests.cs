@@ -20,9 +20,9 @@ public sealed class ClippedSumTests
     [TestCase("DiscreteGaussian", "DiscreteGaussian.cs NoiseStream.cs QuantizationGrid.cs")]
     [TestCase("NoiseStream", "NoiseStream.cs QuantizationGrid.cs NoisySum.cs PrivateTraining.cs")]
     [TestCase("EncodeWhole", "FixedPointEncoding.cs NoisySum.cs")]
-    [TestCase("ReadPatients", "IJobData.cs JobPatients.cs StepExecutor.cs")]
+    [TestCase("ReadPatients", "IJobData.cs JobPatients.cs PatientGate.cs")]
     public void No_other_code_clips_draws_noise_encodes_a_noisy_sum_or_opens_its_patients(string name, string files) =>
-        Assert.That(FindUsers(name, "Core", "Tables", "Statistics", "Learning", "Data", "Runners", "Hospital"),
+        Assert.That(FindUsers(name, "Core", "Tables", "Statistics", "Learning", "Datasets", "Runners", "Hospital"),
             Is.EquivalentTo(files.Split(' ')));
 
     private static IEnumerable<string> FindUsers(string name, params string[] projects) =>

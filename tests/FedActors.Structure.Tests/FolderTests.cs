@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.RegularExpressions;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
@@ -70,11 +71,15 @@ public sealed class FolderTests
         {
             var type = FindType(model, name);
             var used = type?.Locations.Select(place => place.SourceTree).FirstOrDefault(written.Contains!);
-            if (used is not null && Source.FindFolder(used) != Source.FindFolder(file))
+            if (used is not null && Source.FindFolder(used) != Source.FindFolder(file) && !IsAlgorithmSettings(used))
                 yield return new Use(
                     Source.FindFolder(file), Source.FindFolder(used), $"{file.FilePath} uses {type!.Name}");
         }
     }
+
+    // An algorithm's settings are stored with its steps, but every plan must be able to name them.
+    private static bool IsAlgorithmSettings(SyntaxTree file) =>
+        Regex.IsMatch(file.FilePath, @"^(FedAvg|FedSgd|DpSgd|DpAuto|Newton)/\w+Settings\.cs$");
 
     // Namespaces and anonymous types belong to no single file.
     private static INamedTypeSymbol? FindType(SemanticModel model, SimpleNameSyntax name)

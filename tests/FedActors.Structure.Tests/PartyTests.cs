@@ -18,12 +18,12 @@ public sealed class PartyTests
 
     [TestCase("Protocol")]
     [TestCase("Core")]
-    [TestCase("Runtime")]
+    [TestCase("Infrastructure")]
     [TestCase("Hub")]
-    [TestCase("Hospital", "Agent", "Approvals")]
-    public void Only_analyses_know_training(string project, params string[] folders)
+    [TestCase("Hospital")]
+    public void Only_analyses_know_training(string project)
     {
-        var names = Source.Of(project).ListNames(folders).ToList();
+        var names = Source.Of(project).ListNames().ToList();
 
         Assert.That(names, Is.Not.Empty);
         Assert.That(names.Where(name => Training.Contains(name.Name)), Is.Empty);

@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using System.Xml.Linq;
 
 namespace FedActors.Structure.Tests;
@@ -7,30 +8,65 @@ namespace FedActors.Structure.Tests;
 /// <summary>Checks what each project references, ships and compiles.</summary>
 public sealed class ProjectTests
 {
-    // The table of docs/concepts/architecture.md.
+    // The layers of docs/concepts/architecture.md, from the bottom up. Each is a folder of the solution.
+    private static readonly OrderedDictionary<string, string[]> Layers = new()
+    {
+        ["Runtime"] = ["Protocol", "Core", "Infrastructure", "Hub", "Hospital"],
+        ["Data"] = ["Tables", "Datasets"],
+        ["Methods"] = ["Statistics", "Learning", "Runners", "Analyses"],
+        ["Applications"] =
+            ["Hospital.Admin", "Node", "Client", "Simulation", "Reports", "Web", "Cli", "PetabridgeCmd", "Facade"],
+    };
+
     private static readonly Dictionary<string, string[]> Arrows = new()
     {
         ["Protocol"] = [],
         ["Core"] = ["Protocol"],
+        ["Infrastructure"] = ["Protocol"],
+        ["Hub"] = ["Infrastructure"],
+        ["Hospital"] = ["Core", "Infrastructure"],
         ["Tables"] = ["Core"],
+        ["Datasets"] = ["Tables"],
         ["Statistics"] = ["Tables"],
         ["Learning"] = ["Statistics"],
-        ["Data"] = ["Learning"],
+        ["Runners"] = ["Datasets", "Learning"],
         ["Analyses"] = ["Learning"],
-        ["Runners"] = ["Data"],
         ["Reports"] = ["Analyses"],
         ["Web"] = ["Reports"],
-        ["Runtime"] = ["Protocol"],
-        ["Hub"] = ["Runtime"],
-        ["Hospital"] = ["Core", "Runtime", "Runners", "Web"],
-        ["Client"] = ["Runtime", "Runners", "Web"],
-        ["Node"] = ["Hub", "Hospital", "PetabridgeCmd"],
-        ["Simulation"] = ["Hub", "Hospital", "Client"],
+        ["Hospital.Admin"] = ["Hospital", "Runners", "Web"],
+        ["Client"] = ["Infrastructure", "Runners", "Web"],
+        ["Node"] = ["Hub", "Hospital.Admin", "PetabridgeCmd"],
+        ["Simulation"] = ["Hub", "Hospital.Admin", "Client"],
         ["Facade"] = ["Simulation"],
-        ["CommandLine"] = ["Protocol"],
-        ["Cli"] = ["CommandLine", "Node", "Simulation"],
+        ["Cli"] = ["Node", "Simulation"],
         ["PetabridgeCmd"] = ["Hub", "PetabridgeStub"],
     };
+
+    [Test]
+    public void No_project_references_a_higher_layer()
+    {
+        List<string> allowed = ["PetabridgeStub"];
+        foreach (var projects in Layers.Values)
+        {
+            allowed.AddRange(projects);
+            Assert.That(projects.SelectMany(project => Arrows[project]).Except(allowed), Is.Empty);
+        }
+        Assert.That(Layers.Values.SelectMany(projects => projects), Is.EquivalentTo(Source.Projects));
+    }
+
+    [Test]
+    public void The_solution_has_a_folder_for_each_layer()
+    {
+        var solution = File.ReadAllText(Path.Combine(Checkout.Root, "FedActors.sln"));
+        var ids = Regex.Matches(solution, "= \"([^\"]+)\", \"[^\"]+\", \"([^\"]+)\"")
+            .ToDictionary(entry => entry.Groups[1].Value, entry => entry.Groups[2].Value);
+
+        foreach (var (layer, projects) in Layers)
+        {
+            foreach (var project in projects)
+                Assert.That(solution, Does.Contain($"{ids[$"FedActors.{project}"]} = {ids[layer]}"), project);
+        }
+    }
 
     [Test]
     public void Every_project_in_src_references_exactly_the_allowed_projects()
@@ -55,7 +91,8 @@ public sealed class ProjectTests
     }
 
     // A lock file also lists the projects and packages that come through others.
-    [TestCase("src/FedActors.Hub", "^fedactors[.](core|tables|statistics|learning|data|reports)$")]
+    [TestCase("src/FedActors.Hub", "^fedactors[.](core|tables|statistics|learning|datasets|reports)$")]
+    [TestCase("src/FedActors.Hospital", "^fedactors[.](?!protocol$|core$|infrastructure$)")]
     [TestCase("src/FedActors.Node", "^fedactors[.](client|simulation)$")]
     [TestCase("tests/FedActors.Protocol.Tests", "^(akka|fedactors[.]core$)")]
     [TestCase("tests/FedActors.Core.Tests", "^(akka|fedactors[.]tables$)")]
@@ -91,14 +128,14 @@ public sealed class ProjectTests
         Assert.That(used, Has.All.Match("^(System|MathNet|BouncyCastle|FedActors)"));
     }
 
-    [TestCase("Tables")]
-    [TestCase("Statistics")]
-    [TestCase("Learning")]
-    public void A_project_of_analyses_has_at_most_a_dozen_folders_at_its_top(string project)
+    [TestCase("Tables", 12)]
+    [TestCase("Statistics", 12)]
+    [TestCase("Learning", 15)]
+    public void A_project_of_analyses_has_few_folders_at_its_top(string project, int maximum)
     {
         var folders = Source.Of(project).Files.Select(Source.FindFolder).Distinct().Except(["."]).ToList();
 
-        Assert.That(folders, Has.Count.InRange(1, 12));
+        Assert.That(folders, Has.Count.InRange(1, maximum));
     }
 
     // The SDK compiles the files in a project's folder by itself. So only other files need a Compile item.

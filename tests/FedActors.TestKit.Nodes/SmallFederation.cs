@@ -13,7 +13,6 @@ using FedActors.Learning.Trainers;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Identity;
-using FedActors.Runners.Jobs;
 using FedActors.Runners.Patients;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Rehearsals;
@@ -299,7 +298,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     {
         var log = new NodeHistory();
         var node = await NodeHost.StartAsync(
-            options, clock ?? TimeProvider.System, load ?? HospitalTrainers.Load, log.Listen());
+            options, clock ?? TimeProvider.System, load ?? LoadedTrainer.Load, log.Listen());
         log.AttachTo(node);
         return node;
     }

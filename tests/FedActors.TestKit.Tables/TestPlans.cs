@@ -1,6 +1,7 @@
 using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Learning.DpSgd;
 using FedActors.Learning.FedAvg;
 using FedActors.Learning.Models;
 using FedActors.Learning.Plans;
@@ -23,7 +24,15 @@ public static class TestPlans
         new(ServerLearningRate: 0.3, Momentum: 0.5, Beta1: 0.6, Beta2: 0.9, Tau: 0.01, ProximalMu: 0.2);
 
     /// <summary>Runs only the rounds of training, on unscaled inputs.</summary>
-    public static AnalysisFactory OnlyTraining { get; } = job => TrainingRounds.Alone(BindUnscaled(job));
+    public static AnalysisFactory OnlyTraining { get; } = job => TrainKind.CreateRounds(BindUnscaled(job));
+
+    /// <summary>The hospitals' step of a training round, as the plan's training loop would create it.</summary>
+    internal static TrainingStep CreateStep(TrainingPlan plan, int round, GlobalModel weights) =>
+        plan.HasNoise ? new DpSgdStep(plan, round, weights) : new LocalUpdateStep(plan, round, weights);
+
+    /// <summary>The global step of the plan's first training round.</summary>
+    internal static NextGlobalModel CreateServerUpdate(TrainingPlan plan) =>
+        TrainKind.CreateRounds(plan).CreateServerUpdate(plan, round: 1);
 
     /// <summary>The job as if its first sums had found that its inputs need no scaling.</summary>
     public static TrainingPlan BindUnscaled(JobContext job)

@@ -9,7 +9,6 @@ using FedActors.Hospital.Policy;
 using FedActors.Hospital.Releases;
 using FedActors.Hospital.Site;
 using FedActors.Protocol.Buffers;
-using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
@@ -91,7 +90,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         "job.participation.deadline", "Raise the deadline, or wait until the other jobs on that GPU have ended.");
 
     private readonly HashSet<string> _loggedNotes = [];                         // logged for the open job
-    private OpenJob? _job;
+    private PatientGate? _gate;
 
     /// <summary>Whether the log gets a line for each charge.</summary>
     public bool IsVerbose { get; init; }
@@ -115,7 +114,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         try
         {
             if (!task.HasVector && !task.AsksOnly)
-                reservation = await _job!.GetCurrentData(task.Round.Step.Sets).ReserveAsync(task.CancellationToken);
+                reservation = await _gate!.ReserveAsync(task.Round.Step.Sets, task.CancellationToken);
         }
         catch (OperationCanceledException)
         {
@@ -137,8 +136,8 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     /// <summary>Frees the job's patients. The next task opens them again.</summary>
     public ValueTask CloseAsync()
     {
-        var open = _job;
-        _job = null;
+        var open = _gate;
+        _gate = null;
         return open?.View.Data.CloseAsync() ?? ValueTask.CompletedTask;
     }
 
@@ -163,13 +162,11 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
             return CheckLedger(task, privacy);
         if (BeginJob(task) is { } objection)
             return new Unapproved(task, objection);
-        if (privacy is not null && Charge(task, privacy) is { } refusal)
-            return new PrivacyRefused(task, refusal);
+        if (privacy is not null)
+            return await ChargeAndAnswerAsync(task, privacy);
         if (task.HasVector)
             return Release(task, update: null);
-        if (privacy is null)
-            return await AnswerAsync(task, _job!.View.Data, readiness, noise: null);
-        return await AnswerPrivatelyAsync(task, privacy.Noise);
+        return await AnswerAsync(task, _gate!.View.Data, readiness, noise: null);
     }
 
     private void CheckRecords(Train task)
@@ -227,15 +224,15 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         try
         {
             var snapshot = task.Authorization.Snapshot;
-            if (_job?.Hash != task.Round.Run.Hash || _job.Snapshot != snapshot)
+            if (_gate?.Job != task.Round.Run.Hash || _gate.Snapshot != snapshot)
             {
                 await CloseAsync();
                 _loggedNotes.Clear();
                 var data = await site.Data.OpenAsync(site.Hospital, task.Round.Run, snapshot, default);
-                _job = new OpenJob(task.Round.Run.Hash, snapshot, new DataView(data));
+                _gate = new PatientGate(task.Round.Run.Hash, snapshot, new DataView(data));
             }
 
-            return await PrepareStepAsync(_job.View, task.Round.Step);
+            return await PrepareStepAsync(_gate.View, task.Round.Step);
         }
         catch (FaultException e)
         {
@@ -258,18 +255,19 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     }
 
     // Each new attempt at a round is charged again.
-    private PrivacyRefusal? Charge(Train task, RoundPrivacy privacy)
+    private async ValueTask<Result> ChargeAndAnswerAsync(Train task, RoundPrivacy privacy)
     {
         var decision = privacy.Charge(task.Round.Price(task.Offer.Id));
-        if (decision is LedgerDecision.Denied refused)
-            return refused.Reason;
+        if (decision is not LedgerDecision.Allowed charge)
+            return new PrivacyRefused(task, ((LedgerDecision.Denied)decision).Reason);
         if (IsVerbose)
-            LogCharge(task.Offer, ((LedgerDecision.Allowed)decision).Next);
-        return null;
+            LogCharge(task.Offer, charge.Next);
+        if (task.HasVector)
+            return Release(task, update: null);
+        return await AnswerPrivatelyAsync(task, charge, privacy.Noise);
     }
 
-    // The ledger is charged. Only now does a job with differential privacy read patients, and only the charged ones.
-    private async ValueTask<Result> AnswerPrivatelyAsync(Train task, NoiseSource noise)
+    private async ValueTask<Result> AnswerPrivatelyAsync(Train task, LedgerDecision.Allowed charge, NoiseSource noise)
     {
         IncidentRecorder.MonitoredDataAccess? reading = null;
         var recordFault =
@@ -278,7 +276,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
             return new NotRecorded(task, recordFault);
         try
         {
-            var patients = _job!.ReadPatients(task.Round.Step.Sets);
+            var patients = _gate!.Open(charge, task.Round.Step.Sets);
             var readiness = await PrepareStepAsync(patients, task.Round.Step);
             if (readiness.Fault is { } fault)
                 throw new IncidentException($"The patients could not be prepared: {fault.Code}");
@@ -420,39 +418,5 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
             + "job's budget are left. All jobs together have spent epsilon {Spent} of {Limit}",
             site.Hospital, offer.Id, grant.Left, grant.Terms.Releases, NumberText.Above(ledger.Spent.Epsilon, 4),
             NumberText.Of(limit.Epsilon, 4));
-    }
-
-    /// <param name="View">With differential privacy, it has no patients.</param>
-    private sealed record OpenJob(Digest Hash, Digest Snapshot, DataView View)
-    {
-        private IJobData? _patients;
-        private DataView? _restricted;
-        private PatientSets _sets;
-
-        /// <summary>The patients of these sets if an earlier step has read them, and otherwise the view.</summary>
-        public IJobData GetCurrentData(PatientSets sets) => (sets == _sets ? _restricted ?? View : View).Data;
-
-        /// <summary>With differential privacy: the patients of these sets. Charge them first.</summary>
-        public DataView ReadPatients(PatientSets sets)
-        {
-            if (_restricted is not null && sets == _sets)
-                return _restricted;
-            _restricted = null;
-            _patients ??= View.Data.ReadPatients();
-            _restricted = new DataView(_patients.Restrict(sets));
-            _sets = sets;
-            return _restricted;
-        }
-    }
-
-    private sealed class DataView(IJobData data)
-    {
-        public IJobData Data => data;
-
-        /// <summary>Describes the model that the data are prepared for; null if there is none.</summary>
-        public string? Model { get; set; }
-
-        /// <summary>What that preparation has found.</summary>
-        public Readiness? Readiness { get; set; }
     }
 }

@@ -9,19 +9,16 @@
 using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
 using FedActors.Core.Steps;
-using FedActors.Learning.Evaluation;
 using FedActors.Learning.Models;
-using FedActors.Learning.Networks;
 using FedActors.Learning.Plans;
-using FedActors.Learning.Trainers;
 
 namespace FedActors.Learning.DpAuto;
 
-/// <summary>Trains a perceptron or a PyTorch network. Its layers should have inputs of about the size 1.</summary>
-internal sealed class AdamDescent(TrainingPlan job) : GradientDescent(job)
+/// <summary>Trains a model with hidden layers, whose inputs should have a magnitude of about 1.</summary>
+internal abstract class AdamDescent(TrainingPlan job) : GradientDescent(job)
 {
-    // A shorter clip would take the size of their errors from most patients, and so spoil the risks.
-    private const double Clip = 4;
+    // A smaller norm would clip most patients' gradients, which would miscalibrate the predicted risks.
+    protected const double Clip = 4;
 
     // The deviation that all steps together add to a neuron's input: at most in one layer, and summed over the layers.
     private const double LayerNoise = 1.4;
@@ -39,37 +36,10 @@ internal sealed class AdamDescent(TrainingPlan job) : GradientDescent(job)
 
     protected override double Tail => 0.3;
 
-    private ModelLayout Layout => Job.Model.Layout;
+    protected ModelLayout Layout => Job.Model.Layout;
 
     protected override double CountUsefulSteps(AnalysisState state) =>
         MeasureSignalToNoise(state) / SignalToNoisePerStep;
-
-    protected override void Initialize(AnalysisState state, Span<double> weights)
-    {
-        if (Job.Model.IsNetwork)
-            return;
-        new PerceptronPreconditioner(Layout, state).MapBack(weights);
-        weights[^1] += state.Find<TargetScale>()?.Centre ?? 0;
-    }
-
-    protected override IQuestion CreateQuestion(AnalysisState state)
-    {
-        if (Job.Model.IsNetwork)
-            return ModelQuestion.CreateNetworkStep(Job, () => Job.ReadNetworkWeights(state.Weights), Clip, unit: 1);
-        var perceptron = new PerceptronPreconditioner(Layout, state);
-        return Job.CreateQuestion(
-            state, Weights,
-            () => perceptron.CreateQuery(new RowModel(Job.Model, Job.ReadWeights(state.Weights)), Clip));
-    }
-
-    protected override AnalysisState Observe(AnalysisState state, DecryptedSum sum)
-    {
-        if (!Job.Model.IsNetwork)
-            return state;
-        var total = AuxiliaryTotals.Decode(Job.StepLength - 1, Job.Noise!, range: 1, sum.Decoded);
-        var mean = total / state.Find<NoisyCounts>()!.CountIn(sum);
-        return state with { Loss = GradientAndLoss.ReadLoss(Job.Model, mean) };
-    }
 
     protected override void Move(
         AnalysisState state, int offset, Span<double> gradient, double noise, Span<double> weights,
@@ -85,7 +55,8 @@ internal sealed class AdamDescent(TrainingPlan job) : GradientDescent(job)
         var change = gradient;
         foreach (var tensor in Layout.Tensors)
         {
-            var rate = correction * layerNoise / Math.Sqrt((double)steps * CountInputs(tensor));
+            var fanIn = tensor.Shape.Length < 2 ? FanInOfVector : GetFanIn(tensor);
+            var rate = correction * layerNoise / Math.Sqrt((double)steps * fanIn);
             var end = Math.Min(tensor.Offset + tensor.Length - offset, weights.Length);
             for (var i = Math.Max(tensor.Offset - offset, 0); i < end; i++)
             {
@@ -94,18 +65,17 @@ internal sealed class AdamDescent(TrainingPlan job) : GradientDescent(job)
                 change[i] = rate * means[i] / (Math.Sqrt(squares[i]) + Epsilon);
             }
         }
-        if (!Job.Model.IsNetwork)
-            new PerceptronPreconditioner(Layout, state).MapBack(change);
+        MapBack(state, change);
         TensorPrimitives.Subtract(weights, change, weights);
     }
 
-    private static double CorrectBias(double beta, int step) => 1 - PortableMath.Exp(step * PortableMath.Log(beta));
+    /// <summary>Returns the number of inputs that each neuron of a weight matrix has.</summary>
+    protected abstract int GetFanIn(ModelTensor matrix);
 
-    // The fan-in. PyTorch has a layer's outputs in the first dimension, and our perceptron has its inputs there.
-    private int CountInputs(ModelTensor tensor)
+    /// <summary>Converts a step from the coordinates that Adam sees to those of the stored weights, in place.</summary>
+    protected virtual void MapBack(AnalysisState state, Span<double> change)
     {
-        if (tensor.Shape.Length < 2)
-            return FanInOfVector;
-        return Job.Model.IsNetwork ? tensor.Length / tensor.Shape[0] : tensor.Shape[0];
     }
+
+    private static double CorrectBias(double beta, int step) => 1 - PortableMath.Exp(step * PortableMath.Log(beta));
 }

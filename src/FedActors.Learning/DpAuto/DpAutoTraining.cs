@@ -6,7 +6,7 @@ using FedActors.Learning.Rounds;
 
 namespace FedActors.Learning.DpAuto;
 
-/// <summary>The last part of dp-auto. It asks nothing, and publishes the model. See AutoTuning/DpAuto.md.</summary>
+/// <summary>The last part of dp-auto. It asks nothing, and publishes the model. See DpAuto.md.</summary>
 internal sealed class DpAutoTraining(TrainingPlan job, GradientDescent descent) : IAnalysis
 {
     public AnalysisLimits Limits => field ??= job.Disclose(maxRounds: 0);
@@ -21,7 +21,12 @@ internal sealed class DpAutoTraining(TrainingPlan job, GradientDescent descent) 
             yield return new FeatureSizeStage(job);
         if (InputScalingStage.AppliesTo(job))
             yield return new InputScalingStage(job);
-        GradientDescent descent = job.Model.IsLinear ? new NesterovDescent(job) : new AdamDescent(job);
+        GradientDescent descent = job.Model switch
+        {
+            { IsLinear: true } => new NesterovDescent(job),
+            { IsNetwork: true } => new NetworkAdam(job),
+            _ => new PerceptronAdam(job),
+        };
         yield return descent;
         yield return new DpAutoTraining(job, descent);
         if (RecalibrationStage.Suits(job.Model))

@@ -33,6 +33,12 @@ internal abstract class GradientDescent(TrainingPlan job) : IAnalysis
     /// <summary>The share of the steps whose models are averaged.</summary>
     protected abstract double Tail { get; }
 
+    /// <summary>Whether a step mixes coordinates, as a preconditioner does, and so cannot run block by block.</summary>
+    protected virtual bool NeedsWholeModel => true;
+
+    /// <summary>Whether to ignore the weights that the job brings, and start from zeros.</summary>
+    protected virtual bool StartsAtZero => false;
+
     protected int Weights => Job.Model.Layout.Length;
 
     /// <summary>The planned number of steps. It is known once the patients are counted.</summary>
@@ -44,12 +50,10 @@ internal abstract class GradientDescent(TrainingPlan job) : IAnalysis
 
     public AnalysisState Start(AnalysisState before)
     {
-        // A module's random weights do not suit the scale of its features. Like any regression, a probe starts at 0.
-        var isNewProbe = Job.Model.IsProbe && Job.Job.Terms.StartFrom is null;
         var start = before.Weights;
-        if (isNewProbe || start.IsEmpty)
+        if (StartsAtZero || start.IsEmpty)
         {
-            var weights = isNewProbe ? new double[Weights] : Job.ReadWeights(start);
+            var weights = StartsAtZero ? new double[Weights] : Job.ReadWeights(start);
             Initialize(before, weights);
             start = GlobalModel.Of(weights, element: Job.Model.Element);
         }
@@ -120,16 +124,17 @@ internal abstract class GradientDescent(TrainingPlan job) : IAnalysis
     protected abstract double CountUsefulSteps(AnalysisState state);
 
     /// <summary>Fits the job's random first weights to the centres and scales that the preparation has found.</summary>
-    protected abstract void Initialize(AnalysisState state, Span<double> weights);
+    protected virtual void Initialize(AnalysisState state, Span<double> weights)
+    {
+    }
 
     /// <summary>Asks for each patient's gradient, in units of the clip.</summary>
     protected abstract IQuestion CreateQuestion(AnalysisState state);
 
     /// <summary>Records what a sum says besides its gradient, before the step is taken.</summary>
-    protected abstract AnalysisState Observe(AnalysisState state, DecryptedSum sum);
+    protected virtual AnalysisState Observe(AnalysisState state, DecryptedSum sum) => state;
 
-    /// <summary>Takes one step for a block of weights, and may change all three vectors. Only a general network is
-    /// split into blocks, because the other models have a preconditioner.</summary>
+    /// <summary>Takes one step for a block of weights, and may change all three vectors.</summary>
     /// <param name="offset">The index of the block's first weight.</param>
     /// <param name="noise">The standard deviation of the noise in each coordinate of the mean gradient.</param>
     /// <param name="memory">Twice as long as the block, and at first all zeros.</param>
@@ -141,7 +146,7 @@ internal abstract class GradientDescent(TrainingPlan job) : IAnalysis
         new(new Strategy(this, state, noise), Job.Model.Layout)
         {
             NoisyLength = Job.Noise!.Dimension,
-            NeedsWholeModel = !Job.Model.IsGeneralNetwork,
+            NeedsWholeModel = NeedsWholeModel,
         };
 
     private int CountAveraged(int steps) => (int)Math.Ceiling(Tail * steps);

@@ -37,6 +37,9 @@ internal sealed class NesterovDescent(TrainingPlan job) : GradientDescent(job)
 
     protected override double Tail => 0.6;
 
+    // A module's random weights do not suit the scale of its features, so a new probe starts like any regression.
+    protected override bool StartsAtZero => Job.Model.IsProbe && Job.Job.Terms.StartFrom is null;
+
     private Hyperparameters Settings => Job.Model.Outcome switch
     {
         OutcomeKind.Real => Linear,

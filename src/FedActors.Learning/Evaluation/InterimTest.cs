@@ -28,7 +28,7 @@ internal sealed class InterimTest(TrainingPlan job, GlobalModel weights) : ITabl
     /// <summary>Whether a hospital in the sum could not apply the model.</summary>
     public static bool HasFailed(ReadOnlySpan<double> totals) => totals[FailuresAt] > 0;
 
-    public ValueTask<Readiness> PrepareAsync(IJobData data) => ((ITrainingData)data).Trainer.PrepareAsync(job, default);
+    public ValueTask<Readiness> PrepareAsync(IJobData data) => data.Trainer.PrepareAsync(job, default);
 
     public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken cancellationToken) =>
         AnswerAsync(patients.Trainer, answer, cancellationToken);

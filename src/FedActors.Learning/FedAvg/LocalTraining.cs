@@ -10,8 +10,6 @@
 using System.Numerics.Tensors;
 using FedActors.Learning.Models;
 using FedActors.Learning.Plans;
-using FedActors.Learning.Rounds;
-using FedActors.Learning.Trainers;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
@@ -25,7 +23,7 @@ internal static class LocalTraining
     /// <param name="totalPatients">Training patients over all hospitals, <see cref="TrainingPlan.Patients"/>.</param>
     /// <param name="parameters">The round's model; length <see cref="IModel.Layout"/>.</param>
     /// <param name="patients">At least one row.</param>
-    /// <param name="batchSeed">From <see cref="RoundSeed"/>. It has no effect if a batch holds all patients.</param>
+    /// <param name="batchSeed">Decides the order of the rows. It has no effect if a batch holds all patients.</param>
     /// <param name="update">Length <see cref="IModel.Layout"/>; overwritten.</param>
     /// <param name="scratch">The buffers of this worker.</param>
     /// <param name="onStep">Called before each step; may throw to end the training.</param>

@@ -167,6 +167,19 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
             .With(design);
 
     /// <summary>What the other projects may know of this model.</summary>
+    /// <summary>Counts the weights of a built-in model without creating its layout, which may be huge.</summary>
+    public double CountWeights()
+    {
+        double weights = 0;
+        double inputs = Features.Length;
+        foreach (var outputs in Hidden.Add(Math.Max(1, Classes.Length)))
+        {
+            weights += (inputs + 1) * outputs;
+            inputs = outputs;
+        }
+        return weights;
+    }
+
     /// <inheritdoc cref="Layout" path="/exception"/>
     public ModelMetadata ToMetadata() => new(EnumText.Of(Kind), Design, Outcome, Layout)
     {

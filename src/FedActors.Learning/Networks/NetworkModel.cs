@@ -1,10 +1,8 @@
 using System.Numerics.Tensors;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using FedActors.Core.Steps;
-using FedActors.Learning.FedAvg;
 using FedActors.Learning.Models;
-using FedActors.Protocol.Text;
+using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Designs;
@@ -18,6 +16,8 @@ namespace FedActors.Learning.Networks;
 /// <param name="model">With its inputs decided.</param>
 public sealed class NetworkModel(INetworkRunner runner, ModelMetadata model)
 {
+    internal const int FixedSampleSize = 256;
+
     private const string Where = "the hospital's query";
 
     // A large sample goes to the runner in parts.
@@ -123,39 +123,23 @@ public sealed class NetworkModel(INetworkRunner runner, ModelMetadata model)
         return total;
     }
 
-    /// <summary>Takes the steps of one round, and changes the weights in place.</summary>
-    /// <param name="round">From 1.</param>
-    /// <param name="seed">Decides the order of the rows, and what the network draws.</param>
-    /// <inheritdoc cref="INetworkRunner.TrainAsync" path="/returns"/>
-    internal async ValueTask<long> TrainAsync(
-        FedAvgSettings plan, int round, ulong seed, float[] weights, PatientRecords records, IProgress<StepProgress>? progress,
-        CancellationToken cancellationToken)
-    {
-        var rows = await OpenAsync(NetworkPass.Gradient, records, cancellationToken);
-        var random = new Random(seed.GetHashCode());
-        var total = plan.CountRows(records.Rows.Length);
-        var name = EnumText.Of(plan.Optimizer ?? OptimizerKind.Adam);
-        var optimizer = new OptimizerOptions(name, plan.WeightDecay ?? 0, plan.Pull);
-        return await runner.TrainAsync(optimizer, weights, ListBatchesAsync(), cancellationToken);
+    /// <summary>As <see cref="SumSampleAsync"/>, with the same sample in every round, so that chance does not move the
+    /// loss curve.</summary>
+    internal ValueTask<BatchLoss> SumFixedSampleAsync(
+        float[] weights, PatientRecords records, float[]? gradient, CancellationToken cancellationToken) =>
+        SumSampleAsync(FixedSampleSize, seed: 0, weights, records, gradient, cancellationToken);
 
-        async IAsyncEnumerable<TrainingBatch> ListBatchesAsync()
-        {
-            int[] order = [.. Enumerable.Range(0, records.Rows.Length)];
-            for (var done = 0; done < total;)
-            {
-                random.Shuffle(order);
-                foreach (var batch in order.Take(total - done).Chunk(plan.BatchSize ?? order.Length))
-                {
-                    progress?.Report(new StepProgress(done, total));
-                    var rate = plan.ComputeRate(roundsDone: round - 1 + (double)done / total);
-                    yield return new TrainingBatch(await FillAsync(rows, batch, random, cancellationToken), rate);
-                    done += batch.Length;
-                }
-            }
-        }
+    internal static float[] ReadWeights(ReadOnlyMemory<byte> bytes) => [.. MemoryMarshal.Cast<byte, float>(bytes.Span)];
+
+    /// <exception cref="HospitalFailedException">Most rows had no finite loss, so the network has diverged.</exception>
+    internal static void RequireMostlyFinite(long usedRows, int attemptedRows)
+    {
+        if (2 * usedRows < attemptedRows)
+            throw new HospitalFailedException(DivergenceAdvice.OfNetworks);
     }
 
-    private static async ValueTask<RowBlock> FillAsync(
+    /// <summary>Writes a batch of rows, and draws a seed for each. An unreadable row is filled with NaN.</summary>
+    internal static async ValueTask<RowBlock> FillAsync(
         NetworkRows rows, int[] batch, Random random, CancellationToken cancellationToken)
     {
         var block = new RowBlock(batch.Length, rows.RowLength);
@@ -166,6 +150,16 @@ public sealed class NetworkModel(INetworkRunner runner, ModelMetadata model)
                 block.GetRow(index).Span.Fill(float.NaN);
         }
         return block;
+    }
+
+    internal async ValueTask<NetworkRows> OpenAsync(
+        NetworkPass pass, PatientRecords records, CancellationToken cancellationToken)
+    {
+        var terms = model.Design.TabulateInputs(records);
+        var target = pass == NetworkPass.Gradient ? model.Design.Target.ReadOutcome() : Expression.Zero;
+        var outcomes = target.Evaluate(records);
+        return new NetworkRows(runner, await runner.StartAsync(cancellationToken), model, pass, records,
+            row => new PatientRow { Terms = terms.Row(row), Outcome = outcomes[row] });
     }
 
     // Without differential privacy, a row's place may depend on other rows. So the blocks are full.
@@ -196,15 +190,5 @@ public sealed class NetworkModel(INetworkRunner runner, ModelMetadata model)
             CustomMetricSums = [.. MaskMetrics.CreateSums(classes).Zip(values, (sums, own) => sums.WithValues(own))],
             CustomMetricValues = [.. values],
         };
-    }
-
-    private async ValueTask<NetworkRows> OpenAsync(
-        NetworkPass pass, PatientRecords records, CancellationToken cancellationToken)
-    {
-        var terms = model.Design.TabulateInputs(records);
-        var target = pass == NetworkPass.Gradient ? model.Design.Target.ReadOutcome() : Expression.Zero;
-        var outcomes = target.Evaluate(records);
-        return new NetworkRows(runner, await runner.StartAsync(cancellationToken), model, pass, records,
-            row => new PatientRow { Terms = terms.Row(row), Outcome = outcomes[row] });
     }
 }

@@ -1,5 +1,4 @@
 using FedActors.Core.Quantization;
-using FedActors.Learning.DpSgd;
 using FedActors.Learning.Models;
 using FedActors.Learning.Plans;
 using FedActors.Protocol.Cryptography;
@@ -30,15 +29,6 @@ internal sealed class NextGlobalModel(IAggregationStrategy strategy, ModelLayout
     public bool NeedsWholeModel { get; init; }
 
     private ElementType Element => layout.Element;
-
-    /// <summary>Creates the server update for a round of a job's training, from 1.</summary>
-    public static NextGlobalModel For(TrainingPlan job, int round = 1)
-    {
-        var strategy = job.CreateStrategy(round);
-        if (job.Privacy.IsDistributed)
-            strategy = new NoisyGradientStep(job, strategy);
-        return new NextGlobalModel(strategy, job.Model.Layout) { NoisyLength = job.Noise?.Dimension };
-    }
 
     /// <summary>The model for the first round: these parameters, and the strategy's first state.</summary>
     public GlobalModel Start(GlobalModel parameters)

@@ -28,7 +28,7 @@ internal static class TrainingEncoding
         if (job is { Training: FedSgdSettings, Patients: > 0 })
             typicalWeight = (int)Math.Min(job.Patients, rules.WeightCap);
         var values = job.Noise?.Dimension ?? layout.Length;
-        var counts = job.Model.IsScript && !job.HasNoise ? 1 : 0;               // see ScriptRounds
+        var counts = job.Model.IsScript && !job.HasNoise ? 1 : 0;               // see ScriptHistory
         var encoding = new FixedPointEncoding(ringBits, hospitals, rules.WeightCap, rules.Range, values, counts,
             RingParameters.MaxFractionBits, typicalWeight);
         return job.HasNoise

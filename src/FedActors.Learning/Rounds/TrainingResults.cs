@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Learning.Models;
 using FedActors.Learning.Plans;
-using FedActors.Learning.Training;
 using FedActors.Protocol.Cryptography;
 using FedActors.Statistics.Evaluation.TimeToEvent;
 
@@ -34,7 +33,7 @@ public static class TrainingResults
         /// count, or every step of the training.</summary>
         public ImmutableArray<string>? FindOtherTrainers()
         {
-            var training = result.Steps.FirstOrDefault(step => step.Name == TrainKind.Key)?.Hospitals;
+            var training = result.Steps.FirstOrDefault(step => step.Name == TrainingStep.StepName)?.Hospitals;
             return training is { } trainers && !trainers.SequenceEqual(result.Steps[0].Hospitals) ? trainers : null;
         }
 

@@ -4,9 +4,7 @@ using FedActors.Core.Steps;
 using FedActors.Learning.Evaluation;
 using FedActors.Learning.FedSgd;
 using FedActors.Learning.Models;
-using FedActors.Learning.Networks;
 using FedActors.Learning.Plans;
-using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;
@@ -19,81 +17,70 @@ namespace FedActors.Learning.Rounds;
 /// adds their updates, and the server optimiser turns the mean update into the next model. Some rounds are followed by
 /// an evaluation (<see cref="InterimTest"/>), which serves model selection and early stopping.
 /// </summary>
-/// <param name="resolveJob">Returns the job with the features that earlier steps have chosen. It returns the same
+/// <param name="resolvePlan">Returns the plan with the features that earlier steps have chosen. It returns the same
 /// object for the same choices.</param>
-internal sealed class TrainingRounds(TrainingPlan job, Func<AnalysisState, TrainingPlan> resolveJob) : IAnalysis
+internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPlan> resolvePlan) : IAnalysis
 {
-    public AnalysisLimits Limits => field ??= job.Disclose(job.Rounds + CountTests()) with { Sums = [.. ListSums()] };
+    public AnalysisLimits Limits => field ??= plan.Disclose(plan.Rounds + CountTests()) with { Sums = [.. ListSums()] };
 
     public MaxVectorLengths MaxVectorLengths
     {
         get
         {
             var weights = CountMaxWeights();
-            var vectors = 1 + job.CreateStrategy(round: 1).FirstState(1).Length;
-            var testLength = CountTests() > 0 ? new InterimTest(job.WithWidestDesign(), GlobalModel.None).Length : 0;
+            var vectors = 1 + plan.CreateStrategy(round: 1).FirstState(1).Length;
+            var testLength = CountTests() > 0 ? new InterimTest(plan.WithWidestDesign(), GlobalModel.None).Length : 0;
             return new MaxVectorLengths(testLength)
             {
-                InTraining = job.HasNoise && HasLayout ? job.StepLength : weights,
-                WeightBytes = weights * vectors * job.Model.Element.Size(),
+                InTraining = MaxUpdateLength,
+                WeightBytes = weights * vectors * plan.Model.Element.Size(),
             };
         }
     }
 
-    public IJobModel Model => job;
+    public IJobModel Model => plan;
 
-    private bool HasLayout => job.Bytes > 0;
+    protected TrainingPlan Plan => plan;
 
-    /// <summary>Only the training rounds, for a job whose features are already fixed.</summary>
-    public static IAnalysis Alone(TrainingPlan job) => new TrainingRounds(job, _ => job);
+    protected bool HasLayout => plan.Bytes > 0;
+
+    /// <summary>The most numbers that a hospital's update can have.</summary>
+    protected virtual long MaxUpdateLength => CountMaxWeights();
 
     public IEnumerable<Fault> FindFaults(int hospitals) =>
-        TrainingEncoding.CheckCapacity(job, Math.Max(1, hospitals)) is { } overflow ? [overflow] : [];
+        TrainingEncoding.CheckCapacity(plan, Math.Max(1, hospitals)) is { } overflow ? [overflow] : [];
 
     public AnalysisState Start(AnalysisState before)
     {
-        var resolved = resolveJob(before);
+        var resolved = resolvePlan(before);
         var layout = resolved.Model.Layout;
         var start = before.Weights.IsEmpty
             ? GlobalModel.Of(layout.CreateInitialParameters(resolved.Job.Terms.Seed).AsSpan(), element: layout.Element)
             : ZeroExcludedFeatures(resolved.Model, before.Weights);
-        return before with { Weights = NextGlobalModel.For(resolved).Start(start) };
+        return before with { Weights = CreateServerUpdate(resolved, round: 1).Start(start) };
     }
 
     public Step? NextStep(AnalysisState state)
     {
-        var resolved = resolveJob(state);
+        var resolved = resolvePlan(state);
         var trained = CountTrainedRounds(state);
         if (IsTestDue(state))
         {
             var test = resolved.CreateSumStep("test", new InterimTest(resolved, state.Weights));
             return trained > 0 ? test with { Model = resolved } : test;
         }
-        if (IsFinished(state, trained))
-            return null;
-        var step = new TrainingStep(resolved, trained + 1, state.Weights);
-        if (!job.HasNoise)
-            return step;
-        return step with
-        {
-            Sets = HeldOutTestDecision.ChooseTraining(job, state),
-            EarlyEnd = EarlyEnd.AfterTraining(trained, job.Rounds),
-        };
+        return IsFinished(state, trained) ? null : CreateStep(resolved, state, round: trained + 1);
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
-        var resolved = resolveJob(state);
+        var resolved = resolvePlan(state);
         if (IsTestDue(state))
             return ApplyTestResult(resolved, state, sum);
-        var round = CountTrainedRounds(state) + 1;
-        if (job.Model.IsScript)
-        {
-            var before = state.Find<ScriptRounds>() ?? ScriptRounds.None;
-            state = state.With(before.Add(round, sum.Decoded));
-        }
-        var next = Advance(resolved, round, state.Weights.As(resolved.Model.Layout), sum.Decoded);
-        return state with { Weights = next, Loss = ReadLoss(state, sum) };
+        // The model would not change, so the next round would fail in the same way.
+        if (sum.Decoded.Failed == sum.Decoded.Parties)
+            throw new FaultException(DivergenceAdvice.Fault("Training diverged at all hospitals."));
+        return ApplyUpdate(resolved, state, round: CountTrainedRounds(state) + 1, sum);
     }
 
     public JobResult Finish(AnalysisState state, JobResult result)
@@ -102,21 +89,59 @@ internal sealed class TrainingRounds(TrainingPlan job, Func<AnalysisState, Train
             result = result.Warn(AnalysisFaults.MetricIncomplete, $"{tests.Failed} of {tests.Count} tests during the "
                 + "training have no metrics: a hospital could not apply the model. "
                 + $"{ModelEvaluationStage.FailureCause}");
-        result = state.Find<ScriptRounds>()?.AddWarnings(result) ?? result;
+        result = AddWarnings(state, result);
         result = ReportModelSelection(state, result);
-        result = result.WithWeights(resolveJob(state), state.Weights);
+        result = result.WithWeights(resolvePlan(state), state.Weights);
         var selection = state.Find<ModelSelection>();
         return selection is { KeepsBest: true } ? result.WithKeptRound(selection.Round) : result;
     }
 
     public JobResult Review(AnalysisState state, JobResult result, IReadOnlyList<RoundRecord> rounds)
     {
-        var resolved = resolveJob(state);
+        var resolved = resolvePlan(state);
         result = TrainingDiagnostics.AddTo(result, resolved, rounds);
         if (result.SecureAggregation is not { } security)
             return result;
         var ringBits = TrainingEncoding.ChooseRingBits(resolved, RoundSummary.CountInvited(rounds));
         return result with { SecureAggregation = security with { RingBits = ringBits } };
+    }
+
+    /// <summary>Creates the global step of a training round, counted from 1.</summary>
+    public virtual NextGlobalModel CreateServerUpdate(TrainingPlan resolved, int round) =>
+        new(resolved.CreateStrategy(round), resolved.Model.Layout);
+
+    /// <summary>Creates the hospitals' step of a training round, counted from 1.</summary>
+    protected virtual TrainingStep CreateStep(TrainingPlan resolved, AnalysisState state, int round) =>
+        new LocalUpdateStep(resolved, round, state.Weights);
+
+    /// <summary>Applies the aggregated update of a training round to the global model.</summary>
+    protected virtual AnalysisState ApplyUpdate(TrainingPlan resolved, AnalysisState state, int round, DecryptedSum sum)
+    {
+        var next = CreateServerUpdate(resolved, round).Advance(state.Weights.As(resolved.Model.Layout), sum.Decoded);
+        return state with { Weights = next, Loss = ReadLoss(state, sum) };
+    }
+
+    protected virtual double ReadLoss(AnalysisState state, DecryptedSum sum) => sum.Decoded.Loss;
+
+    protected virtual JobResult AddWarnings(AnalysisState state, JobResult result) => result;
+
+    /// <summary>Describes what leaves a hospital, for the approval page.</summary>
+    protected virtual IEnumerable<string> ListSums()
+    {
+        var weights = DescribeWeights();
+        yield return plan.Training is FedSgdSettings ? $"mini-batch gradients of {weights}" : $"changes of {weights}";
+        yield return "the model's mean error on the training patients";
+        var split = plan.Evaluation.Selects ? "validation" : "test";
+        if (CountTests() > 0)
+            yield return $"counts of {split} patients by outcome and by range of prediction";
+    }
+
+    protected string DescribeWeights()
+    {
+        var count = CountMaxWeights();
+        if (HasLayout)
+            return Invariant($"the model's {count:#,0} weights");
+        return Invariant($"the model's weights (at most {count:#,0})");
     }
 
     // A feature that is left out has no gradient. So its weights stay 0, and the finished model ignores it too.
@@ -139,20 +164,12 @@ internal sealed class TrainingRounds(TrainingPlan job, Func<AnalysisState, Train
 
     private static int CountTrainedRounds(AnalysisState state) => state.Sums - (state.Find<TestsSoFar>()?.Count ?? 0);
 
-    private double ReadLoss(AnalysisState state, DecryptedSum sum)
-    {
-        if (!job.HasNoise || !job.Model.IsNetwork)
-            return sum.Decoded.Loss;
-        var total = AuxiliaryTotals.Decode(job.StepLength - 1, job.Noise!, job.SecureAggregation.Range, sum.Decoded);
-        return GradientAndLoss.ReadLoss(job.Model, total / state.Find<NoisyCounts>()!.CountIn(sum));
-    }
-
-    private int CountTests() => Enumerable.Range(0, job.Rounds + 1).Count(job.IsEvaluatedAfter);
+    private int CountTests() => Enumerable.Range(0, plan.Rounds + 1).Count(plan.IsEvaluatedAfter);
 
     private bool IsTestDue(AnalysisState state)
     {
         var trained = CountTrainedRounds(state);
-        return state.Find<TestsSoFar>()?.LastRound != trained && resolveJob(state).IsEvaluatedAfter(trained);
+        return state.Find<TestsSoFar>()?.LastRound != trained && resolvePlan(state).IsEvaluatedAfter(trained);
     }
 
     private AnalysisState ApplyTestResult(TrainingPlan resolved, AnalysisState state, DecryptedSum sum)
@@ -166,10 +183,10 @@ internal sealed class TrainingRounds(TrainingPlan job, Func<AnalysisState, Train
         if (metrics is not null)
         {
             // If hospitals are absent, too few patients may remain to publish a metric.
-            var smallCounts = new SmallCounts(job.Job.MinimumCount);
+            var smallCounts = new SmallCounts(plan.Job.MinimumCount);
             if (!smallCounts.IsSmall(metrics.N))
                 state = state with { Figures = [metrics.RoundCounts(smallCounts).ToFigure(resolved.Metric, round)] };
-            if (job.Evaluation.Selects)
+            if (plan.Evaluation.Selects)
                 state = SelectModel(resolved, state, metrics, round);
         }
         if (!IsFinished(state, round))
@@ -190,40 +207,14 @@ internal sealed class TrainingRounds(TrainingPlan job, Func<AnalysisState, Train
         return isNewBest ? state.KeepWeights() : state;
     }
 
-    private IEnumerable<string> ListSums()
-    {
-        var weights = DescribeWeights();
-        if (job.HasNoise)
-        {
-            yield return $"changes of {weights}, with differential privacy";
-            if (job.Model.IsNetwork)
-                yield return GradientAndLoss.Sum;
-            yield break;
-        }
-
-        yield return job.Training is FedSgdSettings ? $"mini-batch gradients of {weights}" : $"changes of {weights}";
-        yield return "the model's mean error on the training patients";
-        var split = job.Evaluation.Selects ? "validation" : "test";
-        if (CountTests() > 0)
-            yield return $"counts of {split} patients by outcome and by range of prediction";
-    }
-
     // A model has no layout if it is too large, or if earlier steps must still choose its features. The bound then
     // assumes that each column gets a missing-value indicator.
     private long CountMaxWeights() =>
-        HasLayout ? job.Model.Layout.Length : (long)TrainingLimits.WeightsOf(job.WithWidestDesign().Model);
-
-    private string DescribeWeights()
-    {
-        var count = CountMaxWeights();
-        if (HasLayout)
-            return Invariant($"the model's {count:#,0} weights");
-        return Invariant($"the model's weights (at most {count:#,0})");
-    }
+        HasLayout ? plan.Model.Layout.Length : (long)plan.WithWidestDesign().Model.CountWeights();
 
     private JobResult ReportModelSelection(AnalysisState state, JobResult result)
     {
-        if (!job.Evaluation.Selects)
+        if (!plan.Evaluation.Selects)
             return result;
         var best = state.Find<ModelSelection>() ?? ModelSelection.None;
         if (best.Incomplete > 0)
@@ -242,24 +233,8 @@ internal sealed class TrainingRounds(TrainingPlan job, Func<AnalysisState, Train
             + "neither trained nor tested the model. The curve of the training shows their metric.");
     }
 
-    private static GlobalModel Advance(TrainingPlan resolved, int round, GlobalModel model, DecodedSum sum)
-    {
-        // The model would not change, so the next round would fail in the same way.
-        if (sum.Failed == sum.Parties)
-            throw new FaultException(DivergenceAdvice.Fault("Training diverged at all hospitals."));
-        try
-        {
-            return NextGlobalModel.For(resolved, round).Advance(model, sum);
-        }
-        catch (FaultException e) when (resolved.Model.IsScript)
-        {
-            throw new FaultException(
-                e.Faults[0] with { Where = "job.model.run", Fix = DivergenceAdvice.ChecksOfScripts });
-        }
-    }
-
     private bool IsFinished(AnalysisState state, int rounds) =>
-        rounds >= job.Rounds || state.Find<ModelSelection>()?.IsExhausted(job.Evaluation) == true;
+        rounds >= plan.Rounds || state.Find<ModelSelection>()?.IsExhausted(plan.Evaluation) == true;
 
     /// <param name="LastRound">The training round whose model was tested last.</param>
     [StatePart("tests-so-far")]

@@ -1,8 +1,9 @@
 using FedActors.Core.Steps;
 using FedActors.Learning.Plans;
-using FedActors.Protocol.Cryptography;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Patients;
+using FedActors.Tables.PrivateQueries;
+using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Trainers;
 
@@ -33,35 +34,21 @@ public interface ITrainer : IAsyncDisposable
     /// <inheritdoc cref="PredictAsync" path="/param"/>
     ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken cancellationToken) =>
         new(new Predictions(default, Outcomes.None(0)));
-}
 
-/// <summary>What a trainer needs to know of a round.</summary>
-/// <param name="Model">The parameters, in numbers of the layout's type.</param>
-/// <param name="Seed">Seeds what the trainer draws, so that the same round gives the same update.</param>
-public sealed record TrainingTask(TrainingPlan Job, int Round, ReadOnlyMemory<byte> Model, ulong Seed)
-{
-    /// <summary>
-    /// Identifies the model, so that a trainer need not read a large one twice; null if it is not known.
-    /// </summary>
-    public Digest? ModelHash { get; init; }
+    /// <summary>Returns an empty table with the columns that <see cref="ReadFilesAsync"/> will add to this one, or null
+    /// if it adds none.</summary>
+    Table? OutlineFeatures(Table table) => null;
 
-    /// <summary>Receives the number of finished steps. The hub never gets this number, because it can reveal the
-    /// number of patients.</summary>
-    public IProgress<StepProgress>? Progress { get; init; }
-}
+    /// <summary>Holds the hardware that a step needs, such as a GPU, until the result is disposed.</summary>
+    /// <param name="hasReadFiles">Whether <see cref="ReadFilesAsync"/> has already run for the step's patients.</param>
+    ValueTask<IDisposable?> ReserveAsync(bool hasReadFiles, CancellationToken cancellationToken) => default;
 
-/// <param name="Patients">Patients that the trainer trained on.</param>
-/// <param name="Loss">Mean training loss of the round's model; infinite if it is not known.</param>
-/// <param name="HasFailed">Whether training ended early. The update is then the last finite one, or zeros.</param>
-public readonly record struct TrainingResult(long Patients, double Loss, bool HasFailed = false)
-{
-    /// <summary>A hospital without patients for the job sends zeros, with the smallest weight and no loss.</summary>
-    public static TrainingResult WithoutPatients => new(0, double.PositiveInfinity);
+    /// <summary>Reads the files of these patients, such as images.</summary>
+    /// <returns>Their table with unreadable files as missing values, or null if the trainer reads no files.</returns>
+    ValueTask<Table?> ReadFilesAsync(JobPatients patients, CancellationToken cancellationToken) => default;
 
-    /// <summary>Whether the job's script has lost its variables since its first round.</summary>
-    public bool WasRestarted { get; init; }
-
-    /// <summary>The exception that ended training; null if there was none. Log only its type and where it was thrown.
-    /// Its message may contain a patient's values.</summary>
-    public Exception? Cause { get; init; }
+    /// <summary>Computes what a private query needs besides the rows, such as a network's gradients.</summary>
+    /// <returns>Null if the query needs only the rows, as it does for every built-in model.</returns>
+    ValueTask<INetworkOutputs?> ComputeOutputsAsync(
+        QueryTable table, PrivateQuestion question, CancellationToken cancellationToken) => default;
 }

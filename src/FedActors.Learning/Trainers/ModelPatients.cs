@@ -3,7 +3,6 @@ using FedActors.Core.Privacy.Clipping;
 using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
 using FedActors.Learning.Models;
-using FedActors.Learning.Networks;
 using FedActors.Learning.Plans;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Designs;
@@ -35,17 +34,15 @@ public sealed record ModelPatients(PatientRecords Train, PatientRecords Test, IT
     // A probe's features do not exist before its files are read, and with differential privacy that follows the charge.
     public override Readiness Check(IQuestion question)
     {
-        if (question is not PrivateQuestion || Trainer is not NetworkTrainer { Probe: { } probe })
+        var features = question is PrivateQuestion ? Trainer.OutlineFeatures(Train.Table) : null;
+        if (features is null)
             return base.Check(question);
-        var nobody = new PatientRecords(FeatureColumns.Outline(probe, Train.Table), [], []);
+        var nobody = new PatientRecords(features, [], []);
         return new JobPatients(nobody, nobody).Check(question);
     }
 
-    // Once a probe has computed the features of these patients, its steps need no GPU.
     public ValueTask<IDisposable?> ReserveAsync(CancellationToken cancellationToken) =>
-        Trainer is NetworkTrainer network && (network.Probe is null || !Readable.TryGetValue(this, out _))
-            ? network.Runner.ReserveGpusAsync(cancellationToken)
-            : default;
+        Trainer.ReserveAsync(hasReadFiles: Readable.TryGetValue(this, out _), cancellationToken);
 
     public override async ValueTask AnswerAsync(
         IQuestion question, Memory<double> answer, CancellationToken cancellationToken)
@@ -57,15 +54,13 @@ public sealed record ModelPatients(PatientRecords Train, PatientRecords Test, IT
     public override async ValueTask<IPatientVectors> SplitByPatientAsync(
         IQuestion question, CancellationToken cancellationToken)
     {
-        var asked = (PrivateQuestion)question;
-        if (asked is ModelQuestion { EvaluatedModel: { } weights } test)
-            Defer(() => EvaluateHere(test.Job, weights));
+        var query = (PrivateQuestion)question;
+        if (query is ModelQuestion { EvaluatedModel: { } weights } evaluation)
+            Defer(() => EvaluateHere(evaluation.Job, weights));
         var readable = await ReadFilesAsync(cancellationToken);
-        var table = readable.Compute(asked.Columns);
-        if (asked is not ModelQuestion { Call: { } call, Job: var job })
-            return table.Run(asked.CreateQuery());
-        return table.Run(
-            asked.CreateQuery(), await ((NetworkTrainer)Trainer).OpenAsync(table, job.Facts, call, cancellationToken));
+        var table = readable.Compute(query.Columns);
+        var outputs = await Trainer.ComputeOutputsAsync(table, query, cancellationToken);
+        return table.Run(query.CreateQuery(), outputs);
     }
 
     public override async ValueTask DisposeAsync()
@@ -82,12 +77,11 @@ public sealed record ModelPatients(PatientRecords Train, PatientRecords Test, IT
     // charged ones.
     private async ValueTask<ModelPatients> ReadFilesAsync(CancellationToken cancellationToken)
     {
-        if (Trainer is not NetworkTrainer trainer)
-            return this;
         if (Readable.TryGetValue(this, out var known))
             return known;
-        int[] rows = [.. Train.Rows, .. Test.Rows, .. Validation.Rows];
-        var table = await trainer.Network.ReadFilesAsync(Train.Table, rows, cancellationToken);
+        var table = await Trainer.ReadFilesAsync(this, cancellationToken);
+        if (table is null)
+            return this;
         OnFilesRead(table);
         return Readable.GetOrAdd(this, (ModelPatients)With(Move(Train), Move(Test), Move(Validation)));
 
@@ -104,18 +98,18 @@ public sealed record ModelPatients(PatientRecords Train, PatientRecords Test, IT
     }
 }
 
-/// <summary>Lets the questions about a model reach its trainer.</summary>
-internal static class PatientsWithModel
-{
-    extension(JobPatients patients)
-    {
-        /// <exception cref="InvalidCastException">These are no <see cref="ModelPatients"/>.</exception>
-        public ITrainer Trainer => ((ModelPatients)patients).Trainer;
-    }
-}
-
 /// <summary>Patients that a model can be trained on.</summary>
 internal interface ITrainingData : IJobData
 {
     ITrainer Trainer { get; }
+}
+
+/// <summary>The one place where the runtime's general view of patients turns back into training data.</summary>
+internal static class TrainingDataExtensions
+{
+    extension(IJobData data)
+    {
+        /// <exception cref="InvalidCastException">The hospital opened the job without a trainer.</exception>
+        public ITrainer Trainer => ((ITrainingData)data).Trainer;
+    }
 }

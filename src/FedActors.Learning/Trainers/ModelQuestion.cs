@@ -31,7 +31,7 @@ internal sealed record ModelQuestion(TrainingPlan Job, int Length, Func<IPatient
     public static ModelQuestion CreateEvaluation(TrainingPlan job, GlobalModel weights, NoisyTest test)
     {
         var question = CreateForPredictions(job, weights, test.Length, test.CreateQuery);
-        return job.Model.IsNetwork ? question : question with { EvaluatedModel = weights };
+        return question.Call is null ? question with { EvaluatedModel = weights } : question;
     }
 
     /// <summary>Asks a query that reads the predictions of these weights.</summary>
@@ -77,7 +77,7 @@ internal sealed record ModelQuestion(TrainingPlan Job, int Length, Func<IPatient
 
     public override async ValueTask<Readiness> PrepareAsync(IJobData data)
     {
-        var readiness = await ((ITrainingData)data).Trainer.PrepareAsync(Job, default);
+        var readiness = await data.Trainer.PrepareAsync(Job, default);
         return readiness.Fault is null ? data.Check(this) : readiness;
     }
 }

@@ -6,7 +6,6 @@ using FedActors.Learning.FedSgd;
 using FedActors.Learning.Models;
 using FedActors.Learning.Newton;
 using FedActors.Learning.Plans;
-using FedActors.Learning.Rounds;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Studies;
 using FedActors.Statistics.Fits;
@@ -73,7 +72,7 @@ public sealed class BaselineJob
         if (_job.IsExactFit)
             return _exactFit ??= AnalysisRun.Open(_compiled, _ => new TrainedRegression(_job, _ => _job));
         var job = isFederated ? _together : _job;
-        return AnalysisRun.Open(_compiled, _ => TrainingRounds.Alone(job with { Patients = rows }));
+        return AnalysisRun.Open(_compiled, _ => TrainKind.CreateRounds(job with { Patients = rows }));
     }
 
     /// <summary>Creates the built-in trainer for these patients. It evaluates on all test patients of the

@@ -37,7 +37,20 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     public override IAnalysis Outline(JobContext job)
     {
         var outline = TrainingBinder.BindWithoutDictionary(ReadSettings(job), job);
-        return outline.HasNoise ? new AnalysisSequence(ListPartsWithNoise(outline)) : TrainingRounds.Alone(outline);
+        return outline.HasNoise ? new AnalysisSequence(ListPartsWithNoise(outline)) : CreateRounds(outline);
+    }
+
+    /// <summary>Chooses the training loop of a plan. No later code needs to ask which one applies.</summary>
+    /// <param name="resolvePlan">Completes the plan from earlier steps; null if its features are already fixed.</param>
+    internal static TrainingRounds CreateRounds(
+        TrainingPlan plan, Func<AnalysisState, TrainingPlan>? resolvePlan = null)
+    {
+        resolvePlan ??= _ => plan;
+        if (plan.HasNoise)
+            return new DpSgdRounds(plan, resolvePlan);
+        if (plan.Model.IsScript)
+            return new ScriptRounds(plan, resolvePlan);
+        return new TrainingRounds(plan, resolvePlan);
     }
 
     protected override object ChooseDefaults(
@@ -79,7 +92,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
             new AnalysisLimits(0), (_, result) => CohortCountStage.AddFilter(job.Job, result).WithModel(job));
         yield return new HeldOutCountStage(job);
         yield return new NoisyCountStage(job);
-        yield return job.IsDpAuto ? new AnalysisSequence(DpAutoTraining.ListParts(job)) : TrainingRounds.Alone(job);
+        yield return job.IsDpAuto ? new AnalysisSequence(DpAutoTraining.ListParts(job)) : CreateRounds(job);
         yield return new MeanRiskCorrectionStage(job);
         if (!job.IsDpAuto && ModelTraits.Of(job.Model.Kind).HasHessian)
             yield return new TrainedRegression(job, _ => job);
@@ -96,7 +109,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
         if (job.Model.IsProbe)
             yield return new ProbeFitStage(job, inputs.GetCompletedJob);
         else if (!job.IsExactFit)
-            yield return new TrainingRounds(job, inputs.GetCompletedJob);
+            yield return CreateRounds(job, inputs.GetCompletedJob);
         if (job.TrainsWithoutNoise || job.Model.IsProbe)
             yield return new PublicationStage(new AnalysisLimits(0),
                 (_, result) => AnalysisLimits.WarnOfRows(ClientDrift.ExplainDifferences(result, job)));

@@ -40,21 +40,6 @@ public sealed record TrainingLimits(
     /// <summary>The names that <see cref="Algorithms"/> can have.</summary>
     public static IEnumerable<string> AlgorithmNames => TrainingAlgorithm.Names.Prepend(TrainingAlgorithm.OnlySums);
 
-    /// <summary>The number of weights of a model of FedActors. This does not create the model, which may be
-    /// huge.</summary>
-    public static double WeightsOf(ModelPlan model)
-    {
-        double weights = 0;
-        double inputs = model.Features.Length;
-        foreach (var outputs in model.Hidden.Add(Math.Max(1, model.Classes.Length)))
-        {
-            weights += (inputs + 1) * outputs;
-            inputs = outputs;
-        }
-
-        return weights;
-    }
-
     /// <summary>One verdict for each limit that applies, in a fixed order. Check a job when it arrives, and again when
     /// sums have decided its model.</summary>
     /// <param name="model">Null for a job without a model.</param>
@@ -86,7 +71,7 @@ public sealed record TrainingLimits(
 
     private RuleVerdict CheckWeights(ModelPlan model)
     {
-        var weights = WeightsOf(model);
+        var weights = model.CountWeights();
         return Judge(
             "maximum-weights", weights <= MaximumWeights, $"{Write(weights)} weights", $"at most {MaximumWeights}");
     }

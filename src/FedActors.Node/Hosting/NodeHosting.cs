@@ -12,7 +12,6 @@ using FedActors.Node.Management;
 using FedActors.Node.Monitoring;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
-using FedActors.Runners.Jobs;
 using FedActors.Runners.Patients;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -109,7 +108,7 @@ public static class NodeHosting
         if (!services.Any(service => service.ServiceType == typeof(ActorSystem)))
             throw new InvalidOperationException($"Call {nameof(AddFedActorsNode)} after AddAkka.");
         services.TryAddSingleton(TimeProvider.System);
-        services.TryAddSingleton<TrainerFactory>(HospitalTrainers.Load);
+        services.TryAddSingleton<TrainerFactory>(LoadedTrainer.Load);
         services.AddSingleton(provider =>
             options with { Analyses = Extend(options.Analyses, provider.GetServices<RegisteredAnalysis>()) });
         services.TryAddSingleton(provider => options.OpenIdentity(provider.GetRequiredService<TimeProvider>()));

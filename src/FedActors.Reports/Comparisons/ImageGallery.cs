@@ -14,7 +14,7 @@ public sealed class ImageGallery
     private readonly Predictions _predictions;
     private readonly ImmutableArray<string> _classes;
     private readonly double _threshold;
-    private readonly (string Title, int[] Rows)[] _groups = [];
+    private readonly List<RowGroup> _groups;
     private readonly Dictionary<int, Figure> _images = [];
 
     /// <param name="predictions">Binary or multiclass predictions. Other outcomes get no gallery.</param>
@@ -25,27 +25,7 @@ public sealed class ImageGallery
         _predictions = predictions;
         _classes = classes;
         _threshold = threshold;
-        if (predictions.Truth.Kind is not (OutcomeKind.Binary or OutcomeKind.Class))
-            return;
-        var byUncertainty = Enumerable.Range(0, predictions.Truth.Rows).OrderBy(row => GetPrediction(row).Confidence)
-            .ToList();
-        var byCorrectness = byUncertainty.Skip(MaxImagesPerGroup).Reverse()
-            .ToLookup(row => GetPrediction(row).Class == predictions.Truth.Labels[row]);
-        _groups =
-        [
-            ("The surest right answers", PickMostConfident(byCorrectness[true])),
-            ("The surest wrong answers", PickMostConfident(byCorrectness[false])),
-            ("The least sure answers", [.. byUncertainty.Take(MaxImagesPerGroup)]),
-        ];
-
-        // Takes rows from each predicted class in turn.
-        int[] PickMostConfident(IEnumerable<int> rows) =>
-        [
-            .. rows.GroupBy(row => GetPrediction(row).Class)
-            .SelectMany(sameClass => sameClass.Take(MaxImagesPerGroup).Index())
-                .OrderBy(item => item.Index).Select(item => item.Item).Take(MaxImagesPerGroup)
-                .OrderByDescending(row => GetPrediction(row).Class),
-        ];
+        _groups = predictions.Truth.Kind is OutcomeKind.Binary or OutcomeKind.Class ? ChooseRows() : [];
     }
 
     /// <summary>The rows whose images the gallery needs.</summary>
@@ -59,26 +39,60 @@ public sealed class ImageGallery
     internal IEnumerable<IGrouping<string, Figure>> Groups =>
         from item in _groups from row in item.Rows where _images.ContainsKey(row) group _images[row] by item.Title;
 
-    /// <summary>Takes the image of one of <see cref="Rows"/>. A file that no browser can show is left out.</summary>
+    /// <summary>Adds the image of one of <see cref="Rows"/>, unless browsers cannot show its format.</summary>
     public void Add(int row, string name, byte[] image)
     {
-        var (predictedClass, probability, _) = GetPrediction(row);
-        var truth = (int)_predictions.Truth.Labels[row];
-        var caption = _classes.IsEmpty
-            ? $"Model: {ResultText.Percent(probability)}. Truth: {(truth == 1 ? "yes" : "no")}."
-            : $"Model: {_classes[predictedClass]}, {ResultText.Percent(probability)}. Truth: {_classes[truth]}.";
-        if (ToDataUri(image) is { Length: > 0 } source)
-            _images[row] = new Figure(name, caption, source);
+        var source = ToDataUri(image);
+        if (source.Length > 0)
+            _images[row] = new Figure(name, WriteCaption(Classify(row)), source);
     }
 
-    private (int Class, double Probability, double Confidence) GetPrediction(int row)
+    private List<RowGroup> ChooseRows()
     {
-        var predictions = _predictions.Values.Span;
+        var leastConfidentFirst = Enumerable.Range(0, _predictions.Truth.Rows)
+            .Select(Classify)
+            .OrderBy(example => example.Confidence)
+            .ToList();
+        var leastConfident = leastConfidentFirst.Take(MaxImagesPerGroup);
+        var mostConfidentFirst = leastConfidentFirst.Skip(MaxImagesPerGroup).Reverse().ToList();
+        var correct = PickAcrossClasses(mostConfidentFirst.Where(example => example.IsCorrect));
+        var wrong = PickAcrossClasses(mostConfidentFirst.Where(example => !example.IsCorrect));
+        return
+        [
+            new("Most confident correct predictions", [.. correct.Select(example => example.Row)]),
+            new("Most confident errors", [.. wrong.Select(example => example.Row)]),
+            new("Least confident predictions", [.. leastConfident.Select(example => example.Row)]),
+        ];
+    }
+
+    // Takes the first example of each predicted class, then the second of each, and so on.
+    private static IEnumerable<Example> PickAcrossClasses(IEnumerable<Example> examples)
+    {
+        var ranked = examples.GroupBy(example => example.Predicted).SelectMany(sameClass => sameClass.Index());
+        var picked = ranked.OrderBy(entry => entry.Index).Select(entry => entry.Item).Take(MaxImagesPerGroup);
+        return picked.OrderByDescending(example => example.Predicted);
+    }
+
+    private Example Classify(int row)
+    {
+        var truth = (int)_predictions.Truth.Labels[row];
+        var probabilities = _predictions.Values.Span;
         if (_classes.IsEmpty)
-            return (predictions[row] >= _threshold ? 1 : 0, predictions[row], Math.Abs(predictions[row] - _threshold));
-        var predictedClass = _predictions.FindMostProbable(row);
-        return (predictedClass, predictions[row * _classes.Length + predictedClass],
-            predictions[row * _classes.Length + predictedClass]);
+        {
+            var risk = probabilities[row];
+            return new Example(row, truth, risk >= _threshold ? 1 : 0, risk, Confidence: Math.Abs(risk - _threshold));
+        }
+        var predicted = _predictions.FindMostProbable(row);
+        var probability = probabilities[row * _classes.Length + predicted];
+        return new Example(row, truth, predicted, probability, Confidence: probability);
+    }
+
+    private string WriteCaption(Example example)
+    {
+        var probability = ResultText.Percent(example.Probability);
+        if (_classes.IsEmpty)
+            return $"Model: {probability}. Truth: {(example.Truth == 1 ? "yes" : "no")}.";
+        return $"Model: {_classes[example.Predicted]}, {probability}. Truth: {_classes[example.Truth]}.";
     }
 
     // Returns a data URI for a JPEG or PNG file, which are recognised by their signatures. Empty for other formats.
@@ -92,6 +106,13 @@ public sealed class ImageGallery
     }
 
     internal sealed record Figure(string Name, string Caption, string Image);
+
+    private sealed record RowGroup(string Title, int[] Rows);
+
+    private sealed record Example(int Row, int Truth, int Predicted, double Probability, double Confidence)
+    {
+        public bool IsCorrect => Predicted == Truth;
+    }
 }
 
 /// <summary>How a federation's model does on one hospital's own images.</summary>

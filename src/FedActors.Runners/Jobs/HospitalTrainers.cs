@@ -1,6 +1,4 @@
-using System.Collections.Immutable;
 using FedActors.Core.Steps;
-using FedActors.Datasets;
 using FedActors.Datasets.Queries;
 using FedActors.Learning.Export;
 using FedActors.Learning.Networks;
@@ -9,7 +7,6 @@ using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Runners.Networks;
-using FedActors.Runners.Patients;
 using FedActors.Runners.Processes;
 using FedActors.Runners.Scripts;
 using FedActors.Runners.Scripts.Folders;
@@ -34,21 +31,6 @@ public sealed class HospitalTrainers : IAsyncDisposable
     internal OpenJobs Jobs { get; } = new();
 
     internal GpuPool Gpus { get; init; } = GpuPool.FindOnThisMachine();
-
-    /// <summary>Checks a hospital's datasets, and opens its trainers. See <see cref="TrainerFactory"/>.</summary>
-    public static LoadedTrainer Load(
-        ImmutableArray<DatasetOptions> datasets, RunnerOptions runnerOptions, byte[] holdoutKey,
-        SnapshotFolder snapshots)
-    {
-        var trainers = new HospitalTrainers(runnerOptions, TimeProvider.System);
-        var data = new HospitalDatasets(trainers, new SnapshotStore(snapshots), runnerOptions.Log);
-        var notes = new List<string>();
-        var findings = datasets.Select(options => HospitalDatasets.Check(options, holdoutKey, notes))
-            .ToImmutableArray();
-        return new LoadedTrainer(
-            data, findings)
-        { Notes = [.. notes, .. runnerOptions.Environments.SelectMany(Describe)] };
-    }
 
     /// <inheritdoc />
     public async ValueTask DisposeAsync()
@@ -95,8 +77,8 @@ public sealed class HospitalTrainers : IAsyncDisposable
         return new PythonRunner(environment, task, text => _settings.Log($"Job {job.Job.Name}: {text}"), Gpus);
     }
 
-    // What the node's log should say.
-    private static IEnumerable<string> Describe(PythonEnvironment environment)
+    /// <summary>What the node's log should say about an environment when the node starts.</summary>
+    internal static IEnumerable<string> Describe(PythonEnvironment environment)
     {
         yield return ProcessLimits.Describe(environment);
         if (environment.Gpus == 0 && !GpuPool.FindOnThisMachine().Cards.IsEmpty)

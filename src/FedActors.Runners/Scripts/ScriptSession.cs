@@ -102,8 +102,11 @@ internal sealed class ScriptSession(ScriptWorkspace workspace, ScriptFaults faul
     {
         await StopAsync(reason);
         await _cleaning;
-        Interlocked.Exchange(ref _channel, null)?.Dispose();
+        Disconnect();
     }
+
+    /// <summary>Closes the channel, and leaves the script running.</summary>
+    public void Disconnect() => Interlocked.Exchange(ref _channel, null)?.Dispose();
 
     private async Task<ScriptProcess> ProvideProcessAsync(
         ScriptJob job, TaskFiles task, CancellationToken cancellationToken)

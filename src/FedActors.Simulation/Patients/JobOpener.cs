@@ -30,49 +30,27 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
     /// <exception cref="FaultException">The job or its data have faults.</exception>
     public OpenedJob Open(CancellationToken cancellationToken)
     {
-        var faults = file.Faults.ToList();
-        var source = options.Frame?.ToSource()
-            ?? file.ReadPatients(faults, options.DataDirectory) with { MayQuote = true };
-        if (faults.Count > 0)
-            throw new FaultException(faults);
-        var job = file.Read();
-        _notes.AddRange(file.ListNotes());
-        if (file.RunsScript && !EnvironmentCheck.HasSandbox)
-            _notes.Add("The script runs without a sandbox, because this machine has no working bubblewrap. A hospital "
-                + "will hide its network and its other files from the script.");
-        // These faults need no patients, and a query can take minutes.
-        if (job.Dictionary.IsEmpty)
-            file.CheckWithoutTable();
-        var training = file.Trains ? new TrainingRequest(job) : null;
-
+        var source = ReadSource();
+        var requested = ReadJob();
+        var training = file.Trains ? new TrainingRequest(requested) : null;
         var queried = options.Queried ?? PatientSqlQuery.Read(source, PatientRoles.IsName, cancellationToken);
-        var table = queried;
-        if (training is not null && MustKeepHoldout(training, table))
-            job = training.KeepHeldOut();
-        var start = file.InitialWeights;
-        TrainedModel? sourceModel = null;
-        if (training is not null && job.Terms.StartFrom is { } name)
-        {
-            sourceModel = ReadSourceModel(name, job, table);
-            start = file.WithFileInFaults(() => training.TakeWeights(sourceModel));
-        }
-        var columns = new SimulatedColumns(file, job, table, source);
-        table = columns.Table;
-        NoteTarget(columns.RequestedColumns.Target, table, source);
+        var job = training is not null && MustKeepHoldout(training, queried) ? training.KeepHeldOut() : requested;
+        var warmStart = training is null ? null : ReadWarmStart(training, job, queried);
 
-        var heldOutProportion = training?.HeldOut ?? 0;
-        var dataset = SplitCohort(table, job, heldOutProportion, source);
-        _notes.AddRange(dataset.Notes);
+        var columns = new SimulatedColumns(file, job, queried, source);
+        NoteTarget(columns.RequestedColumns.Target, columns.Table, source);
+
+        // The dictionary is inferred from a provisional split, because only the checked job knows the final one.
+        var provisionalShare = training?.HeldOut ?? 0;
+        var provisional = SplitCohort(columns.Table, job, provisionalShare, source);
+        _notes.AddRange(provisional.Notes);
         if (training is not null)
-            CheckHoldout(table, heldOutProportion);
-        var isBuiltIn = !file.RunsScript && file.Network is null;
-        var dictionary = columns.ChooseDictionary(dataset, trains: training is not null && isBuiltIn, _notes);
-        var declared = job with { Settings = job.Settings with { Dictionary = dictionary.Entries } };
-        var run = file.Check(declared, dataset.Hospitals.Select(records => $"{records.Hospital}"));
-        if (sourceModel is not null)
-            run = WithWarmStart(sourceModel, start!, run);
-        if (run.Limits.HeldOut != heldOutProportion)
-            dataset = SplitCohort(table, job, run.Limits.HeldOut, source);
+            CheckHoldout(columns.Table, provisionalShare);
+        var run = DeclareAndCheck(job, columns, provisional, warmStart);
+        var dataset = run.Limits.HeldOut == provisionalShare
+            ? provisional
+            : SplitCohort(columns.Table, job, run.Limits.HeldOut, source);
+
         var cohort = SelectCohort(dataset, run);
         if (!file.RunsScript && AnalysisCatalog.BuiltIn.FindListed(job) is not null)
             NoteHospitalSpecificValues(cohort, run.Limits.Columns.RemoveAll(StudyPlan.IsHospital));
@@ -80,8 +58,47 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         {
             Dataset = dataset,
             Queried = queried,
-            Start = start,
+            Start = warmStart?.Weights ?? file.InitialWeights,
         };
+    }
+
+    private PatientSource ReadSource()
+    {
+        var faults = file.Faults.ToList();
+        var source = options.Frame?.ToSource()
+            ?? file.ReadPatients(faults, options.DataDirectory) with { MayQuote = true };
+        return faults.Count == 0 ? source : throw new FaultException(faults);
+    }
+
+    // Finds the errors that need no patients before the query runs, because that can take minutes.
+    private JobContext ReadJob()
+    {
+        var job = file.Read();
+        _notes.AddRange(file.ListNotes());
+        if (file.RunsScript && !EnvironmentCheck.HasSandbox)
+            _notes.Add("The script runs without a sandbox, because this machine has no working bubblewrap. A hospital "
+                + "will hide its network and its other files from the script.");
+        if (job.Dictionary.IsEmpty)
+            file.CheckWithoutTable();
+        return job;
+    }
+
+    private WarmStart? ReadWarmStart(TrainingRequest training, JobContext job, Table table)
+    {
+        if (job.Terms.StartFrom is null)
+            return null;
+        var model = ReadSourceModel(job.Terms.StartFrom, job, table);
+        return new WarmStart(model, file.WithFileInFaults(() => training.TakeWeights(model)));
+    }
+
+    // Gives the job its dictionary, and checks it as the researcher's client would before signing it.
+    private AnalysisRun DeclareAndCheck(JobContext job, SimulatedColumns columns, Cohort dataset, WarmStart? warmStart)
+    {
+        var trainsBuiltInModel = file.Trains && !file.RunsScript && file.Network is null;
+        var dictionary = columns.ChooseDictionary(dataset, trainsBuiltInModel, _notes);
+        var declared = job with { Settings = job.Settings with { Dictionary = dictionary.Entries } };
+        var run = file.Check(declared, dataset.Hospitals.Select(records => $"{records.Hospital}"));
+        return warmStart is null ? run : WithWarmStart(run, warmStart);
     }
 
     // Keeps the job's columns, adds its derived variables, applies its filter, and sets the validation patients aside.
@@ -169,15 +186,19 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         return sourceModel;
     }
 
-    private AnalysisRun WithWarmStart(TrainedModel sourceModel, GlobalModel weights, AnalysisRun run)
+    private AnalysisRun WithWarmStart(AnalysisRun run, WarmStart warmStart)
     {
         var folder = OutputFolder.Beside(options.FolderOf(run.Job.ShortName), run.Job.Terms.StartFrom!);
         var path = Path.Combine(folder, "result.json");
         var result = File.Exists(path) ? JobResult.Parse(File.ReadAllBytes(path)) : null;
-        var start = file.WithFileInFaults(() => TrainingRequest.Inherit(run.Job, sourceModel, weights, result));
+        var start =
+            file.WithFileInFaults(() => TrainingRequest.Inherit(run.Job, warmStart.Model, warmStart.Weights, result));
         return file.Check(run.Job with { Start = start });
     }
 
     private FaultException CreateWarmStartFault(string what, string fix) =>
         new(new Fault(JobFaults.NoModelToStartFrom, what, $"{file.Path}: job.start-from", fix));
+
+    /// <summary>The earlier model that a job starts from, and the weights that the job takes from it.</summary>
+    private sealed record WarmStart(TrainedModel Model, GlobalModel Weights);
 }

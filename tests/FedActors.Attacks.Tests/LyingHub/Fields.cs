@@ -41,7 +41,7 @@ internal static class Fields
         type = Nullable.GetUnderlyingType(type) ?? type;
         if (FindItemType(type) is { } item)
             return ListPaths(path, item);
-        return ListMembers(type).SelectMany(member => ListPaths(Append(path, member), member.FieldType)).Prepend(path);
+        return ListMembers(type).SelectMany(member => ListPaths(Append(path, member), member.PropertyType)).Prepend(path);
     }
 
     /// <summary>The field without its value. A list may also lose one item.</summary>
@@ -103,7 +103,7 @@ internal static class Fields
             return items.Select((item, index) => new Field(outer.Path, FindItemType(outer.Type)!, item, value =>
                 outer.Replace(MakeList(outer.Type, [.. items[..index], value, .. items[(index + 1)..]]))));
         return ListMembers(outer.Value.GetType()).Select(member => new Field(
-            Append(outer.Path, member), member.FieldType, member.GetValue(outer.Value), value =>
+            Append(outer.Path, member), member.PropertyType, member.GetValue(outer.Value), value =>
             {
                 var copy = Clone.Invoke(outer.Value, null)!;
                 member.SetValue(copy, value);
@@ -111,18 +111,16 @@ internal static class Fields
             }));
     }
 
-    // The fields behind the public properties of one of our records. Names, hashes and bytes have none.
-    private static IEnumerable<FieldInfo> ListMembers(Type type)
+    // The settable properties of one of our records. Names, hashes and bytes have none.
+    private static IEnumerable<PropertyInfo> ListMembers(Type type)
     {
         if (type.Namespace?.StartsWith("FedActors", StringComparison.Ordinal) != true || type == typeof(HospitalId))
             return [];
-        return type.GetProperties(BindingFlags.Instance | BindingFlags.Public)
-            .Select(property => property.DeclaringType!.GetField($"<{property.Name}>k__BackingField", Own))
-            .OfType<FieldInfo>();
+        return type.GetProperties(BindingFlags.Instance | BindingFlags.Public).Where(property => property.CanWrite);
     }
 
-    private static string Append(string path, FieldInfo member) =>
-        $"{path}.{JsonNamingPolicy.CamelCase.ConvertName(member.Name.Split('<', '>')[1])}";
+    private static string Append(string path, PropertyInfo member) =>
+        $"{path}.{JsonNamingPolicy.CamelCase.ConvertName(member.Name)}";
 
     private static Type? FindItemType(Type type)
     {
@@ -170,7 +168,7 @@ internal static class Fields
             return Convert.ChangeType(1, type);
         var invented = RuntimeHelpers.GetUninitializedObject(type);
         foreach (var member in ListMembers(type))
-            member.SetValue(invented, Invent(member.FieldType));
+            member.SetValue(invented, Invent(member.PropertyType));
         return invented;
     }
 }

@@ -128,7 +128,7 @@ internal sealed class NeighbourRound(StepExecutor.Train task, WatchedHospital wi
     // starts from other weights, and an update beyond the range is shortened.
     private double? MeasureLocalStep(DecodedSum first, DecodedSum second)
     {
-        var training = ((TrainingStep)Step).Job.Steps;
+        var training = ((TrainingStep)Step).Plan.Steps;
         var largest = first.Mean.Concat(second.Mean).Max(double.Abs);
         var rounding = Math.Sqrt(Code.Values) / Code.Scale + Margin;
         if (training.LocalSteps > 1 || largest + rounding > Code.GetRange(first.TotalWeight))

@@ -8,7 +8,7 @@ using FedActors.Datasets;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Site;
 using FedActors.Hospital.Steps;
-using FedActors.Learning.Rounds;
+using FedActors.Learning.DpSgd;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Runners.Jobs;
@@ -17,7 +17,6 @@ using FedActors.Runners.Scripts;
 using FedActors.Simulation.Federation;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
-using FedActors.TestKit;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Attacks.Tests.Neighbours;
@@ -106,7 +105,7 @@ internal sealed class WatchedHospital : IHospitalData
     /// <summary>What each patient adds to the step that was just answered, if the sampling draws her.</summary>
     public async Task<List<double[]>> ListContributionsAsync(Step step)
     {
-        var question = step is TrainingStep training
+        var question = step is DpSgdStep training
             ? training.CreateGradientQuestion(training.Weights.Parameters.ToArray())
             : ((SumStep)step).Question.For(_site.Hospital);
         var vectors = await _patients!.SplitByPatientAsync(question, default);

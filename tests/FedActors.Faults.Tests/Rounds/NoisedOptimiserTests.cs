@@ -2,12 +2,10 @@ using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Quantization;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Steps;
-using FedActors.Learning.Rounds;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
-using FedActors.TestKit;
 using FedActors.TestKit.Tables;
 
 namespace FedActors.Faults.Tests.Rounds;
@@ -43,7 +41,7 @@ public sealed class NoisedOptimiserTests : PrivateConsortiumTest
         using var study = new MadeUpStudy(Participants);
         var run = plan.Open();
         var job = plan.Bind();
-        var server = NextGlobalModel.For(job);
+        var server = TestPlans.CreateServerUpdate(job);
         var global = server.Start(GlobalModel.Of(new double[job.Model.Layout.Length]));
         var sites = Participants.Select(hospital => CreateSite(hospital,
             PrivacyLedgerFile.InMemory("ward", new CompositionRule(null, 0), DateTimeOffset.UnixEpoch),
@@ -56,7 +54,7 @@ public sealed class NoisedOptimiserTests : PrivateConsortiumTest
                 new RoundId(plan.Terms.Name, round, 1), default, default, round, false, Participants, Participants);
             var task = run.PlanRound(run.Start(GlobalModel.None), Participants) with
             {
-                Step = new TrainingStep(
+                Step = TestPlans.CreateStep(
                 job, round, global)
             };
             var sum = new byte[task.Encoding.Bytes];

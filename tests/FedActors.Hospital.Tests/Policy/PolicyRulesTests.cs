@@ -9,7 +9,6 @@ using FedActors.Hospital.Steps;
 using FedActors.Learning.FedAvg;
 using FedActors.Learning.Models;
 using FedActors.Learning.Plans;
-using FedActors.Learning.Rounds;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Messages;
@@ -119,7 +118,7 @@ public sealed class PolicyRulesTests
     {
         var round = Derive(PlanWithoutNoise);
         var counted = PlanWithoutNoise.Bind() with { DistinctPatients = 499 };
-        round = round with { Step = new TrainingStep(counted, 1, round.State.Weights) };
+        round = round with { Step = TestPlans.CreateStep(counted, 1, round.State.Weights) };
 
         Assert.That(PolicyRules.FindRefusal(round, Policy, Updates)?.Number,
             Is.EqualTo(HospitalFaults.PatientsBelowPolicy));

@@ -1,7 +1,7 @@
 using FedActors.Learning.FedAvg;
 using FedActors.Learning.Models;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Rounds;
-using FedActors.Learning.Trainers;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Randomness;
 using FedActors.Tables.Inputs;

@@ -2,7 +2,6 @@ using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Learning.Plans;
-using FedActors.Learning.Rounds;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
 
@@ -98,7 +97,7 @@ public sealed class LocalUpdateTests
     [TestCase(1.1e9, "FA-6041")]
     [TestCase(double.NaN, "FA-6041")]
     public void No_hospital_trains_on_weights_beyond_the_bound(double weight, string? code) =>
-        Assert.That(new TrainingStep(Plan, round: 1, GlobalModel.Of([0, weight, 0, 0])).FindFault()?.Code,
+        Assert.That(TestPlans.CreateStep(Plan, round: 1, GlobalModel.Of([0, weight, 0, 0])).FindFault()?.Code,
             Is.EqualTo(code));
 
     [Test]

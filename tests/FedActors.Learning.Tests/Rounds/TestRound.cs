@@ -14,7 +14,7 @@ internal sealed class TestRound(TrainingPlan job, ITrainer trainer, int hospital
     public const int DefaultPatients = 12;
 
     public TrainingStep Step { get; } =
-        new(job, round: 1, GlobalModel.Of(new double[job.Model.Layout.Length], element: job.Model.Element));
+        TestPlans.CreateStep(job, round: 1, GlobalModel.Of(new double[job.Model.Layout.Length], element: job.Model.Element));
 
     public FixedPointEncoding Code => Step.ChooseCode(hospitals);
 

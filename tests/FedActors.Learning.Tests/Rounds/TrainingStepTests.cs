@@ -1,8 +1,8 @@
 using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
 using FedActors.Learning.Newton;
-using FedActors.Learning.Rounds;
 using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.TestKit.Tables;
 
 namespace FedActors.Learning.Tests.Rounds;
@@ -15,7 +15,7 @@ public sealed class TrainingStepTests
     {
         var small = TestPlans.Small(algorithm: Algorithm.FedAvg);
         var job = small.Bind();
-        var run = small.Open(_ => TrainingRounds.Alone(job));
+        var run = small.Open(_ => TrainKind.CreateRounds(job));
 
         var step = run.NextStep(run.Start(GlobalModel.None))!;
 

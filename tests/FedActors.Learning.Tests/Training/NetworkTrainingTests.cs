@@ -8,7 +8,6 @@ using FedActors.Core.Steps;
 using FedActors.Learning.Plans;
 using FedActors.Learning.Rounds;
 using FedActors.Learning.Tests.Rounds;
-using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
@@ -227,7 +226,7 @@ public sealed class NetworkTrainingTests
             var start = new double[Plan.Model.Layout.Length];
             if (tensors is null)
                 start[Variance] = variance;
-            Model = NextGlobalModel.For(Plan).Start(GlobalModel.Of(start, element: ElementType.Float32));
+            Model = TestPlans.CreateServerUpdate(Plan).Start(GlobalModel.Of(start, element: ElementType.Float32));
         }
 
         public TrainingPlan Plan { get; }
@@ -242,7 +241,7 @@ public sealed class NetworkTrainingTests
 
         public async Task<DecodedSum> RunAsync(Training train)
         {
-            var step = new TrainingStep(Plan, round: 1, Model);
+            var step = TestPlans.CreateStep(Plan, round: 1, Model);
             var total = new ModularSum(Code.RingBits, Code.Bytes);
             ImmutableArray<HospitalId> cohort = [.. _patients.Select((_, i) => new HospitalId($"h{i}"))];
             foreach (var (i, hospital) in cohort.Index())
@@ -253,7 +252,7 @@ public sealed class NetworkTrainingTests
                 total.Add(encoded);
             }
             var sum = Code.Decode(total.Words.ToArray(), cohort.Length)!;
-            Model = NextGlobalModel.For(Plan).Advance(Model, sum);
+            Model = TestPlans.CreateServerUpdate(Plan).Advance(Model, sum);
             _records.Add(new RoundRecord(new RoundId("job", 1, 1), cohort, [], default)
             {
                 Iteration = _records.Count + 1,

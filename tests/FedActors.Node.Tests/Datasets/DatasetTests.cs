@@ -7,7 +7,7 @@ using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Runners.Jobs;
+using FedActors.Runners.Patients;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Questions;
 
@@ -134,7 +134,7 @@ public sealed class DatasetTests : IDisposable
     }
 
     private IHospitalData Start() =>
-        HospitalPatients.Load(HospitalNode.Read(In("node.conf")), HospitalTrainers.Load).Loaded.Data;
+        HospitalPatients.Load(HospitalNode.Read(In("node.conf")), LoadedTrainer.Load).Loaded.Data;
 
     private AnalysisRun Job(string keys)
     {

@@ -7,7 +7,7 @@ using FedActors.Infrastructure.Transport;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Identity;
-using FedActors.Runners.Jobs;
+using FedActors.Runners.Patients;
 using FedActors.Simulation.Rehearsals;
 using static FedActors.Node.Tests.Transport.AkkaFrames;
 
@@ -156,7 +156,7 @@ public sealed class HostileMemberTests : IAsyncDisposable
     {
         _federation.Study.Approve(file);
         var log = new LogListener(line => Interlocked.Add(ref _loggedCharacters, line.Length));
-        return NodeHost.StartAsync(NodeFile.Read(file), TimeProvider.System, HospitalTrainers.Load, log);
+        return NodeHost.StartAsync(NodeFile.Read(file), TimeProvider.System, LoadedTrainer.Load, log);
     }
 
     private async Task FinishJob()

@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Reflection;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Exchanges;
@@ -54,21 +55,30 @@ public sealed class SecretsTests
     {
         using var consortium = new Consortium(3);
         var id = consortium.Ids[0];
-        var links = ReadField<Dictionary<HospitalId, SecretKey>>(consortium.Generations[id], "_links").Values.ToList();
+        var keysBefore = ListKeys(consortium.Generations[id]).ToList();
 
         var play = new GuardedPlay(consortium);
-        var keys = ReadField<AttemptKeys>(play.Attempts[id], "_keys");
-        SecretKey[] seeds = [keys.GetSeed(consortium.Ids[1]), ReadField<SecretKey>(play.Attempts[id], "_ownSeed")];
-        Assert.That(links.Select(IsWiped), Is.All.True);
-        Assert.That(seeds.Select(IsWiped), Is.All.False);
+        var usedLinks = keysBefore.Except(ListKeys(consortium.Generations[id])).ToList();
+        var seeds = ListKeys(play.Attempts[id]).Except(ListKeys(consortium.Generations[id])).ToList();
+        Assert.That(usedLinks.Select(IsWiped), Is.EqualTo([true, true]));
+        Assert.That(seeds.Select(IsWiped), Has.Exactly(6).Items.And.All.False);
 
         play.Upload(id, consortium.Ids);
         Assert.That(seeds.Select(IsWiped), Is.All.True);
     }
 
-    private static bool IsWiped(SecretKey key) =>
-        ReadField<byte[]>(ReadField<SecretBuffer>(key, "_bytes"), "_bytes").All(one => one == 0);
+    // Finds the keys that an object holds by their type, however its fields are named and nested.
+    private static IEnumerable<SecretKey> ListKeys(object? owner) => owner switch
+    {
+        SecretKey key => [key],
+        IDictionary dictionary => dictionary.Values.Cast<object>().SelectMany(ListKeys),
+        IDisposable => ListFields(owner).SelectMany(ListKeys),
+        _ => [],
+    };
 
-    private static T ReadField<T>(object owner, string name) =>
-        (T)owner.GetType().GetField(name, Private)!.GetValue(owner)!;
+    private static bool IsWiped(SecretKey key) =>
+        ListFields(ListFields(key).OfType<SecretBuffer>().Single()).OfType<byte[]>().Single().All(one => one == 0);
+
+    private static IEnumerable<object?> ListFields(object owner) =>
+        owner.GetType().GetFields(Private).Select(field => field.GetValue(owner));
 }

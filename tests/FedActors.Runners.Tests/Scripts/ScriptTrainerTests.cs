@@ -1,16 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
-using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Text;
 using FedActors.Core.Steps;
 using FedActors.Learning.Plans;
-using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Runners.Processes;
 using FedActors.Runners.Scripts;
 using FedActors.Runners.Scripts.Folders;
-using FedActors.Runners.Scripts.Tasks;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
@@ -197,7 +194,7 @@ public sealed class ScriptTrainerTests
                 "the GPU stays locked without the node");
         await crash.CancelAsync();
         Assert.CatchAsync<OperationCanceledException>(() => lost);
-        Crash(crashing);
+        crashing.Tasks.Abandon();
         await using var next = Open();
         await PrepareAsync(next);
         Assert.That(await TrainAsync(next, 1, cancellationToken), Is.EqualTo(new double[] { 1, 1, 1, 1 }));
@@ -379,16 +376,5 @@ public sealed class ScriptTrainerTests
         public Task Task => _reached.Task;
 
         public void Report(StepProgress value) => _reached.TrySetResult();
-    }
-
-    // A node that crashes loses its timers and its channel, but leaves its program alone.
-    private static void Crash(ScriptTrainer trainer)
-    {
-        Read<ITimer>(trainer.Tasks, "_idleTimer").Dispose();
-        Read<ITimer>(trainer.Tasks, "_retentionTimer").Dispose();
-        Read<ScriptChannel>(Read<ScriptSession>(trainer.Tasks, "_session"), "_channel").Dispose();
-
-        static T Read<T>(object owner, string field) =>
-            (T)owner.GetType().GetField(field, BindingFlags.Instance | BindingFlags.NonPublic)!.GetValue(owner)!;
     }
 }

@@ -5,7 +5,7 @@ using FedActors.Infrastructure.Monitoring;
 using FedActors.Node.Configuration;
 using FedActors.Node.Diagnostics;
 using FedActors.Protocol.Faults;
-using FedActors.Runners.Jobs;
+using FedActors.Runners.Patients;
 using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.Operators;
@@ -27,7 +27,7 @@ internal static class ConfigCommands
             "fedactors doctor --config /etc/fedactors/node.conf") { config, set };
         command.SetAction(async (parsed, _) =>
         {
-            var findings = await new Doctor(terminal.Clock, HospitalTrainers.Load)
+            var findings = await new Doctor(terminal.Clock, LoadedTrainer.Load)
                 .ExamineAsync(parsed.GetValue(config)!, parsed.GetValue(set) ?? []);
             var isReady = findings.All(finding => finding.Health != Health.Fail);
             var shown = findings.Select(finding =>

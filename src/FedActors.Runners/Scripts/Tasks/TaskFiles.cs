@@ -12,7 +12,7 @@ using System.Text.Json;
 using FedActors.Core.Quantization;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Runners.Processes;
 using FedActors.Runners.Scripts.Evaluation;
 using FedActors.Runners.Scripts.Folders;

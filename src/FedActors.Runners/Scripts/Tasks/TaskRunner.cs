@@ -90,6 +90,14 @@ internal sealed class TaskRunner : IAsyncDisposable
     /// <summary>Ends the script until there is a task again. Its patients and its last result stay.</summary>
     public Task EndScriptAsync() => CleanAsync(() => _session.StopAsync("Another job needs the machine."));
 
+    /// <summary>Drops the timers and the channel but leaves the script running, as a crash of the node would.</summary>
+    public void Abandon()
+    {
+        _idleTimer.Dispose();
+        _retentionTimer.Dispose();
+        _session.Disconnect();
+    }
+
     /// <inheritdoc cref="ScriptTrainer.RestAsync"/>
     public Task RestAsync() => CleanAsync(ForgetJobAsync);
 
