@@ -97,7 +97,7 @@ public sealed partial class FederationClient : IDisposable
     private async Task<Study> SendAsync(StudyProposal proposal, string? reason, CancellationToken cancellationToken)
     {
         var notes = new ConcurrentQueue<string>();
-        var researcher = new NotebookStudy(Hub, Log with { OnNote = notes.Enqueue }, Analyses);
+        var researcher = new RemoteStudy(Hub, Log with { OnNote = notes.Enqueue }, Analyses);
 
         // The study says which dictionary to fetch, and that dictionary says how the study's columns are spelled.
         var dictionary = await researcher.FetchColumnsAsync(Draft(new ColumnNames([])).WithoutJobs, cancellationToken);

@@ -17,9 +17,9 @@ public sealed class PredictionList : ReadOnlyCollection<double>
         : base(ListPredictions(model, predictor))
     {
         Warnings = [.. warnings];
-        if (model.Facts.Outcome != OutcomeKind.Class)
+        if (model.Metadata.Outcome != OutcomeKind.Class)
             return;
-        Classes = model.Facts.Classes;
+        Classes = model.Metadata.Classes;
         Probabilities = [.. predictor.RawOutputs.Chunk(Classes.Count)];
     }
 
@@ -36,9 +36,9 @@ public sealed class PredictionList : ReadOnlyCollection<double>
 
     private static double[] ListPredictions(TrainedModel model, TablePredictor predictor)
     {
-        if (model.Facts.Outcome != OutcomeKind.Class)
+        if (model.Metadata.Outcome != OutcomeKind.Class)
             return predictor.Risks is [.., var last] ? last.Risks : predictor.RawOutputs;
-        return [.. predictor.RawOutputs.Chunk(model.Facts.Classes.Length)
+        return [.. predictor.RawOutputs.Chunk(model.Metadata.Classes.Length)
             .Select(row => row.Any(double.IsNaN) ? double.NaN : Predictions.FindMostProbable(row))];
     }
 }

@@ -95,7 +95,7 @@ public sealed class Study
     {
         var notes = new ConcurrentQueue<string>();
         var log = _client.Log with { OnNote = notes.Enqueue, OnProgress = progress is null ? null : progress.Report };
-        var submitter = new NotebookStudy(_client.Hub, log, _client.Analyses);
+        var submitter = new RemoteStudy(_client.Hub, log, _client.Analyses);
         var study = await FetchAsync(cancellationToken);
         var dictionary = await submitter.FetchColumnsAsync(study.Plan, cancellationToken);
         var source = job.ToSource(new ColumnNames(dictionary.Select(column => column.Name)));

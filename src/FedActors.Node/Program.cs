@@ -39,7 +39,7 @@ root.SetAction(async parsed =>
     try
     {
         var options = NodeFile.Read(parsed.GetValue(config)!, parsed.GetValue(set), format => log = format);
-        await NodeHost.RunAsync(options, TimeProvider.System, LoadedTrainer.Load, cancellationToken);
+        await NodeHost.RunAsync(options, TimeProvider.System, LoadedDatasets.Load, cancellationToken);
         return (int)ExitCode.Done;
     }
     catch (FaultException refused)

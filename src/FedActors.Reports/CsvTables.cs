@@ -66,7 +66,7 @@ public static partial class CsvTables
 
     private static ResultTable TabulateTerms(JobResult result)
     {
-        var hasRatios = result.Ratio is not null || result.ModelFacts is { Outcome: not OutcomeKind.Real };
+        var hasRatios = result.Ratio is not null || result.ModelMetadata is { Outcome: not OutcomeKind.Real };
         var rows = result.Terms.Select(ToRow);
         if (!hasRatios)
             return Terms.Write(rows);

@@ -101,8 +101,8 @@ public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings>, ISumAnal
             throw SettingFault.Refuse(InputFaults.NotAllowedTogether, "privacy.mode",
                 $"The analysis {Name} cannot have differential privacy, because its plan has no MaxNorm.",
                 "Give its plan a MaxNorm, or remove the privacy settings.");
-        var budget = new NoiseBudget(columns.Job.Privacy) { Parts = plan.Rounds };
-        var cohort = new NoisyCohort(columns.Job, selection, budget, EstimateNeed) { Columns = columns };
+        var budget = new NoiseBudget(columns.Context.Privacy) { Parts = plan.Rounds };
+        var cohort = new NoisyCohort(columns.Context, selection, budget, EstimateNeed) { Columns = columns };
         return new AnalysisSequence(cohort, new PrivateSums(this, settings, plan, cohort));
 
         RequiredSampleSize EstimateNeed(double noise) =>
@@ -159,7 +159,7 @@ public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings>, ISumAnal
             var query = new PrivateQuestion(columns, Plan.Length, createQuery);
             var question = TableQuestion.AskForReals(Plan.Length, (patients, cancellationToken) =>
                 AddVectorsAsync(query, selection.Apply(patients), cancellationToken));
-            return new SumStep(StepName, columns.Job, question);
+            return new SumStep(StepName, columns.Context, question);
         }
 
         protected override ImmutableArray<double> ReadTotals(DecryptedSum sum)

@@ -74,7 +74,7 @@ internal sealed record MadeUpTraining(int Features, long Patients, FedAvgSetting
 
     private static TrainingPlan BindUnscaled(JobContext context)
     {
-        var job = TrainKind.Bind(context);
-        return job.With(job.Model.Design.WithoutScaling());
+        var plan = TrainKind.Bind(context);
+        return plan.With(plan.Model.Design.WithoutScaling());
     }
 }

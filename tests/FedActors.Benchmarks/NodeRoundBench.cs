@@ -72,7 +72,7 @@ internal sealed record NodeRoundBench(int Hospitals, int Parameters, int Rounds)
     {
         var options = new SimulationOptions(WriteJob(folder), null, null, [], Fresh: true);
         var study = RehearsedStudy.Load(options, long.MaxValue, cancellationToken);
-        var weights = HasProgram ? Parameters : study.Setup.Model!.Facts.Layout.Length;
+        var weights = HasProgram ? Parameters : study.Setup.Model!.Metadata.Layout.Length;
         // A few small rounds of the floor end before the runtime has compiled them.
         var least = weights <= MaxInputs + 1 ? MinFloorRounds : 0;
         // The speed of a shared machine changes from second to second. So the floor too must run for some seconds.

@@ -66,7 +66,7 @@ public static class TrainingBench
         var sums = new NoisySum(plan.Noise!, hospitals: 1, SecureRandomSource.Instance);
         var (start, update, scratch) =
             (new double[model.Layout.Length], new double[model.Layout.Length], new TrainingScratch());
-        model.Layout.CreateInitialParameters(plan.Job.Terms.Seed).CopyTo(start);
+        model.Layout.CreateInitialParameters(plan.Context.Terms.Seed).CopyTo(start);
         var data = new TrainerData(new TabularTrainer(patients));
         var step = new DpSgdStep(plan, round: 1, GlobalModel.Of(start));
 
@@ -85,10 +85,10 @@ public static class TrainingBench
 
         void Floor() => update[0] = BareProducts.Run(2L * rows * start.Length);
 
-        void Plain() => LocalTraining.Run(
+        void Plain() => TabularClientUpdate.Run(
             steps with { BatchSize = batch }, plan.Patients, model, start, patients, batchSeed: 1, update, scratch);
 
-        void Noisy() => new PrivateTraining(plan, sums, SecureRandomSource.Instance)
+        void Noisy() => new DpSgdClientUpdate(plan, sums, SecureRandomSource.Instance)
             .TrainAsync(SplitAsync, patients.Rows, start, update, CancellationToken.None).AsTask().Wait();
 
         ValueTask<IPatientVectors> SplitAsync(ReadOnlyMemory<double> point, CancellationToken cancellationToken) =>

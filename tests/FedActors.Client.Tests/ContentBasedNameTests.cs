@@ -64,6 +64,6 @@ public sealed class ContentBasedNameTests
     private static CompiledJob Compile(string job, string columns)
     {
         var text = $"job {{ name = {ContentBasedName.None}, {job}, dictionary {{ {columns} }} }}";
-        return JobSubmission.Prepare(new JobSource(text, "job.conf").Open(), Study).Job;
+        return JobSubmission.Prepare(new JobSource(text, "job.conf").Open(), Study).Compiled;
     }
 }

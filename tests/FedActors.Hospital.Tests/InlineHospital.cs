@@ -16,9 +16,9 @@ internal sealed class InlineHospital(HospitalSite site) : IDisposable
     private StudyInbox? _inbox;
 
     /// <summary>A change counts from the next start.</summary>
-    public HospitalSite Site { get; set; } = site with { Releases = new MemoryReleases() };
+    public HospitalSite Site { get; set; } = site with { ReleaseRecord = new MemoryReleases() };
 
-    public MemoryReleases Releases => (MemoryReleases)Site.Releases!;
+    public MemoryReleases Releases => (MemoryReleases)Site.ReleaseRecord!;
 
     public List<Effect.Log> Log { get; } = [];
 
@@ -74,8 +74,8 @@ internal sealed class InlineHospital(HospitalSite site) : IDisposable
 
     private object Work(object task) => task switch
     {
-        SessionTask session => session.Run(),
-        StepExecutor.Train train => (_trainer ??= new StepExecutor(Site, Log.Add)).RunAsync(train).AsTask().Result,
+        AggregationTask session => session.Run(),
+        StepExecutor.RunStep train => (_trainer ??= new StepExecutor(Site, Log.Add)).RunAsync(train).AsTask().Result,
         StepExecutor.CloseExecutor => new Signal.ChildStopped(),
         _ => task,
     };

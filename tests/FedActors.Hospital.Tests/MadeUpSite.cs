@@ -40,22 +40,22 @@ internal static class MadeUpSite
     {
         var run = job.Within(study.Authorization.Study.Plan.Name).Open();
         var plan =
-            study.Authorization.Study.Plan with { Dataset = run.Job.Settings.Dataset, Columns = ["*"], Jobs = [] };
+            study.Authorization.Study.Plan with { Dataset = run.Context.Settings.Dataset, Columns = ["*"], Jobs = [] };
         var version = SignedStudy.Sign(study.Roster.Federation, plan, "ada", study.Researcher);
         var signed = new SignedJob(version.Hash, run.Compiled, run.Outline, needsAll, "ada");
-        return study.Authorization with { Study = version, Job = signed.SignedBy(study.Researcher) };
+        return study.Authorization with { Study = version, SignedJob = signed.SignedBy(study.Researcher) };
     }
 
     /// <summary>The trainer's task for a round with all hospitals of the study.</summary>
-    public static StepExecutor.Train CreateTask(this MadeUpStudy study, SmallJob job, int round = 1, int attempt = 1)
+    public static StepExecutor.RunStep CreateTask(this MadeUpStudy study, SmallJob job, int round = 1, int attempt = 1)
     {
         var participants = study.Roster.Hospitals;
         var permit = study.Allow(job);
-        var id = new RoundId(permit.Job.Job.Terms.FullName, round, attempt);
+        var id = new RoundId(permit.SignedJob.Terms.FullName, round, attempt);
         var offer =
             new RoundOffer(
                 id, Generation: default, KeyId: default, Serial: 1, IsGuarded: false, participants, participants);
-        return new StepExecutor.Train(offer, Derive(job, participants, round), permit, default);
+        return new StepExecutor.RunStep(offer, Derive(job, participants, round), permit, default);
     }
 
     /// <summary>A round of training that starts from zeros.</summary>

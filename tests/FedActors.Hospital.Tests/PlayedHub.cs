@@ -49,7 +49,7 @@ internal sealed class PlayedHub : IDisposable
     /// <summary>The signature that the next key generation names.</summary>
     public Signature Submission { get; set; }
 
-    public RoundId Next => new(Authorization.Job.Job.Terms.FullName, Sums.Count + 1, _attempt);
+    public RoundId Next => new(Authorization.Terms.FullName, Sums.Count + 1, _attempt);
 
     public InlineHospital this[int index] => _hospitals[Ids[index]];
 
@@ -90,7 +90,7 @@ internal sealed class PlayedHub : IDisposable
         book.Add(new StudyEvent.StudyApproved(
             default, Authorization.Study.Plan.Name, "", Authorization.Snapshot, 9)
         { Keys = keys });
-        book.Add(new StudyEvent.JobReceived(default, Next.Job, Authorization.Job));
+        book.Add(new StudyEvent.JobReceived(default, Next.Job, Authorization.SignedJob));
         book.Add(new StudyEvent.JobDecided(default, Next.Job, "officer", IsApproved: true, ""));
         book.Add(new StudyEvent.ScopeRecorded(default, PrivacyScope.Identify(privacy.Ledger!.Ledger), "", ""));
         var site = this[hospital].Site;
@@ -103,7 +103,7 @@ internal sealed class PlayedHub : IDisposable
     }
 
     public KeyProtocol.AnnouncementRequested WantAnnouncement() =>
-        new(Next, ++_tickets, Authorization.Job.Hash, NominalPatients: 0, Ledgers: []) { Submission = Submission };
+        new(Next, ++_tickets, Authorization.SignedJob.Hash, NominalPatients: 0, Ledgers: []) { Submission = Submission };
 
     public void BeginGeneration(params ImmutableArray<HospitalId> members)
     {
@@ -151,7 +151,7 @@ internal sealed class PlayedHub : IDisposable
     public void RunRounds(int rounds, params ImmutableArray<HospitalId> invited)
     {
         for (var round = 0; round < rounds; round++)
-            Sums.Add(Collect(MakeOffer(Authorization.Job.ChooseQuorum(Ids).AllowsDropouts(Ids), invited)));
+            Sums.Add(Collect(MakeOffer(Authorization.SignedJob.ChooseQuorum(Ids).AllowsDropouts(Ids), invited)));
     }
 
     public static Inbox PackInbox(RoundOffer offer, List<Deal> deals, HospitalId holder)
@@ -190,7 +190,7 @@ internal sealed class PlayedHub : IDisposable
     private HospitalSite CreateSite(HospitalId id)
     {
         var site = Study.CreateSite(hospital: id) with { FixedAuthorization = Authorization };
-        return Authorization.Job.Outline.HasNoise ? site with { Privacy = CreatePrivacy(MadeUpSite.Lenient) } : site;
+        return Authorization.SignedJob.Outline.HasNoise ? site with { Privacy = CreatePrivacy(MadeUpSite.Lenient) } : site;
     }
 
     private static HospitalPrivacyOptions CreatePrivacy(HospitalPolicy policy)

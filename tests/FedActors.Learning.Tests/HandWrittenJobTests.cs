@@ -118,7 +118,7 @@ public sealed class HandWrittenJobTests
     [Test]
     public void An_exact_fit_inherits_nothing()
     {
-        var job = Inheriting(Decide(design => design)).WithTraining(plan => plan.As(Algorithm.Newton));
+        var job = Inheriting(Decide(design => design)).WithTraining(settings => settings.As(Algorithm.Newton));
 
         Assert.That(Name(job), Is.EqualTo("FA-1008 job.start-from"));
     }
@@ -144,10 +144,10 @@ public sealed class HandWrittenJobTests
     [Test]
     public void A_job_inherits_the_scales_of_the_earlier_model()
     {
-        var job = Inheriting(Decide(design => design)).Bind();
+        var plan = Inheriting(Decide(design => design)).Bind();
 
-        Assert.That(job.IsDecided);
-        Assert.That(job.Model.Design.Features[0].Centre, Is.EqualTo(60));
+        Assert.That(plan.IsDecided);
+        Assert.That(plan.Model.Design.Features[0].Centre, Is.EqualTo(60));
     }
 
     private static IEnumerable<TestCaseData> ForgedInputs() =>
@@ -199,9 +199,9 @@ public sealed class HandWrittenJobTests
 
     private static string Decide(Func<ModelDesign, ModelDesign> change)
     {
-        var job = Open.Bind();
-        var design = job.Model.Design;
-        return job.With(change(design with { Features = design.Features.SetItem(0, new Feature("x0", 60, 10)) }))
+        var plan = Open.Bind();
+        var design = plan.Model.Design;
+        return plan.With(change(design with { Features = design.Features.SetItem(0, new Feature("x0", 60, 10)) }))
             .Description;
     }
 

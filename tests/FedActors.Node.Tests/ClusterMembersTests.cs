@@ -96,7 +96,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
 
         Assert.That(async () => (await paris.Health.CheckAsync(default)).Select(fault => fault.Code),
             Has.Some.EqualTo("FA-7173").After(2).Minutes.PollEvery(100).MilliSeconds);
-        var findings = await new Doctor(TimeProvider.System, LoadedTrainer.Load)
+        var findings = await new Doctor(TimeProvider.System, LoadedDatasets.Load)
             .ExamineAsync(_federation.Office.PathOf("paris", "node.conf"));
         Assert.That(findings.Single(finding => finding.Check == "access to the hub").Code, Is.EqualTo("FA-7173"));
 
@@ -122,7 +122,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         _federation.WriteJob();
         await StartHub("hospitals = [berlin]");
 
-        var findings = await new Doctor(TimeProvider.System, LoadedTrainer.Load)
+        var findings = await new Doctor(TimeProvider.System, LoadedDatasets.Load)
             .ExamineAsync(_federation.WriteHospital("berlin", section: Member()));
 
         Assert.That(findings.Where(finding => finding.Check == "clock against the hub's").Select(clock => clock.What),

@@ -531,7 +531,7 @@ public sealed class DataOfficerTests : IDisposable
               {{SmallFederation.Dictionary}} }
             """;
         Receive(
-            "second", plan => plan with { Jobs = [JobSubmission.Prepare(JobFile.FromText(text, "j", []), plan).Job] });
+            "second", plan => plan with { Jobs = [JobSubmission.Prepare(JobFile.FromText(text, "j", []), plan).Compiled] });
 
         var page = PageSection.Clean($"{ApprovalPage.Create(Officer.Review("second"))}");
 
@@ -544,7 +544,7 @@ public sealed class DataOfficerTests : IDisposable
     {
         var later = AnalysisCatalog.BuiltIn.With(new CountsAbove());
         var file = JobFile.FromText(CountsAbove.WriteJob("new"), "job.conf", [], later);
-        Receive("second", plan => plan with { Jobs = [JobSubmission.Prepare(file, plan).Job] });
+        Receive("second", plan => plan with { Jobs = [JobSubmission.Prepare(file, plan).Compiled] });
         Officer.Decisions.Approve("second");
         var upgraded = new DataOfficer(Node with { Analyses = later }, "Dr. Ode", _clock);
 
@@ -630,7 +630,7 @@ public sealed class DataOfficerTests : IDisposable
     {
         var analyses = AnalysisCatalog.BuiltIn.With(new CountsAbove()).With(new MeanOfX());
         var file = JobFile.FromText(text, "job.conf", [], analyses);
-        Receive("second", plan => plan with { Jobs = [JobSubmission.Prepare(file, plan).Job] });
+        Receive("second", plan => plan with { Jobs = [JobSubmission.Prepare(file, plan).Compiled] });
         var study = new StudyLogFile(Node.Data).Read().FindStudy("second")!;
         new CustomAnalysisFolder(Node.Data).Rewrite(analyses, study.ListAllJobs());
         return new DataOfficer(Node with { Analyses = analyses }, "Dr. Ode", _clock);

@@ -78,7 +78,7 @@ public sealed class FederationTests : IAsyncDisposable
         var hub = await federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
             await federation.StartHospital(hospital);
-        Assert.That(async () => (await hub.Operators!.GetJobAsync("small", default)).Job.Reason,
+        Assert.That(async () => (await hub.Operators!.GetJobAsync("small", default)).Scheduled.Reason,
             Does.Contain("Absent: rome (offline).").After(60_000, 50));
 
         await federation.StartHospital("rome");

@@ -42,7 +42,7 @@ public sealed class MembersChangeTests
         Assert.That(policy.Updates!.MaximumAccess, Is.EqualTo(AccessLevel.Planned));
         using var stop = new CancellationTokenSource();
         var plan = NodeFile.Read(federation.WriteHospital("rome"));
-        var rome = NodeHost.RunAsync(plan, TimeProvider.System, LoadedTrainer.Load, stop.Token);
+        var rome = NodeHost.RunAsync(plan, TimeProvider.System, LoadedDatasets.Load, stop.Token);
         var attached = LogLine.Of(hub.System, "rome is attached");
         office.Federation.Admit(hub.Operators!.Requests!.List());
         office.Federation.Revoke("olga");
@@ -81,7 +81,7 @@ public sealed class MembersChangeTests
             }
             """);
 
-        var findings = await new Doctor(TimeProvider.System, LoadedTrainer.Load).ExamineAsync(file);
+        var findings = await new Doctor(TimeProvider.System, LoadedDatasets.Load).ExamineAsync(file);
         Assert.That(findings.Where(finding => finding.Health == Health.Fail), Is.Empty);
         await federation.StartAsync(file);
     }

@@ -115,8 +115,8 @@ public sealed class NetworkApprovalTests : IDisposable
     {
         var study = new SignedStudy(default, Plan, "rita", new(new byte[Signature.Size]));
         var job = PaperStudy.Wrap(Compile(Private), study, study.Author) with { Signature = study.Signature };
-        var received = new StudyEvent.JobReceived(default, job.Job.Terms.FullName, job);
-        var approved = new StudyEvent.JobDecided(default, job.Job.Terms.FullName, "Dr. Ode", IsApproved: true, "");
+        var received = new StudyEvent.JobReceived(default, job.Terms.FullName, job);
+        var approved = new StudyEvent.JobDecided(default, job.Terms.FullName, "Dr. Ode", IsApproved: true, "");
 
         var page = CreatePage(Plan, received, approved);
 
@@ -209,6 +209,6 @@ public sealed class NetworkApprovalTests : IDisposable
             """;
         var path = Path.Combine(_folder, "job.conf");
         File.WriteAllText(path, text);
-        return JobSubmission.Prepare(JobFile.FromText(text, path, []), Plan).Job;
+        return JobSubmission.Prepare(JobFile.FromText(text, path, []), Plan).Compiled;
     }
 }

@@ -353,13 +353,13 @@ public sealed class NewAnalysisTests : IAsyncDisposable
     private async Task<ScheduledJob> RunAsync(string name)
     {
         using var author = _federation.Office.Open(LocalFederation.Researcher);
-        var job = JobSubmission.Prepare(JobFile.Open(In($"{name}.conf"), [], Extended), _study.Plan).Job;
+        var job = JobSubmission.Prepare(JobFile.Open(In($"{name}.conf"), [], Extended), _study.Plan).Compiled;
         var outline = PaperStudy.DrawOutline(job, Extended.Create);
         var signed = new SignedJob(_study.Hash, job, outline, NeedsAll: !outline.HasNoise, author.Name)
             .SignedBy(author.SiteKey);
         await Hub.Scheduler.Ask<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.Submit(signed, name), Timeout);
         await Hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Timeout);
-        return (await Hub.Operators!.GetJobAsync($"{_study.Plan.Name}.{name}", default)).Job;
+        return (await Hub.Operators!.GetJobAsync($"{_study.Plan.Name}.{name}", default)).Scheduled;
     }
 
     private void AssertResearcherReads(string text)

@@ -223,7 +223,7 @@ public sealed class NewKeyTests : StudyFixture
     private async Task NameWeightsAsync(NodeHost hub, string person, string name)
     {
         var study = (await hub.Operators!.GetViewAsync(default)).Studies.Single(one => one.Plan.Name == name);
-        var job = JobSubmission.Prepare(JobFile.Open(In("test.conf"), []), study.Plan).Job;
+        var job = JobSubmission.Prepare(JobFile.Open(In("test.conf"), []), study.Plan).Compiled;
         using var author = Office.Open(person);
         var outline = PaperStudy.DrawOutline(job, AnalysisCatalog.BuiltIn.Create);
         var signed = new SignedJob(study.Hash, job, outline, NeedsAll: !outline.HasNoise, person)

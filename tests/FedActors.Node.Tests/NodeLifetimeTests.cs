@@ -21,14 +21,14 @@ public sealed class NodeLifetimeTests
         var plan = NodeFile.Read(federation.WriteHospital("berlin"));
         using var stop = new CancellationTokenSource();
         var query = new TaskCompletionSource();
-        TrainerFactory trainers = (_, _, _, _) =>
+        DatasetLoader loadDatasets = (_, _, _, _) =>
         {
             stop.Cancel();
             query.Task.Wait();
             return null!;
         };
 
-        await Task.Run(() => NodeHost.RunAsync(plan, TimeProvider.System, trainers, stop.Token)).WaitAsync(Timeout);
+        await Task.Run(() => NodeHost.RunAsync(plan, TimeProvider.System, loadDatasets, stop.Token)).WaitAsync(Timeout);
 
         query.SetResult();
         Assert.That(plan.Data, Does.Not.Exist);
@@ -42,7 +42,7 @@ public sealed class NodeLifetimeTests
         var lines = 0;
         var end = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var node = await NodeHost.StartAsync(
-            plan, TimeProvider.System, LoadedTrainer.Load, new LogListener(Count));
+            plan, TimeProvider.System, LoadedDatasets.Load, new LogListener(Count));
 
         for (var line = 0; line < 2000; line++)
             node.System.Log.Warning("A message of the hub cannot be read: {Reason}", line);

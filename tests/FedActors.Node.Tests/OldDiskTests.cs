@@ -105,7 +105,7 @@ public sealed class OldDiskTests : StudyFixture
 
         var lines = new ConcurrentQueue<string>();
         await using var restored = await NodeHost.StartAsync(
-            NodeFile.Read(NodeOf("paris")), TimeProvider.System, LoadedTrainer.Load,
+            NodeFile.Read(NodeOf("paris")), TimeProvider.System, LoadedDatasets.Load,
             new LogListener(lines.Enqueue));
         Assert.That(ListAnswers, Is.EqualTo("pending pending pending").After(60_000, 50));
         Decide("paris", "withdraw trial --officer Ada");

@@ -83,7 +83,7 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         var charged = _federation.LedgerOf("madrid").Grants.Single().Charged;
         _federation.Brake.Release();
 
-        Assert.That(() => ViewJob(hub).Result.Job.Reason,
+        Assert.That(() => ViewJob(hub).Result.Scheduled.Reason,
             Does.Contain("policy file has a fault").And.Not.Contain("policy.conf").After(60_000, 50));
         Assert.That((await ViewJob(hub)).Progress!.Committed, Is.LessThanOrEqualTo(charged));
         ChangePolicy("madrid", "");
@@ -118,12 +118,12 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         await EndOf(hub);
         Assert.That(((string[])["small", "second"]).Select(_federation.ReadResult), Has.None.Null);
 
-        static LoadedTrainer LoadWithoutMemory(
+        static LoadedDatasets LoadWithoutMemory(
             ImmutableArray<DatasetOptions> datasets, RunnerOptions runnerOptions, byte[] key, SnapshotFolder snapshots)
         {
             var data =
                 new MadeUpData(new HospitalId("paris")) { OnRead = () => throw new InsufficientMemoryException() };
-            return LoadedTrainer.Load(datasets, runnerOptions, key, snapshots) with { Data = data };
+            return LoadedDatasets.Load(datasets, runnerOptions, key, snapshots) with { Data = data };
         }
     }
 
@@ -178,11 +178,11 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         foreach (var site in SmallFederation.Hospitals.Append("hub"))
             await _federation.StopAsync(site);
-        var job = (await ViewJob(await _federation.StartHubWith("small"))).Job;
+        var job = (await ViewJob(await _federation.StartHubWith("small"))).Scheduled;
         var run = AnalysisRun.Open(
-            job.Signed.Job with { Start = new JobStart(NominalPatients: job.NominalPatients) },
+            job.Signed.Compiled with { Start = new JobStart(NominalPatients: job.NominalPatients) },
             AnalysisCatalog.BuiltIn.Create);
-        Assert.That(run.Job.Patients, Is.EqualTo(total));
+        Assert.That(run.Context.Patients, Is.EqualTo(total));
         var begun = new StudyLogFile(_federation.Office.PathOf("paris", "state")).Read().FindJob("study.small")!.Begun;
         Assert.That(run.Hash, Is.EqualTo(begun!.Plan));
     }
@@ -293,7 +293,7 @@ public sealed class PrivateNodesTests : IAsyncDisposable
             .Jobs.Single();
 
     private static void WaitForIncident(NodeHost hub, string job) => Assert.That(
-        () => hub.Operators!.GetJobAsync(job, default).Result.Job.Reason ?? "",
+        () => hub.Operators!.GetJobAsync(job, default).Result.Scheduled.Reason ?? "",
         Does.Match("paris.*incident").After(60_000, 50));
 
     private Task<NodeHost> StartHub(string keys)

@@ -45,7 +45,7 @@ public sealed class SteeredFitOnNodesTests
             var needs = await new WaitingApprovals(NodeFile.Read(config), TimeProvider.System).ListAsync(default);
             Assert.That(needs.Select(alert => alert.Kind), Is.EqualTo(["incident"]));
         }
-        var findings = await new Doctor(TimeProvider.System, LoadedTrainer.Load).ExamineAsync(honest[0]);
+        var findings = await new Doctor(TimeProvider.System, LoadedDatasets.Load).ExamineAsync(honest[0]);
         Assert.That(findings.Select(finding => finding.Code), Does.Contain(HospitalFaults.FitSteered.Code()));
         var (_, listed, _) = Fedactors.RunHere(["incidents", "list", "--config", honest[0]]);
         Assert.That(listed, Does.Contain("manipulated a fit").And.Not.Contain("jobs with differential privacy"));

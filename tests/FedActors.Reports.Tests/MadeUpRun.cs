@@ -100,7 +100,7 @@ public static class MadeUpRun
         var simulation = new ComparisonView(summary, Rounds, [.. counts], "fedactors simulate job.conf --seed 1");
         return new ReportView(Result, story)
         {
-            Model = Model.Facts with { Outcome = summary.Federated.Outcome },
+            Model = Model.Metadata with { Outcome = summary.Federated.Outcome },
             IsSimulation = true,
             Comparison = simulation,
             Notes = ["'file' has a value of its own for each patient. It is not an input."],

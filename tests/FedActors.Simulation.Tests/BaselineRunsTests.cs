@@ -15,9 +15,9 @@ public sealed class BaselineRunsTests
     [Test]
     public async Task A_fit_that_has_no_minimum_says_so_and_the_others_are_made()
     {
-        var job = TestPlans.Small().WithTraining(training => training with { L2 = 0 }).Bind();
+        var plan = TestPlans.Small().WithTraining(training => training with { L2 = 0 }).Bind();
 
-        var baselines = await RunAsync(job, ReplaceLastInput(row => Default.Labels[row]));
+        var baselines = await RunAsync(plan, ReplaceLastInput(row => Default.Labels[row]));
 
         var failed = baselines.Alone.ByHospital.Single(one => one.Failed is not null);
         Assert.That($"{failed.Hospital} {failed.Failed}", Does.StartWith("h03 FA-4060"));
@@ -28,19 +28,19 @@ public sealed class BaselineRunsTests
     public async Task Neither_a_constant_input_nor_two_patients_end_a_baseline(
         [Values("newton", "dp-auto", "mlp")] string kind, [Values(2, 80)] int patients)
     {
-        var job = kind switch
+        var plan = kind switch
         {
             "mlp" => TestPlans.Small().WithModel(model => model with { Kind = ModelKind.Mlp }).Bind(),
-            "dp-auto" => TestPlans.Small().Bind() with { Training = new DpAutoSettings() },
+            "dp-auto" => TestPlans.Small().Bind() with { Algorithm = new DpAutoSettings() },
             _ => TestPlans.Small(algorithm: Algorithm.Newton).Bind(),
         };
 
-        var baselines = await RunAsync(job, ReplaceLastInput(_ => 0.1).Select([.. Enumerable.Range(0, patients)]));
+        var baselines = await RunAsync(plan, ReplaceLastInput(_ => 0.1).Select([.. Enumerable.Range(0, patients)]));
 
         Assert.That(baselines.Alone.ByHospital.Select(one => one.Failed), Is.All.Null);
     }
 
-    private static Task<Baselines> RunAsync(TrainingPlan job, PatientTable ofFourth)
+    private static Task<Baselines> RunAsync(TrainingPlan plan, PatientTable ofFourth)
     {
         var sites = TestPlans.Sites(rows: 80);
         sites[3] = sites[3] with { Patients = ofFourth };
@@ -51,7 +51,7 @@ public sealed class BaselineRunsTests
             TestRecords = none,
             ValidationRecords = none,
         });
-        return new BaselineRuns(new FederatedData([.. hospitals], Default), new(job)).RunAsync(default);
+        return new BaselineRuns(new FederatedData([.. hospitals], Default), new(plan)).RunAsync(default);
     }
 
     private static PatientTable ReplaceLastInput(Func<int, double> ofRow)

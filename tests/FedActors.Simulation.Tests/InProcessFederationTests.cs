@@ -423,16 +423,16 @@ public sealed class InProcessFederationTests
         var code = TrainingEncoding.Choose(plan, sites.Length);
         var global = server.Start(GlobalModel.Of(new double[model.Layout.Length]));
         var models = new List<Digest>();
-        for (var round = 1; round <= plan.Training.Rounds; round++)
+        for (var round = 1; round <= plan.Algorithm.Rounds; round++)
         {
             var sums = new System.Numerics.BigInteger[code.Values];
             long weight = 0;
             foreach (var site in sites.Reverse())
             {
                 var values = new double[code.Values];
-                var outcome = LocalTraining.Run(
-                    plan.Steps, plan.Patients, model, global.Parameters, site.Patients,
-                    RoundSeed.Of(plan.Job.Terms.Seed, site.Hospital, round), values, new TrainingScratch());
+                var outcome = TabularClientUpdate.Run(
+                    plan.LocalSgd, plan.Patients, model, global.Parameters, site.Patients,
+                    RoundSeed.Of(plan.Context.Terms.Seed, site.Hospital, round), values, new TrainingScratch());
                 Assert.That(outcome.HasFailed, Is.False);
                 for (var i = 0; i < values.Length; i++)
                     sums[i] += (System.Numerics.BigInteger)Math.Round(values[i] * (site.Patients.Rows * code.Scale),

@@ -16,7 +16,7 @@ public sealed class PatientQueryTests
 
     private static readonly Type[] Types =
     [
-        .. new[] { typeof(IPatientQuery), typeof(TestQuery), typeof(TrainKind), typeof(AnalysisCatalog) }
+        .. new[] { typeof(IPatientQuery), typeof(EvaluationQuery), typeof(TrainKind), typeof(AnalysisCatalog) }
             .SelectMany(type => type.Assembly.GetTypes()),
     ];
 

@@ -109,7 +109,7 @@ internal sealed partial record ExactJob(string Analysis, string? Outcome, string
         var holdout = new KeyedHoldout([0]) { Share = run.Limits.HeldOut };
         var cohort = Cohort.Of(table.ToTable(new DataDictionary(job.Dictionary)), only: null, holdout, where: "");
         var columns = HospitalColumn.Add(cohort.Table, run, cohort.Hospitals);
-        cohort = cohort.Select(records => records, columns).Select(RowFilter.Parse(run.Job).Apply, columns);
+        cohort = cohort.Select(records => records, columns).Select(RowFilter.Parse(run.Context).Apply, columns);
         var hospitals = cohort.Hospitals.ToDictionary(own => own.Hospital, IJobData (own) =>
             new ModelPatients(
                 own.Train, own.Test, new TabularTrainer(own.Train, own.Test))

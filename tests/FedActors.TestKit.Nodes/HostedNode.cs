@@ -44,7 +44,7 @@ public sealed class HostedNode : LocalNode
         try
         {
             await using var node = await NodeHost.StartAsync(
-                read(), TimeProvider.System, LoadedTrainer.Load, new LogListener(Record));
+                read(), TimeProvider.System, LoadedDatasets.Load, new LogListener(Record));
             if (await Task.WhenAny(_stop.Task, node.System.WhenTerminated) == _stop.Task)
                 return 0;
             throw new FaultException(new Fault(RuntimeFaults.NodeEnded, "The node has stopped itself.", "", ""));

@@ -75,7 +75,7 @@ public sealed class JobBrake(string folder)
 
     public void Release() => HoldAt(int.MaxValue);
 
-    private async Task PassAsync(HospitalSite site, StepExecutor.Train task)
+    private async Task PassAsync(HospitalSite site, StepExecutor.RunStep task)
     {
         // The hub offers the round to nobody until all hospitals have said that they are ready.
         if (task.AsksOnly || !Holds(site, task))
@@ -86,7 +86,7 @@ public sealed class JobBrake(string folder)
             await polls.WaitForNextTickAsync();
     }
 
-    private bool Holds(HospitalSite site, StepExecutor.Train task)
+    private bool Holds(HospitalSite site, StepExecutor.RunStep task)
     {
         if (!File.Exists(RuleFile) || File.ReadAllLines(RuleFile) is not [var round, var job, var hospital])
             return false;

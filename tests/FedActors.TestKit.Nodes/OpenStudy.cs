@@ -117,7 +117,7 @@ public sealed class OpenStudy(
         if (ApprovesAhead)
             ApproveAhead(jobFile);
         var submission = Prepare(jobFile);
-        var request = new OperatorRequest.SubmitJob(JsonSerializer.Serialize(Sign(submission.Job), StudyJson.Options),
+        var request = new OperatorRequest.SubmitJob(JsonSerializer.Serialize(Sign(submission.Compiled), StudyJson.Options),
             jobFile);
         await SendAsync(hub =>
             OperatorClient.AskAsync<JobAccepted>(hub, request with { Files = submission.Files }, default));
@@ -185,7 +185,7 @@ public sealed class OpenStudy(
     }
 
     /// <summary>Reads a job's file for this study, as a researcher's client does.</summary>
-    public CompiledJob Compile(string jobFile) => Prepare(jobFile).Job;
+    public CompiledJob Compile(string jobFile) => Prepare(jobFile).Compiled;
 
     private JobSubmission Prepare(string jobFile) =>
         JobSubmission.Prepare(JobFile.Open(jobFile, [], study: Signed.Plan), Signed.Plan, Signed.Federation);
@@ -193,7 +193,7 @@ public sealed class OpenStudy(
     private void ApproveIfNeeded(CompiledJob job)
     {
         var run = AnalysisRun.Open(job, AnalysisCatalog.BuiltIn.Create);
-        var waits = !run.Job.HasNoise && (run.Limits.CanHoldRows || !run.NeedsAll(Signed.Plan.Hospitals));
+        var waits = !run.Context.HasNoise && (run.Limits.CanHoldRows || !run.NeedsAll(Signed.Plan.Hospitals));
         lock (_gate)
         {
             if (waits && _approved.TryAdd(job.Terms.FullName, Sign(job)))

@@ -63,7 +63,7 @@ public sealed class PaperStudy
 
     /// <summary>Compiles and signs the text of a job file, as a researcher's client does.</summary>
     public SchedulerProtocol.Submit Sign(string job, bool needsAll = false) =>
-        Sign(JobSubmission.Prepare(JobFile.FromText(job, "job.conf", []), Signed.Plan).Job, needsAll: needsAll);
+        Sign(JobSubmission.Prepare(JobFile.FromText(job, "job.conf", []), Signed.Plan).Compiled, needsAll: needsAll);
 
     /// <summary>Puts a job into the study, and signs it.</summary>
     public SchedulerProtocol.Submit Sign(CompiledJob job, AnalysisFactory? analyses = null, bool needsAll = false)
@@ -81,9 +81,9 @@ public sealed class PaperStudy
     public static JobProtocol.StartJob Start(JobAuthorization authorization)
     {
         var hospitals = authorization.Study.Plan.Hospitals;
-        var approval = new StudyProtocol.RequestVerdict(authorization.Job.Hash, Verdict.Approved);
+        var approval = new StudyProtocol.RequestVerdict(authorization.SignedJob.Hash, Verdict.Approved);
         var consent = new JobApprovals(hospitals, hospitals.ToImmutableDictionary(hospital => hospital, _ => approval));
-        return new JobProtocol.StartJob(authorization.Job, hospitals, consent) { SubmittedAt = DateTimeOffset.UtcNow };
+        return new JobProtocol.StartJob(authorization.SignedJob, hospitals, consent) { SubmittedAt = DateTimeOffset.UtcNow };
     }
 
     /// <summary>A job with the terms that a client derives, but without a signature.</summary>

@@ -284,7 +284,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
             await StartHospital(hospital);
     }
 
-    internal async Task<NodeHost> StartAsync(string file, TrainerFactory? load = null)
+    internal async Task<NodeHost> StartAsync(string file, DatasetLoader? load = null)
     {
         Study.Approve(file);
         var node = await StartNode(NodeFile.Read(file), load: load);
@@ -294,11 +294,11 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
 
     /// <summary>Starts a node as its program does.</summary>
     internal static async Task<NodeHost> StartNode(
-        NodeOptions options, TimeProvider? clock = null, TrainerFactory? load = null)
+        NodeOptions options, TimeProvider? clock = null, DatasetLoader? load = null)
     {
         var log = new NodeHistory();
         var node = await NodeHost.StartAsync(
-            options, clock ?? TimeProvider.System, load ?? LoadedTrainer.Load, log.Listen());
+            options, clock ?? TimeProvider.System, load ?? LoadedDatasets.Load, log.Listen());
         log.AttachTo(node);
         return node;
     }

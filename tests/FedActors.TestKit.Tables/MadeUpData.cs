@@ -45,7 +45,7 @@ public sealed class MadeUpData(HospitalId hospital) : IHospitalData, ITrainingDa
         TrainingTask task, Memory<byte> update, CancellationToken cancellationToken)
     {
         var random = new SplitMix64(task.Seed);
-        var layout = task.Job.Model.Layout;
+        var layout = task.Plan.Model.Layout;
         double[] change = [.. Enumerable.Range(0, layout.Length).Select(_ => random.NextUniform() - 0.5)];
         layout.Element.Write(change, update.Span);
         return new(new TrainingResult(PatientsEach, Loss: 1));

@@ -14,34 +14,34 @@ namespace FedActors.TestKit;
 public static class Releases
 {
     public static void Local(
-        TrainingPlan job, QuantizationGrid grid, IModel model, double[] parameters, PatientTable patients, long nominal,
-        IRandomSource random, double[] update) => OnGrid(job, grid, random)
+        TrainingPlan plan, QuantizationGrid grid, IModel model, double[] parameters, PatientTable patients, long nominal,
+        IRandomSource random, double[] update) => OnGrid(plan, grid, random)
         .TrainAsync((weights, _) => new(Split(model, weights, patients)), nominal, parameters, update, default)
         .AsTask().Wait();
 
     public static void Release(
-        TrainingPlan job, QuantizationGrid grid, IModel model, double[] parameters, PatientTable patients,
+        TrainingPlan plan, QuantizationGrid grid, IModel model, double[] parameters, PatientTable patients,
         IRandomSource random, long[] released)
     {
         using var noise = grid.OpenNoiseStream(random);
-        Release(job, grid, model, parameters, patients, noise, released);
+        Release(plan, grid, model, parameters, patients, noise, released);
     }
 
     public static void Release(
-        TrainingPlan job, QuantizationGrid grid, IModel model, double[] parameters, PatientTable patients,
+        TrainingPlan plan, QuantizationGrid grid, IModel model, double[] parameters, PatientTable patients,
         NoiseStream noise, long[] released)
     {
-        var sums = SumOnGrid(job, grid, SecureRandomSource.Instance);
+        var sums = SumOnGrid(plan, grid, SecureRandomSource.Instance);
         var sum = sums.DrawAndAddAsync(Split(model, parameters, patients), noise, default).AsTask().Result;
-        grid.Release(sum, first: 0, job.Noise!.WeightCap, noise, released);
+        grid.Release(sum, first: 0, plan.Noise!.WeightCap, noise, released);
     }
 
     /// <summary>The job's training, but on this grid.</summary>
-    internal static PrivateTraining OnGrid(TrainingPlan job, QuantizationGrid grid, IRandomSource random) =>
-        new(job, SumOnGrid(job, grid, random), random);
+    internal static DpSgdClientUpdate OnGrid(TrainingPlan plan, QuantizationGrid grid, IRandomSource random) =>
+        new(plan, SumOnGrid(plan, grid, random), random);
 
-    private static NoisySum SumOnGrid(TrainingPlan job, QuantizationGrid grid, IRandomSource random) =>
-        new(job.Noise!, hospitals: 3, random) { Grid = grid };
+    private static NoisySum SumOnGrid(TrainingPlan plan, QuantizationGrid grid, IRandomSource random) =>
+        new(plan.Noise!, hospitals: 3, random) { Grid = grid };
 
     /// <summary>The sum of each patient's gradients, one patient at a time.</summary>
     public static IPatientVectors Split(IModel model, ReadOnlyMemory<double> weights, PatientTable table) =>

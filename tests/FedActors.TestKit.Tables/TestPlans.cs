@@ -31,7 +31,7 @@ public static class TestPlans
         plan.HasNoise ? new DpSgdStep(plan, round, weights) : new LocalUpdateStep(plan, round, weights);
 
     /// <summary>The global step of the plan's first training round.</summary>
-    internal static NextGlobalModel CreateServerUpdate(TrainingPlan plan) =>
+    internal static ServerUpdate CreateServerUpdate(TrainingPlan plan) =>
         TrainKind.CreateRounds(plan).CreateServerUpdate(plan, round: 1);
 
     /// <summary>The job as if its first sums had found that its inputs need no scaling.</summary>
@@ -44,7 +44,7 @@ public static class TestPlans
         var unscaled = design.WithoutScaling();
         if (design.Target.IsDecided)
             unscaled = unscaled with { Target = design.Target };
-        return signed.With(unscaled) with { Job = job };
+        return signed.With(unscaled) with { Context = job };
     }
 
     /// <summary>A logistic regression of y on x0, x1 and so on. No hospital evaluates.
@@ -99,14 +99,14 @@ public static class TestPlans
 
     /// <summary>What a hospital adds to the first round's secure sum, before it is masked.</summary>
     /// <param name="hospitals">The number of hospitals in the round.</param>
-    public static byte[] Encoded(TrainingPlan job, GlobalModel start, SampleSite site, int hospitals)
+    public static byte[] Encoded(TrainingPlan plan, GlobalModel start, SampleSite site, int hospitals)
     {
-        var model = ModelCatalog.Create(job.Model);
-        var code = TrainingEncoding.Choose(job, hospitals);
+        var model = ModelCatalog.Create(plan.Model);
+        var code = TrainingEncoding.Choose(plan, hospitals);
         var values = new double[code.Values];
-        var outcome = LocalTraining.Run(
-            job.Steps, job.Patients, model, start.Parameters, site.Patients,
-            RoundSeed.Of(job.Job.Terms.Seed, site.Hospital, 1), values, new TrainingScratch());
+        var outcome = TabularClientUpdate.Run(
+            plan.LocalSgd, plan.Patients, model, start.Parameters, site.Patients,
+            RoundSeed.Of(plan.Context.Terms.Seed, site.Hospital, 1), values, new TrainingScratch());
         Assert.That(outcome.HasFailed, Is.False);
         var update = new byte[code.Bytes];
         code.WriteValues(0, values, site.Patients.Rows, update);

@@ -34,7 +34,7 @@ public sealed class TrainerData(ITrainer trainer) : IHospitalData, ITrainingData
     public Readiness Check(IQuestion question) => new(question is PrivateQuestion ? null : OnlyTrains, 1);
 
     public ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken cancellationToken) =>
-        ((InterimTest)question).AnswerAsync(trainer, answer, cancellationToken);
+        ((InterimEvaluation)question).AnswerAsync(trainer, answer, cancellationToken);
 
     public ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken cancellationToken)
     {

@@ -110,7 +110,7 @@ public static class OperatorClient
             return result;
 
         // Other people may have a study of the same name at other hospitals.
-        var study = await FetchStudyAsync(hub, export.Job.Job.Terms.Study, cancellationToken);
+        var study = await FetchStudyAsync(hub, export.Job.Terms.Study, cancellationToken);
         if (study.FindVersion(export.Study.Hash) is null)
             throw UnverifiedReply.CreateVerificationFault(
                 $"The hub has sent a result that belongs to no version of '{study.Plan.Name}'.");
@@ -159,11 +159,11 @@ public static class OperatorClient
     }
 
     private static string GetStudyName(HubReply accepted) =>
-        accepted is JobAccepted job ? job.Job.Split('.')[0] : ((StudyDetails)accepted).Name;
+        accepted is JobAccepted receipt ? receipt.Job.Split('.')[0] : ((StudyDetails)accepted).Name;
 
     // A repeated command that completes an upload has changed something.
     private static HubReply MarkAsNew(HubReply accepted) =>
-        accepted is JobAccepted job ? job with { New = true } : (StudyDetails)accepted with { New = true };
+        accepted is JobAccepted submitted ? submitted with { New = true } : (StudyDetails)accepted with { New = true };
 
     // Returns whether any file had to be uploaded.
     private static async Task<bool> SendFilesAsync(

@@ -60,7 +60,7 @@ internal sealed class ReplyDecryptor(HubEndpoint hub)
         await cached.Gate.WaitAsync(cancellationToken);
         try
         {
-            return [.. cached.Job.Letters.Rounds.Where(record => record.Id.Round > after && record.Id.Round <= last)];
+            return [.. cached.Decrypted.Letters.Rounds.Where(record => record.Id.Round > after && record.Id.Round <= last)];
         }
         finally
         {
@@ -73,7 +73,7 @@ internal sealed class ReplyDecryptor(HubEndpoint hub)
     {
         if (!_jobs.TryGet(job, out var cached))
             return null;
-        var result = cached.Job.Result;
+        var result = cached.Decrypted.Result;
         return result is { Outcome.IsFinal: true } ? result : null;
     }
 
@@ -171,5 +171,5 @@ internal sealed class ReplyDecryptor(HubEndpoint hub)
         job.Result?.Result?.Warnings is [_, ..] warnings ? string.Join('\n', warnings) : null;
 
     /// <param name="Gate">Admits one call at a time, because <see cref="DecryptedJob"/> is not thread-safe.</param>
-    private sealed record CachedJob(DecryptedJob Job, SemaphoreSlim Gate);
+    private sealed record CachedJob(DecryptedJob Decrypted, SemaphoreSlim Gate);
 }

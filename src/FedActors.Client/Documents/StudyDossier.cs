@@ -27,7 +27,7 @@ public static class StudyDossier
         var plan = StudyFile.Read(study);
         var planned = StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
         var beside = Path.Combine(Path.GetDirectoryName(study) ?? "", DictionaryFile.DefaultName);
-        var ofJobs = planned.SelectMany(job => job.Job.Dictionary).DistinctBy(column => column.Name).ToList();
+        var ofJobs = planned.SelectMany(job => job.Context.Dictionary).DistinctBy(column => column.Name).ToList();
         var columns = dictionary is null && ofJobs.Count > 0
             ? new DataDictionary(ofJobs)
             : DictionaryFile.Read(dictionary ?? beside, DictionarySection.Read);
@@ -44,8 +44,8 @@ public static class StudyDossier
         var planned = StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
         StudyColumns.RequireDefinitions(plan, columns);
 
-        var colluders = planned.Where(job => job.Job.Privacy.IsDistributed)
-            .Select(job => job.Job.Privacy.AssumedColluders).Append(DefaultColluders).Min();
+        var colluders = planned.Where(job => job.Context.Privacy.IsDistributed)
+            .Select(job => job.Context.Privacy.AssumedColluders).Append(DefaultColluders).Min();
         var access = new AccessLevelText(plan, planned, StudyAccess.DefaultMinCount, colluders);
         var description = new StudyDescription(plan, planned, columns, AnalysisCatalog.BuiltIn, access);
         OutputFile.Write(output, Encoding.UTF8.GetBytes(PageRenderer.Render<DossierPage>(description)));

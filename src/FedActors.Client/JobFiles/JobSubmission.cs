@@ -6,11 +6,11 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Client.JobFiles;
 
 /// <summary>A job that is compiled for a study, and ready to be signed.</summary>
-internal sealed record JobSubmission(CompiledJob Job)
+internal sealed record JobSubmission(CompiledJob Compiled)
 {
     /// <summary>The job's files with their contents. They stay if the hub's copy of the job replaces this one.
     /// </summary>
-    public ImmutableArray<AttachedFile> Files { get; } = Job.Terms.Files;
+    public ImmutableArray<AttachedFile> Files { get; } = Compiled.Terms.Files;
 
     /// <summary>Whether the job spells out a finished model or its start weights. The hub can read them.</summary>
     public bool ShowsModel { get; private init; }

@@ -69,7 +69,7 @@ internal sealed record ModelFolder(FinishedModel Model, ResultClaim? Origin)
     {
         if (Origin is null || Origin.Study.Federation != federation || Origin.Study.Plan.Name != job.Terms.Study)
             return null;
-        return Model.Conceal(job, Origin.Job.Job.Terms.Name);
+        return Model.Conceal(job, Origin.Job.Terms.Name);
     }
 
     // Null for a simulation's result, and for a folder whose result is not the signed one.

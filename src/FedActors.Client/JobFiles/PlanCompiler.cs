@@ -94,7 +94,7 @@ internal sealed class PlanCompiler(StudyPlan study, AnalysisCatalog catalog)
                 $"{source.Path}: job.{JobSource.ModelKey}",
                 "Plan the job that fits the model, and name it in model.from. In Python or R, add the tested result to "
                     + "the plan's jobs. To test the fixed model on purpose, propose a study file."));
-        return JobSubmission.Prepare(file, soFar).Job;
+        return JobSubmission.Prepare(file, soFar).Compiled;
     }
 
     /// <summary>A compiled job of the plan.</summary>

@@ -82,7 +82,7 @@ public static class StudyFile
         var planned = new StudyReader(catalog.Create).ReadPlanned(unsigned).Known;
         foreach (var job in planned)
         {
-            if (job.Run.FindFaults(plan.Hospitals, $"job {job.Job.ShortName}") is [_, ..] faults)
+            if (job.Run.FindFaults(plan.Hospitals, $"job {job.Context.ShortName}") is [_, ..] faults)
                 throw new FaultException(faults);
         }
         return planned;

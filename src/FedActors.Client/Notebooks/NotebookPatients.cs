@@ -53,27 +53,27 @@ public static class NotebookPatients
         // An adapted model has no result.
         var file = Path.Combine(folder, "result.json");
         var result = model.ContainsPatientData ? null : JobResult.Parse(File.ReadAllBytes(file));
-        if (model.Facts.Script is not null)
+        if (model.Metadata.Script is not null)
         {
             var predictions = await new ScriptPredictor(request, model, result!.Hospitals)
                 .PredictAsync(cancellationToken);
-            return [.. ListColumns(model.Facts, predictions)];
+            return [.. ListColumns(model.Metadata, predictions)];
         }
         var patients = new TablePredictor(model, frame.ToSource(), [], readsTarget: false, cancellationToken);
         // The notebook has already shown a regression's warnings. Every Cox model is treated as a regression, because
         // users of R and Python expect a relative hazard from it.
-        var isRegression = result is { WeightsSha256: null } || model.Facts.Outcome == OutcomeKind.Survival;
+        var isRegression = result is { WeightsSha256: null } || model.Metadata.Outcome == OutcomeKind.Survival;
         foreach (var note in isRegression ? patients.RowNotes : patients.Notes)
             progress.Note(note);
         if (patients.Network?.Masks is [_, ..] masks)
             return [new("mask", [.. masks.Select(ToBytes)]), new("grid", [.. masks.Select(mask => mask?.Grid)])];
-        if (model.Facts.Outcome == OutcomeKind.Class)
-            return [.. ListColumns(model.Facts, patients.RawOutputs)];
+        if (model.Metadata.Outcome == OutcomeKind.Class)
+            return [.. ListColumns(model.Metadata, patients.RawOutputs)];
         var response = new NotebookColumn("response", patients.ListPredictions());
         if (!isRegression)
             return [response];
         var link = model.PredictLink(patients.Table);
-        if (model.Facts.Outcome == OutcomeKind.Survival)
+        if (model.Metadata.Outcome == OutcomeKind.Survival)
             response =
                 new NotebookColumn("response", [.. link.Select(object (linearPredictor) => Math.Exp(linearPredictor))]);
         return [new("link", [.. link.Cast<object>()]), response, .. patients.Risks.Select(ToColumn)];

@@ -39,7 +39,7 @@ internal sealed class ScriptPredictor(NotebookRequest request, TrainedModel mode
     /// fails, or the patients do not fit the job.</exception>
     public async Task<double[]> PredictAsync(CancellationToken cancellationToken)
     {
-        if (model.Facts.Outcome == OutcomeKind.Nothing)
+        if (model.Metadata.Outcome == OutcomeKind.Nothing)
             throw Refuse("The job has no target, so its script sends no predictions.", "Name a target.");
         var file = request.Job is null ? null : request.ReadJob().Rename(model.Job).Open(request.ReadDefinitions());
         if (file is not { RunsScript: true })
@@ -113,12 +113,12 @@ internal sealed class ScriptPredictor(NotebookRequest request, TrainedModel mode
     private Column DrawOutcomes(string name, int rows, SplitMix64 random)
     {
         double[] draws = [.. Enumerable.Range(0, rows).Select(_ => random.NextUniform())];
-        if (model.Facts.Outcome == OutcomeKind.Class)
+        if (model.Metadata.Outcome == OutcomeKind.Class)
         {
             var codes = Array.ConvertAll(draws, draw => (int)(draw * Target.Classes.Length));
             return new Column(name, codes, Target.Classes) { Declared = ColumnType.Category };
         }
-        if (model.Facts.Outcome == OutcomeKind.Real)
+        if (model.Metadata.Outcome == OutcomeKind.Real)
             return new Column(name, Array.ConvertAll(draws, Unscale));
         return new Column(name, Array.ConvertAll(draws, Math.Round));
     }
@@ -134,7 +134,7 @@ internal sealed class ScriptPredictor(NotebookRequest request, TrainedModel mode
         double[] answers = [.. Enumerable.Repeat(double.NaN, rows * test.Outputs)];
         foreach (var (row, own) in test.TableRows.ToArray().Zip(test.Values.ToArray().Chunk(test.Outputs)))
             own.CopyTo(answers, row * test.Outputs);
-        return model.Facts.Outcome == OutcomeKind.Real ? Array.ConvertAll(answers, Unscale) : answers;
+        return model.Metadata.Outcome == OutcomeKind.Real ? Array.ConvertAll(answers, Unscale) : answers;
     }
 
     private double Unscale(double number) => (Target.Centre ?? 0) + (Target.Scale ?? 1) * number;

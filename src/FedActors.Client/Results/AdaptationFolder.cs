@@ -40,12 +40,12 @@ public sealed class AdaptationFolder
     public static TrainedModel ReadModel(string path)
     {
         var model = ResultFolder.ReadModel(path);
-        if (model.Facts.Network is { Probe: null })
+        if (model.Metadata.Network is { Probe: null })
             throw new FaultException(new Fault(AnalysisFaults.ScriptCannotStart,
                 "FedActors can adapt a linear probe, but no other network.", path,
                 "Load its weights into your module and fine-tune that in PyTorch, or train a linear probe: see "
                     + "docs/research/pytorch.md."));
-        if (model.Facts.Script is null)
+        if (model.Metadata.Script is null)
             return model;
         throw new FaultException(new Fault(AnalysisFaults.ScriptCannotStart,
             "Only its script can apply this model, so FedActors cannot adapt it.", path,

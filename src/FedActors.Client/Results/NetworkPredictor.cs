@@ -33,7 +33,7 @@ public sealed class NetworkPredictor(TrainedModel model, ImmutableArray<string> 
     /// <summary>The predicted table with its <see cref="FeatureColumns"/>; null unless they were kept.</summary>
     public Table? TableWithFeatures { get; private set; }
 
-    private NetworkDescription Network => field ??= model.Facts.Network!;
+    private NetworkDescription Network => field ??= model.Metadata.Network!;
 
     /// <summary>As <see cref="TrainedModel.Predict"/>. For a mask, it is the share of pixels in any class.</summary>
     /// <exception cref="FaultException">The table does not fit, or no row has a prediction.</exception>
@@ -43,7 +43,7 @@ public sealed class NetworkPredictor(TrainedModel model, ImmutableArray<string> 
             Masks = new PredictedMask?[table.Rows];
         var numbers =
             model.Predict(table, records => ComputeAsync(records, cancellationToken).GetAwaiter().GetResult());
-        var lost = numbers.Count(double.IsNaN) / model.Facts.Layout.Outputs;
+        var lost = numbers.Count(double.IsNaN) / model.Metadata.Layout.Outputs;
         if (lost > 0 && lost == table.Rows)
             throw new FaultException(new Fault(InputFaults.DataFileMissing,
                 string.Join(' ', Notes.Prepend("No row has a prediction.")), folders[0],
@@ -96,7 +96,7 @@ public sealed class NetworkPredictor(TrainedModel model, ImmutableArray<string> 
         await using var local = OpenRunner(Notes.Add);
         var weights = MemoryMarshal.Cast<byte, float>(model.Weights.ParameterBytes().Span).ToArray();
         var numbers = new List<double>();
-        await foreach (var answer in new NetworkModel(local.Runner, model.Facts)
+        await foreach (var answer in new NetworkModel(local.Runner, model.Metadata)
             .PredictAsync(weights, records, cancellationToken))
         {
             if (Network.Mask is null)
@@ -114,7 +114,7 @@ public sealed class NetworkPredictor(TrainedModel model, ImmutableArray<string> 
             Masks[row] = new PredictedMask(image.Name, decoded.Grid!, Array.ConvertAll(answer, value => (float)value));
         }
         if (KeepsFeatures && Network.Probe is not null)
-            TableWithFeatures = await new NetworkModel(local.Runner, model.Facts with { IsProbe = true })
+            TableWithFeatures = await new NetworkModel(local.Runner, model.Metadata with { IsProbe = true })
                 .ReadFilesAsync(records.Table, records.Rows, cancellationToken);
         return [.. numbers];
     }

@@ -37,7 +37,7 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
             (await OperatorClient.FetchStudyAsync(hub, decrypted.Evidence.Claim.Study.Plan.Name, cancellationToken))
                 .DisplayDetails;
         var export = new ResultExport(decrypted.Outcome.Result!, weights, decrypted.Evidence);
-        var terms = decrypted.Evidence.Claim.Job.Job.Terms;
+        var terms = decrypted.Evidence.Claim.Job.Terms;
         if (weights is not null && terms.FindFile(AttachedFile.Network) is { } network)
         {
             var graph = await OperatorClient.FetchFileAsync(hub, terms.Study, network, cancellationToken);
@@ -56,7 +56,7 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
     /// <summary>Says who has replaced the data of a result; null if nobody has.</summary>
     public static string? FindOutdatedWarning(ResultEvidence evidence, StudyStatus study)
     {
-        var job = evidence.Claim.Job.Job.Terms.FullName;
+        var job = evidence.Claim.Job.Terms.FullName;
         if (study.ListRenewals(job) is not [_, ..] renewals)
             return null;
         return $"This result of {job} is outdated: {string.Join(", ", renewals)} replaced its data. Do not mix it with "
@@ -89,7 +89,7 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
 
         foreach (var answer in unsignedAnswers)
             progress.Note(UntrustedText.Safe($"{answer.Hospital} has not signed the result. {answer.Detail}"));
-        progress.Detail($"note: Anybody can check the result of {Evidence.Claim.Job.Job.Terms.FullName} offline: "
+        progress.Detail($"note: Anybody can check the result of {Evidence.Claim.Job.Terms.FullName} offline: "
             + $"fedactors result verify {folder} --fingerprint {Evidence.Claim.Study.Federation}");
     }
 }

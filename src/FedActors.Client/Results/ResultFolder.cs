@@ -67,7 +67,7 @@ public sealed class ResultFolder(string path)
         Write("model.json", model.ToJson());
         Write("model.safetensors", model.WriteSafetensors);
         // Only a program or the runner of networks can compute the other models.
-        if (model.Facts is { Script: null, Network: null })
+        if (model.Metadata is { Script: null, Network: null })
             Write("model.onnx", OnnxFile.Of(model));
     }
 
@@ -234,7 +234,7 @@ public sealed class ResultFolder(string path)
     private static string DescribeOrigin(ResultEvidence evidence)
     {
         var plan = evidence.Claim.Study.Plan;
-        var job = evidence.Claim.Job.Job.FirstRun;
+        var job = evidence.Claim.Job.Compiled.FirstRun;
         var status = plan.Jobs.Any(planned => planned.FirstRun.Hash == job.Hash)
             ? $"Version {plan.Version} of the study plans this job."
             : $"This result is exploring: version {plan.Version} of the study does not plan its job.";

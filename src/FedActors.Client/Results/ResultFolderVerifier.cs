@@ -86,7 +86,7 @@ internal sealed class ResultFolderVerifier(string path)
     private static SavedWeights ReadWeights(string file, JobResult result)
     {
         using var stream = File.OpenRead(file);
-        return SavedWeights.Read(stream, result.ModelFacts?.Network);
+        return SavedWeights.Read(stream, result.ModelMetadata?.Network);
     }
 
     private static Digest HashFile(string file)

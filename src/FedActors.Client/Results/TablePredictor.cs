@@ -66,7 +66,7 @@ public sealed class TablePredictor
         if (!sources.Entries.IsEmpty)
             table = WithVariables(table, CheckWithoutRanges(table, sources, source));
         Table = model.NormalizeValues(table);
-        if (model.Facts.Network is not null)
+        if (model.Metadata.Network is not null)
             Network = new NetworkPredictor(model, source.Folders) { KeepsFeatures = readsTarget };
         RawOutputs = Network?.Predict(Table, cancellationToken) ?? model.Predict(Table);
         Risks = model.Baseline is { } baseline ? SplitRisks(baseline, RawOutputs) : [];
@@ -94,7 +94,7 @@ public sealed class TablePredictor
 
     /// <summary>Returns each row's prediction: a number, a class name, or null if the model cannot predict the row. For
     /// a survival model, it is the risk at the last time.</summary>
-    public object?[] ListPredictions() => ListAnswers(_model.Facts, Risks is [.., var last] ? last.Risks : RawOutputs);
+    public object?[] ListPredictions() => ListAnswers(_model.Metadata, Risks is [.., var last] ? last.Risks : RawOutputs);
 
     // Type inference reads a column with only F as boolean, and a column with only 1 as a number.
     private Table RereadCategoriesAsText(Table table, IEnumerable<DeclaredColumn> columns)
@@ -172,7 +172,7 @@ public sealed class TablePredictor
         using var csv = CsvWriter.Create(writer, new CsvWriterOptions { NewLine = "\n" }, leaveOpen: true);
         var addedColumns = new OrderedDictionary<string, object?[]>(StringComparer.OrdinalIgnoreCase);
         foreach (var (time, risks) in Risks.Count > 1 ? Risks : [])
-            addedColumns[$"risk_{NumberText.Of(time)}"] = ListAnswers(_model.Facts, risks);
+            addedColumns[$"risk_{NumberText.Of(time)}"] = ListAnswers(_model.Metadata, risks);
         addedColumns[PredictionColumn] = ListPredictions();
         if (maskFiles is not null)
             addedColumns[MaskColumn] = [.. maskFiles];

@@ -42,7 +42,7 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
         if (fault is not null)
             throw new FaultException(fault with { Where = where });
         var files = folder.Compare(signatures);
-        if (evidence.Claim.Job.Job.Terms.Name is var name && name != files.Result.Job)
+        if (evidence.Claim.Job.Terms.Name is var name && name != files.Result.Job)
             throw new FaultException(new Fault(StudyFaults.SignatureWrong,
                 $"The researcher signed the job '{name}', but the result is of another job.", where,
                 "Do not use the result."));

@@ -167,11 +167,11 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     internal async Task<Submitted> SubmitAsync(
         VerifiedStudy study, JobSubmission submission, string path, CancellationToken cancellationToken)
     {
-        var job = Sign(PlannedRuns.Choose(submission.Job, study, progress), study, path);
+        var job = Sign(PlannedRuns.Choose(submission.Compiled, study, progress), study, path);
         var request = new OperatorRequest.SubmitJob(
-            JsonSerializer.Serialize(job, StudyJson.Options), path, study.GetUnverifiedEndCount(job.Job.Terms.FullName))
+            JsonSerializer.Serialize(job, StudyJson.Options), path, study.GetUnverifiedEndCount(job.Terms.FullName))
         {
-            Files = [.. submission.Files.Intersect(job.Job.Terms.Files)],
+            Files = [.. submission.Files.Intersect(job.Terms.Files)],
         };
         var reply = await OperatorClient.RunSingleAsync(hub, request, cancellationToken);
         var accepted = (JobAccepted)reply.Document;

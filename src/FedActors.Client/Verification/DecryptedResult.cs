@@ -34,7 +34,7 @@ public sealed class DecryptedResult
     public JobResult? Result => Outcome.Result is { } bytes ? JobResult.Parse(bytes) : null;
 
     /// <summary>STUDY.JOB.</summary>
-    public string Job => Evidence.Claim.Job.Job.Terms.FullName;
+    public string Job => Evidence.Claim.Job.Terms.FullName;
 
     /// <summary>Only a key of the person's own members file counts. Otherwise the hub could bring an older file, and
     /// sign any result with the keys of revoked hospitals.</summary>
@@ -72,7 +72,7 @@ public sealed class DecryptedResult
         var result = RequireResult();
         if (ResultPart.Model.Decrypt(_key, encrypted) is { } bytes && Digest.Of(bytes) is var hash
             && $"{hash}" == result.WeightsSha256)
-            return GlobalModel.WithUnknownLayout(bytes, hash).As(result.ModelFacts!.Layout);
+            return GlobalModel.WithUnknownLayout(bytes, hash).As(result.ModelMetadata!.Layout);
         throw UnverifiedReply.CreateVerificationFault("The hub has sent other weights than the hospitals have signed.");
     }
 

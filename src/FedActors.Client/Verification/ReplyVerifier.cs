@@ -30,7 +30,7 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
                 CheckProposal(ParseSigned<SignedStudy>(sent.Signed), study, knownVersions),
             (ShowDataset requested, DatasetDetails dataset) => CheckDataset(requested, dataset),
             (ListMembers, MemberListing listing) => CreateLocalMembersReply(listing),
-            (SubmitJob sent, JobAccepted job) => CheckSubmission(ParseSigned<SignedJob>(sent.Signed), job),
+            (SubmitJob sent, JobAccepted submitted) => CheckSubmission(ParseSigned<SignedJob>(sent.Signed), submitted),
             (PullRequests, RequestListing listing) => CheckRequests(listing),
             _ => MatchesRequest(request, reply.Document)
                 ? MarkUnverified(reply.Document)
@@ -65,10 +65,10 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
     /// <exception cref="FaultException">FA-8213: it is another job, or nobody has signed it.</exception>
     public bool CheckJob(string name, SignedJob job)
     {
-        RequireJob(name, job.Job.Terms.FullName);
+        RequireJob(name, job.Terms.FullName);
         if (!job.HasValidSignature(members.Roster) && !members.HasFormerKeySigned(job.Author, job.Hash, job.Signature))
             throw UnverifiedReply.CreateVerificationFault("The hub has sent a job that no researcher has signed.");
-        if (store.FindJob(job.Job.Terms.FullName) is not { } local)
+        if (store.FindJob(job.Terms.FullName) is not { } local)
             return false;
         if (!local.IsSameIgnoringAuthor(job.ToHeader()))
             throw new FaultException(new Fault(StudyFaults.SignatureWrong,
@@ -153,9 +153,9 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
 
     private VerifiedReply CheckSubmission(SignedJob sent, JobAccepted accepted)
     {
-        if (accepted.Job != sent.Job.Terms.FullName || !accepted.Accepted)
+        if (accepted.Job != sent.Terms.FullName || !accepted.Accepted)
             throw UnverifiedReply.CreateVerificationFault(
-                $"The hub has confirmed something else than your job '{sent.Job.Terms.FullName}'.");
+                $"The hub has confirmed something else than your job '{sent.Terms.FullName}'.");
         store.Remember(sent.ToHeader());
         return MarkUnverified(accepted);
     }

@@ -24,7 +24,7 @@ internal static class RoundRecordFormatter
             Loss = double.IsFinite(record.Loss) && record.Failed == 0 ? record.Loss : null,
             Failed = record.Failed,
             Shortened = record.Shortened,
-            TensorsBeyond = [.. record.TensorsBeyond.Select(UntrustedText.Safe)],
+            OutOfRangeTensors = [.. record.OutOfRangeTensors.Select(UntrustedText.Safe)],
             Dropped = [.. round.Dropped.Select(reports.Reveal)],
             ByHospitals = FindEvaluation(record) is { } evaluation ? ParseDetails(evaluation) : null,
             Tested = DescribeEvaluation(record),

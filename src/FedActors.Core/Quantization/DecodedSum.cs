@@ -25,7 +25,7 @@ public sealed record DecodedSum(
     public ImmutableArray<double> Statistics { get; init; } = [];
 
     /// <summary>The tensors that exceeded their range at some party, by their positions in the update.</summary>
-    public ImmutableArray<int> TensorsBeyond { get; init; } = [];
+    public ImmutableArray<int> OutOfRangeTensors { get; init; } = [];
 
     /// <summary>Has the memory for the model that follows from this sum; null for new memory.</summary>
     public JobBuffers? Buffers { get; init; }

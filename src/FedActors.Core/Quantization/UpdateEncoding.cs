@@ -17,7 +17,7 @@ public abstract record UpdateEncoding
     /// <summary>The count of numbers in <see cref="UpdateDetails.Statistics"/>.</summary>
     public int Statistics { get; init; }
 
-    /// <summary>The number of tensors that <see cref="UpdateDetails.TensorsBeyond"/> can name.</summary>
+    /// <summary>The number of tensors that <see cref="UpdateDetails.OutOfRangeTensors"/> can name.</summary>
     public int Tensors { get; init; }
 
     /// <summary>Whether an update has a loss, running statistics and the tensors beyond a range. Only a training
@@ -84,5 +84,5 @@ public sealed record UpdateDetails(long Weight)
     public ImmutableArray<double> Statistics { get; init; } = [];
 
     /// <summary>The tensors that exceeded their range, as indexes in the update.</summary>
-    public ImmutableArray<int> TensorsBeyond { get; init; } = [];
+    public ImmutableArray<int> OutOfRangeTensors { get; init; } = [];
 }

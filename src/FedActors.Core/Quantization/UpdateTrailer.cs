@@ -45,7 +45,7 @@ internal readonly struct UpdateTrailer(FixedPointEncoding encoding)
         var words = new long[Length];
         if (!encoding.DescribesTraining)
             return words;
-        foreach (var tensor in details.TensorsBeyond)
+        foreach (var tensor in details.OutOfRangeTensors)
             words[tensor] = 1;
         if (details.Loss is { } loss)
         {
@@ -78,7 +78,7 @@ internal readonly struct UpdateTrailer(FixedPointEncoding encoding)
         {
             Loss = ReadLoss(words),
             Statistics = statistics.MoveToImmutable(),
-            TensorsBeyond = [.. Enumerable.Range(0, encoding.Tensors).Where(tensor => words[tensor] > 0)],
+            OutOfRangeTensors = [.. Enumerable.Range(0, encoding.Tensors).Where(tensor => words[tensor] > 0)],
         };
     }
 

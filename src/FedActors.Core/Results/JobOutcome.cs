@@ -69,7 +69,7 @@ public sealed record JobProgressReport(ImmutableArray<RoundRecord> Rounds, Fault
         var withoutDetails = whole with
         {
             Figures = [.. whole.Figures.Select(figure => figure with { Details = "{}" })],
-            TensorsBeyond = [],
+            OutOfRangeTensors = [],
         };
         RoundRecord[] forms = [whole, withoutDetails];
         return Array.Find(forms, form => OutcomeJson.Write(form).Length < BytesPerRound)

@@ -29,7 +29,7 @@ public sealed class AnalysisRun
         var analysis = analyses(job);
         _maxVectorLengths = new(() => ComputeMaxVectorLengths(analyses));
         Compiled = compiled;
-        Job = job;
+        Context = job;
         _analysis = analysis;
         Limits = analysis.Limits;
         Model = analysis.Model;
@@ -37,7 +37,7 @@ public sealed class AnalysisRun
 
     public CompiledJob Compiled { get; }
 
-    public JobContext Job { get; }
+    public JobContext Context { get; }
 
     /// <inheritdoc cref="CompiledJob.Hash"/>
     public Digest Hash => Compiled.Hash;
@@ -58,7 +58,7 @@ public sealed class AnalysisRun
     public IWarmStart? WarmStart => _analysis.WarmStart;
 
     /// <summary>The hospitals that a round needs, before a step or an exact analysis asks for more.</summary>
-    public Quorum Quorum => new(Job.Participation, Job.Privacy.IsDistributed ? Job.Privacy.DescribeSharing() : null);
+    public Quorum Quorum => new(Context.Participation, Context.Privacy.IsDistributed ? Context.Privacy.DescribeSharing() : null);
 
     /// <summary>
     /// The summary that the hub needs to schedule the job. Read it from the run of the job as signed, without a
@@ -88,7 +88,7 @@ public sealed class AnalysisRun
     /// job stays readable, because a study must still count what it has cost.</summary>
     public Fault? CheckRevision()
     {
-        var jobRevision = Job.Settings.Revision;
+        var jobRevision = Context.Settings.Revision;
         if (jobRevision == Limits.Revision)
             return null;
         if (Limits.Custom is not null)
@@ -98,7 +98,7 @@ public sealed class AnalysisRun
             : "The researcher must update FedActors, and so must each other hospital. A job that has begun, or is not "
                 + "planned, then needs a new name. A planned job needs 'fedactors study amend'.";
         return new Fault(StudyFaults.OtherRevision,
-            $"The job needs revision {jobRevision} of the analysis {Job.Settings.Analysis}, but FedActors "
+            $"The job needs revision {jobRevision} of the analysis {Context.Settings.Analysis}, but FedActors "
                 + $"{SoftwareVersion.Text} at this hospital has revision {Limits.Revision}.", "job", fix);
     }
 
@@ -111,7 +111,7 @@ public sealed class AnalysisRun
     {
         if (Budget is not { } budget)
             return default;
-        return Job.Privacy.Epsilon is { } limit ? new PrivacyBudget(limit, Job.Privacy.Delta) : budget.Terms.Cost;
+        return Context.Privacy.Epsilon is { } limit ? new PrivacyBudget(limit, Context.Privacy.Delta) : budget.Terms.Cost;
     }
 
     /// <summary>
@@ -122,12 +122,12 @@ public sealed class AnalysisRun
     /// <param name="hospitals">Those of the study, sorted.</param>
     public bool NeedsAll(ImmutableArray<HospitalId> hospitals)
     {
-        if (Job.HasNoise)
+        if (Context.HasNoise)
             return false;
         var takesGradientSteps = Limits is { CanHoldRows: true, IsExact: false };
         var asksForFewer =
-            Job.Participation.Minimum is not null || Job.Participation.Fraction < 1 || takesGradientSteps;
-        return !asksForFewer || !Job.Participation.AllowsFewer(hospitals);
+            Context.Participation.Minimum is not null || Context.Participation.Fraction < 1 || takesGradientSteps;
+        return !asksForFewer || !Context.Participation.AllowsFewer(hospitals);
     }
 
     /// <summary>The state of round 1.</summary>
@@ -181,7 +181,7 @@ public sealed class AnalysisRun
     /// <exception cref="FaultException">The job needs the step.</exception>
     public RoundTask PlanEndOfStage(AnalysisState state, Step step, ImmutableArray<HospitalId> participants)
     {
-        if (!Job.HasNoise || step.EarlyEnd is null)
+        if (!Context.HasNoise || step.EarlyEnd is null)
             throw CreateMismatchException($"The job cannot do without aggregation {state.Sums + 1}.");
         return PlanRound(state, new EndOfStageStep(step) { Model = step.Model }, participants);
     }
@@ -238,7 +238,7 @@ public sealed class AnalysisRun
             : "The researcher must update the analysis's class, and so must each other hospital. A job that has begun, "
                 + "or is not planned, then needs a new name. A planned job needs an amendment.";
         return new Fault(StudyFaults.OtherRevision,
-            $"The job needs revision {jobRevision} of the analysis {Job.Settings.Analysis}, which is not part of "
+            $"The job needs revision {jobRevision} of the analysis {Context.Settings.Analysis}, which is not part of "
                 + $"FedActors. This hospital has revision {Limits.Revision}.", "job", fix);
     }
 
@@ -246,15 +246,15 @@ public sealed class AnalysisRun
     // must not reveal.
     private MaxVectorLengths ComputeMaxVectorLengths(AnalysisFactory analyses)
     {
-        if (Job.Start.Inherited.Length == 0)
+        if (Context.Start.Inherited.Length == 0)
             return _analysis.MaxVectorLengths;
         return Open(Compiled with { Start = JobStart.None }, analyses).MaxVectorLengths;
     }
 
     private JobOutline CreateOutline() =>
-        new(UntrustedText.Safe(Limits.Method ?? Job.Settings.Analysis), EnumText.Of(Job.Privacy.Mode))
+        new(UntrustedText.Safe(Limits.Method ?? Context.Settings.Analysis), EnumText.Of(Context.Privacy.Mode))
         {
-            Guarantee = Job.HasNoise ? $"{ComputePrivacyCost()}" : "",
+            Guarantee = Context.HasNoise ? $"{ComputePrivacyCost()}" : "",
             SharedNoise = Quorum.Noise,
             SpareReleases = Limits.MainNoise is { } noise ? noise.Budget.Reserve / noise.Parts : 0,
             NeedsNominalPatients = Model is { NeedsNominalPatients: true },
@@ -278,31 +278,31 @@ public sealed class AnalysisRun
     private bool HasPlannedNoise(AnalysisState state, Step step)
     {
         if (step.Noise is not { } noise)
-            return !Job.HasNoise;
+            return !Context.HasNoise;
         return IsCoveredByBudget(noise) && SpentBudget.Read(state, step.Sets) + noise.Parts <= noise.Budget.Parts;
     }
 
     private bool IsCoveredByBudget(StepNoise noise) => noise.Budget == Budget && noise.IsCovered();
 
     private bool MatchesJobPrivacy(NoiseBudget budget) =>
-        Job.Privacy == budget.Privacy with { Clip = Job.Privacy.Clip };
+        Context.Privacy == budget.Privacy with { Clip = Context.Privacy.Clip };
 
     private void CheckStart()
     {
-        var hasUnsupportedWarmStart = Job.Terms.StartFrom is not null && WarmStart is null;
-        if (hasUnsupportedWarmStart || (Job.Terms.Weights is not null && Model is null))
+        var hasUnsupportedWarmStart = Context.Terms.StartFrom is not null && WarmStart is null;
+        if (hasUnsupportedWarmStart || (Context.Terms.Weights is not null && Model is null))
             throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
-                $"The analysis {Job.Settings.Analysis} starts from no model.", "job.start-from", "Remove the key."));
+                $"The analysis {Context.Settings.Analysis} starts from no model.", "job.start-from", "Remove the key."));
     }
 
     private void CheckBudget()
     {
-        var plansRequestedNoise = Budget is { } budget ? MatchesJobPrivacy(budget) : !Job.HasNoise;
+        var plansRequestedNoise = Budget is { } budget ? MatchesJobPrivacy(budget) : !Context.HasNoise;
         if (!plansRequestedNoise)
             throw CreateNoiseException("The analysis does not plan the noise that its job asks for.");
         if (!Limits.Noise.All(IsCoveredByBudget))
             throw CreateNoiseException("The job's privacy budget does not cover a step of the analysis.");
-        if (Job.HasNoise && Job.Privacy.EvaluationShare != 0 && Model is null)
+        if (Context.HasNoise && Context.Privacy.EvaluationShare != 0 && Model is null)
             throw new FaultException(new Fault(PrivacyFaults.ModeNeedsOtherSettings,
                 "The job trains no model, so it evaluates none.", "job.privacy.evaluation-share",
                 "Remove evaluation-share."));
@@ -310,10 +310,10 @@ public sealed class AnalysisRun
 
     private IEnumerable<Fault> ListFaults(ImmutableArray<HospitalId> hospitals)
     {
-        foreach (var fault in Job.Participation.FindFaults(hospitals))
+        foreach (var fault in Context.Participation.FindFaults(hospitals))
             yield return fault;
 
-        var noiseFaults = ListNoiseFaults(Job.Participation.CountInvited(hospitals.Length)).Distinct().ToList();
+        var noiseFaults = ListNoiseFaults(Context.Participation.CountInvited(hospitals.Length)).Distinct().ToList();
         foreach (var fault in noiseFaults)
             yield return fault with { Where = $"job.privacy.{fault.Where}" };
 
@@ -326,7 +326,7 @@ public sealed class AnalysisRun
 
     private IEnumerable<Fault> ListNoiseFaults(int invited)
     {
-        if (Job.HasNoise && Job.Privacy.CheckDelta(Job.Patients) is { } tooLarge)
+        if (Context.HasNoise && Context.Privacy.CheckDelta(Context.Patients) is { } tooLarge)
             yield return tooLarge;
         foreach (var fault in Limits.Noise.SelectMany(noise => noise.FindFaults(invited)))
             yield return fault;

@@ -12,7 +12,7 @@ internal sealed record EndOfStageStep(Step Unpaid) : Step(StepName)
 
     public override int Length => 1;
 
-    public override FixedPointEncoding ChooseCode(int hospitals) =>
+    public override FixedPointEncoding ChooseEncoding(int hospitals) =>
         new(64, hospitals, weightCap: 1, range: 1, values: 1, Length, maxScaleBits: 8);
 
     // Later steps for the same model reuse this preparation.
@@ -21,7 +21,7 @@ internal sealed record EndOfStageStep(Step Unpaid) : Step(StepName)
     public override ValueTask<StepOutcome> AnswerAsync(
         StepInput input, Memory<byte> encoded, CancellationToken cancellationToken)
     {
-        input.Code.Encode([0], weight: 1, encoded.Span, [0]);
+        input.Encoding.Encode([0], weight: 1, encoded.Span, [0]);
         return default;
     }
 }

@@ -15,7 +15,7 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
     // The end of a stage has no patients, so it does not matter which hospitals took part in it.
     private readonly List<RoundRecord> _rounds = [.. committed.Where(round => round.Step != EndOfStageStep.StepName)];
 
-    private JobContext Job => run.Job;
+    private JobContext Context => run.Context;
 
     /// <summary>The most hospitals that a round has invited. Only rounds of training count, if the job has any.
     /// </summary>
@@ -32,10 +32,10 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
         rounds.SelectMany(round => round.Included).CountBy(hospital => $"{hospital}").ToDictionary();
 
     /// <summary>The result before an analysis adds its findings.</summary>
-    public JobResult Begin() => new(Job.ShortName, Job.Settings.Analysis, ListHospitals(_rounds))
+    public JobResult Begin() => new(Context.ShortName, Context.Settings.Analysis, ListHospitals(_rounds))
     {
         Revision = run.Limits.Revision,
-        MinimumCount = Job.MinimumCount,
+        MinimumCount = Context.MinimumCount,
     };
 
     /// <summary>Adds the hospitals of each step, the protection of the sums, and warnings of absent hospitals.
@@ -112,12 +112,12 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
 
     private ResultPrivacy DescribePrivacy(int invited)
     {
-        var described = new ResultPrivacy(EnumText.Of(Job.Privacy.Mode));
+        var described = new ResultPrivacy(EnumText.Of(Context.Privacy.Mode));
         if (run.Limits.MainNoise is not { } noise)
             return described;
 
         var cost = run.ComputePrivacyCost();
-        var caveat = Job.Terms.EarlierJob is { } earlier
+        var caveat = Context.Terms.EarlierJob is { } earlier
             ? $"Epsilon does not cover the model of '{earlier}', from which this job started."
             : "";
         return described with
@@ -128,7 +128,7 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
             SamplingRate = noise.Privacy.SamplingRate,
             Releases = noise.Budget.Releases,
             Shares = noise.ChooseGrid(invited).Shares,
-            EvaluationShare = Job.Privacy.EvaluationShare,
+            EvaluationShare = Context.Privacy.EvaluationShare,
             Caveat = caveat.Trim(),
         };
     }

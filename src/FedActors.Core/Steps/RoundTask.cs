@@ -21,7 +21,7 @@ public sealed record RoundTask(
 
     /// <summary>The code of the hospitals' vectors.</summary>
     /// <exception cref="ArgumentException">The ring has no room for so many hospitals.</exception>
-    public FixedPointEncoding Encoding => field ??= Step.ChooseCode(Parties);
+    public FixedPointEncoding Encoding => field ??= Step.ChooseEncoding(Parties);
 
     /// <summary>The words that leave a hospital: those of the code, and then zeros. Their number follows from the job.
     /// </summary>
@@ -63,7 +63,7 @@ public sealed record RoundTask(
         var noise = Step.Noise!;
         // The hub sees the ledger's head. So the grant's name must not depend on an earlier model.
         var grant = new CanonicalWriter("FA/grant/v3")
-            .Digest(Run.Compiled.Identity).Int64(Run.Job.Start.NominalPatients).Seal();
+            .Digest(Run.Compiled.Identity).Int64(Run.Context.Start.NominalPatients).Seal();
         return new ChargeRequest(id.Job, grant, id.Round, id.Attempt, noise.Budget.Terms)
         {
             Releases = noise.Parts,
@@ -86,7 +86,7 @@ public sealed record RoundTask(
             Loss = next.Loss,
             Figures = next.Figures,
             Shortened = sum.Shortened,
-            TensorsBeyond = Step.NameTensorsBeyond(sum),
+            OutOfRangeTensors = Step.ListOutOfRangeTensors(sum),
             Failed = sum.Failed,
         };
     }

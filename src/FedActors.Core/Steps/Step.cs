@@ -58,7 +58,7 @@ public abstract record Step(string Name)
 
     /// <summary>The code of the hospitals' vectors.</summary>
     /// <exception cref="ArgumentException">The ring has no room for so many hospitals.</exception>
-    public abstract FixedPointEncoding ChooseCode(int hospitals);
+    public abstract FixedPointEncoding ChooseEncoding(int hospitals);
 
     /// <summary>Why no hospital may answer this step, whatever its patients are; null if it may.</summary>
     public virtual Fault? FindFault() => null;
@@ -75,13 +75,13 @@ public abstract record Step(string Name)
         StepInput input, Memory<byte> encoded, CancellationToken cancellationToken);
 
     /// <summary>The parts of the vector that exceeded their range at some hospital, by name.</summary>
-    public virtual ImmutableArray<string> NameTensorsBeyond(DecodedSum sum) => [];
+    public virtual ImmutableArray<string> ListOutOfRangeTensors(DecodedSum sum) => [];
 }
 
 /// <summary>What a hospital gives a step, so that the step can answer.</summary>
-/// <param name="Code">As <see cref="Step.ChooseCode"/> gives it for the invited hospitals.</param>
+/// <param name="Encoding">As <see cref="Step.ChooseEncoding"/> gives it for the invited hospitals.</param>
 /// <param name="Patients">As <see cref="Readiness.Patients"/>.</param>
-public sealed record StepInput(HospitalId Hospital, IJobData Data, FixedPointEncoding Code, long Patients)
+public sealed record StepInput(HospitalId Hospital, IJobData Data, FixedPointEncoding Encoding, long Patients)
 {
     /// <summary>Null in a job without differential privacy. Otherwise the ledger has been charged.</summary>
     public NoiseSource? Noise { get; init; }
@@ -109,7 +109,7 @@ public readonly record struct StepOutcome(bool HasFailed, Exception? Cause)
 {
     /// <summary>For the hospital's log in a job with differential privacy: the first tensor that exceeded the range, or
     /// null.</summary>
-    public string? TensorBeyond { get; init; }
+    public string? OutOfRangeTensor { get; init; }
 
     /// <summary>Whether the hospital has withheld its answer because of a
     /// <see cref="ManipulatedFitException"/>.</summary>

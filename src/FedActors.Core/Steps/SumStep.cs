@@ -41,7 +41,7 @@ public sealed record SumStep : Step
 
     public override int Length => Noise?.Dimension ?? Math.Max(1, Question.Length);
 
-    public override FixedPointEncoding ChooseCode(int hospitals)
+    public override FixedPointEncoding ChooseEncoding(int hospitals)
     {
         if (Noise is not null)
             return Noise.CreateEncoding(hospitals);
@@ -105,19 +105,19 @@ public sealed record SumStep : Step
 
     private static void Encode(StepInput input, double[] answer, bool hasFailed, Span<byte> encoded)
     {
-        input.Code.Encode([0], weight: 1, encoded, Array.ConvertAll(answer, ToWhole), hasFailed);
+        input.Encoding.Encode([0], weight: 1, encoded, Array.ConvertAll(answer, ToWhole), hasFailed);
         int[] withheld =
             [.. Enumerable.Range(0, answer.Length).Where(index => answer[index] == MultiWordEncoding.Withheld)];
-        input.Code.Scramble(withheld, input.Random, encoded);
+        input.Encoding.Scramble(withheld, input.Random, encoded);
     }
 
     private async ValueTask<StepOutcome> ReleaseAsync(
         StepNoise noise, StepInput input, Memory<byte> encoded, CancellationToken cancellationToken)
     {
         var source = input.Noise!;
-        var release = new NoisySum(noise, input.Code.Parties, source.Random);
+        var release = new NoisySum(noise, input.Encoding.Parties, source.Random);
         var patients = await input.Data.SplitByPatientAsync(Question.For(input.Hospital), cancellationToken);
-        await release.ReleaseAsync(patients, input.Code, source.NominalPatients, encoded, cancellationToken);
+        await release.ReleaseAsync(patients, input.Encoding, source.NominalPatients, encoded, cancellationToken);
         return new StepOutcome { PatientFailure = release.FirstFailure };
     }
 

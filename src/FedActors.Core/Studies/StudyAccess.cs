@@ -35,7 +35,7 @@ public sealed record StudyAccess(ImmutableArray<AccessRequirement> Needs)
     /// <summary>The level of a study that plans only this job.</summary>
     /// <param name="hospitals">Sorted.</param>
     public static StudyAccess Derive(AnalysisRun job, ImmutableArray<HospitalId> hospitals, long policyMinCount) =>
-        Derive([StudyJob.Of(job, hospitals)], explores: false, job.Job.MinimumCount, policyMinCount);
+        Derive([StudyJob.Of(job, hospitals)], explores: false, job.Context.MinimumCount, policyMinCount);
 
     public bool Has(AccessFeature feature) => Needs.Any(need => need.Feature == feature);
 

@@ -23,9 +23,9 @@ public sealed record StudyJob
         OpenRun = () => run;
         Cost = cost;
         Hash = run.Hash;
-        ShortName = run.Job.ShortName;
-        HasNoise = run.Job.HasNoise;
-        MinimumCount = run.Job.MinimumCount;
+        ShortName = run.Context.ShortName;
+        HasNoise = run.Context.HasNoise;
+        MinimumCount = run.Context.MinimumCount;
         CanHoldRows = run.Limits.CanHoldRows;
         RunsScript = run.Limits.RunsScript;
         Custom = run.Limits.Custom;
@@ -75,7 +75,7 @@ public sealed record StudyJob
     /// <summary>Whether the job has begun as one of its study's exploring jobs.</summary>
     public bool HasExplored { get; init; }
 
-    public JobContext Job => Run.Job;
+    public JobContext Context => Run.Context;
 
     /// <summary>The most that the job can ask.</summary>
     public AnalysisLimits Limits => Run.Limits;

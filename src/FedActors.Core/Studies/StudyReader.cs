@@ -66,7 +66,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
     /// <param name="where">The job's file, for the fault.</param>
     public static Fault? FindExcess(StudyPlan study, StudyJob job, string where)
     {
-        var settings = job.Job.Settings;
+        var settings = job.Context.Settings;
         if (settings.Dataset != study.Dataset)
             return CreateExcessFault(
                 $"The job reads the dataset '{settings.Dataset}', but its study has '{study.Dataset}'.", where,
@@ -173,7 +173,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
             throw new FaultException(reserved with { Where = $"{where}: {reserved.Where}" });
 
         var job = StudyJob.Of(open(), study.Hospitals);
-        if (job.Job.Settings.Hospitals is { } hospitals && !hospitals.SequenceEqual(study.ListHospitalNames()))
+        if (job.Context.Settings.Hospitals is { } hospitals && !hospitals.SequenceEqual(study.ListHospitalNames()))
             throw new FaultException(
                 CreateExcessFault("The job was made for other hospitals than its study has.", where, "name"));
         if ((FindExcess(study, job, where) ?? CheckHospitalColumn(study, job, where)) is { } excess)

@@ -4,7 +4,7 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Datasets.Queries;
 
-/// <summary>A query that presents a hospital's patients, and the database that answers it. Only the trainer runs the
+/// <summary>A query that presents a hospital's patients, and the database that answers it. Only the hospital runs the
 /// query.</summary>
 /// <param name="Query">One SELECT. Each row is a record of a patient.</param>
 /// <param name="Where">The file and the key of the query, for error messages.</param>

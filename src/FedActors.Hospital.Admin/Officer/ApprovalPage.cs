@@ -64,7 +64,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var description = CreateDescription(review, version);
         // A job that has arrived keeps its name. A planned job of that name then runs as its next run.
         var namesakes = review.Planned
-            .Where(planned => planned.Job.ShortName == job.Job.ShortName && planned.Run.Hash != job.Run.Hash).ToList();
+            .Where(planned => planned.Context.ShortName == job.Context.ShortName && planned.Run.Hash != job.Run.Hash).ToList();
         var refusal = review.CheckAccess(job) is { } accessFault ? $"{accessFault.Code}: {accessFault.What}" : null;
         string?[] warnings = [refusal, review.ReadSources(job.Run.Compiled).FindObstacle()];
         var planning = $"Version {review.RequestedVersion.Plan.Version} plans ANOTHER job named";
@@ -148,7 +148,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             new("Result", job.Limits.MaxCells > 0
                 ? Invariant($"tables of up to {job.Limits.MaxCells:#,0} figures each")
                 : "a model or an evaluation, with its figures"),
-            job.HasNoise ? new("Privacy cost", $"{job.Cost}") : new("Minimum count", $"{job.Job.MinimumCount}"),
+            job.HasNoise ? new("Privacy cost", $"{job.Cost}") : new("Minimum count", $"{job.Context.MinimumCount}"),
         ])
         { Folded = table.Folded };
     }
@@ -289,14 +289,14 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             yield return $"fedactors study refuse {target} --reason TEXT";
         foreach (var job in review.WaitingJobs)
         {
-            yield return $"fedactors study show {target} --job {job.Signed.Job.Terms.Name}";
-            yield return $"fedactors study approve {target} --job {job.Signed.Job.Terms.Name}";
+            yield return $"fedactors study show {target} --job {job.Signed.Terms.Name}";
+            yield return $"fedactors study approve {target} --job {job.Signed.Terms.Name}";
         }
         foreach (var job in review.HeldJobs)
         {
-            yield return $"The result of job {job.Signed.Job.Terms.Name} waits for you. Read it, and then release it:";
-            yield return $"fedactors study show {target} --job {job.Signed.Job.Terms.Name}";
-            yield return $"fedactors study release {target} --job {job.Signed.Job.Terms.Name}";
+            yield return $"The result of job {job.Signed.Terms.Name} waits for you. Read it, and then release it:";
+            yield return $"fedactors study show {target} --job {job.Signed.Terms.Name}";
+            yield return $"fedactors study release {target} --job {job.Signed.Terms.Name}";
         }
         if (review.HasApproval)
         {

@@ -35,9 +35,9 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun run)
     {
         get
         {
-            var count = Hospitals ?? run.Job.Participation.CountMin() + 1;
+            var count = Hospitals ?? run.Context.Participation.CountMin() + 1;
             var unnamed = Enumerable.Range(1, count).Select(number => new HospitalId($"hospital-{number}"));
-            var hospitals = run.Job.Participation.Require.Union(unnamed).Take(count).Order();
+            var hospitals = run.Context.Participation.Require.Union(unnamed).Take(count).Order();
             return StudyAccess.Derive(run, [.. hospitals], Limits.MinimumCount);
         }
     }
@@ -55,7 +55,7 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun run)
             .. PolicyRules.Check(policy, job.Run, hospitals),
         ];
         // The job's first sum counts the patients. Only then can these rules be checked.
-        string[] deferredRules = job.Job.Patients == 0 ? ["minimum-patients", RuleOfCountedPatients] : [];
+        string[] deferredRules = job.Context.Patients == 0 ? ["minimum-patients", RuleOfCountedPatients] : [];
         return verdicts.Where(verdict => !deferredRules.Contains(verdict.Rule)).Select(verdict => verdict.Refusal)
             .OfType<PrivacyRefusal>();
     }
@@ -72,7 +72,7 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun run)
             verdicts.Add(weight);
         if (policy.Updates is { } limits && run.Limits.IsExact)
             verdicts.Add(PolicyRules.CheckSize(limits, run.Limits));
-        if (run.Job.HasNoise)
+        if (run.Context.HasNoise)
             verdicts.Add(CheckBudget(now));
         return verdicts;
     }
@@ -88,7 +88,7 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun run)
     {
         if (ResolvedModel is not null && policy.Updates is { } limits)
             return limits.Training.Check(ResolvedModel).FirstOrDefault(known => known.Rule == verdict.Rule, verdict);
-        if (run.Job.Patients == 0 && verdict.Rule == RuleOfCountedPatients)
+        if (run.Context.Patients == 0 && verdict.Rule == RuleOfCountedPatients)
             return verdict with { Asked = "no number of patients (job.patients)", Refusal = null };
         return verdict;
     }
@@ -97,7 +97,7 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun run)
     // algorithm sum.
     private RuleVerdict? CheckCounts()
     {
-        if (run.Job.HasNoise || run.Model is not { Rounds: > 0 } || policy.Updates is not { } limits)
+        if (run.Context.HasNoise || run.Model is not { Rounds: > 0 } || policy.Updates is not { } limits)
             return null;
         var verdict = limits.Training.Check(model: null).Single();
         return verdict with { Asked = $"{verdict.Asked}, in the job's sums of counts" };
@@ -105,9 +105,9 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun run)
 
     private int? FindWeightCap()
     {
-        if (run.Job.HasNoise)
+        if (run.Context.HasNoise)
             return run.Limits.NoiseWeightCap;
-        return run.Limits.CanHoldRows ? run.Job.Settings.SecureAggregation.WeightCap : null;
+        return run.Limits.CanHoldRows ? run.Context.Settings.SecureAggregation.WeightCap : null;
     }
 
     private RuleVerdict CheckBudget(DateTimeOffset now)
@@ -129,7 +129,7 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun run)
         if (ledger.Scope != policy.Scope)
             return new PrivacyRefusal.LedgerOfAnotherScope(policy.Scope, ledger.Scope);
         var grant = new CanonicalWriter("FA/policy-test/v2").Digest(run.Hash).Seal();
-        var request = new ChargeRequest(run.Job.Name, grant, Round: 1, Attempt: 1, run.Budget!.Terms);
+        var request = new ChargeRequest(run.Context.Name, grant, Round: 1, Attempt: 1, run.Budget!.Terms);
         return (ledger.Charge(request, policy.Lifetime, now) as LedgerDecision.Denied)?.Reason;
     }
 }

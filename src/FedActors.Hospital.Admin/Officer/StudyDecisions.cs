@@ -123,7 +123,7 @@ public sealed class StudyDecisions(DataOfficer officer)
         if (isApproved)
         {
             _checks.RequireAccess(study, study.Signed, study.Read(entry, officer.Reader));
-            _checks.RequireReadable(officer.ReviewWithoutSnapshot(name).ReadSources(entry.Signed.Job));
+            _checks.RequireReadable(officer.ReviewWithoutSnapshot(name).ReadSources(entry.Signed.Compiled));
             _checks.RequireSeen(officer.ReviewWithoutSnapshot(name), entry);
         }
         officer.AppendEvent(_ => new StudyEvent.JobDecided(officer.Now, entry.Name, officer.Name, isApproved, reason));

@@ -146,7 +146,7 @@ public sealed record StudyReview(
 
     // The jobs that wait until the officer has seen another job, by that job's name.
     private ILookup<string?, JobEntry> WarmStartsFromUnseen => field ??= Study.Jobs
-        .Where(job => job.Signed.Job.Terms.StartFrom is not null && job.Decision is not { IsApproved: false })
+        .Where(job => job.Signed.Terms.StartFrom is not null && job.Decision is not { IsApproved: false })
         .ToLookup(job => new JobApprovalStatus(Reader, Study, job, Roster).FindUnreviewedSource());
 
     private bool HoldsSnapshot => Study.Approval is { } approval
@@ -230,7 +230,7 @@ public sealed record StudyReview(
         if (Verdict != Verdict.Approved || job.IsInBackup || Study.IsOutdated(job))
             return null;
         // An ended job still needs a decision while another job waits for its model.
-        if (HasEnded(job) && WarmStartsFromUnseen[job.Signed.Job.Terms.Name].All(HasEnded))
+        if (HasEnded(job) && WarmStartsFromUnseen[job.Signed.Terms.Name].All(HasEnded))
             return null;
         var status = new JobApprovalStatus(Reader, Study, job, Roster);
         if (status.FindExcess() is not null || status.AwaitsAmendment || CheckAccess(Read(job)) is not null)
@@ -271,7 +271,7 @@ public sealed record StudyReview(
     /// <param name="job">The job to decide about; null for the study.</param>
     public string ComputeStamp(JobEntry? job = null)
     {
-        var missingSource = job is null ? null : ReadSources(job.Signed.Job).FindMissing();
+        var missingSource = job is null ? null : ReadSources(job.Signed.Compiled).FindMissing();
         var seen =
             Invariant($"{Study.Decisions.Count} {RequestedVersion.Hash} {job?.Decision?.At:O} {job?.Held?.Result} ")
             + $"{Candidate?.IsRenewal == true} {missingSource} "
@@ -288,7 +288,7 @@ public sealed record StudyReview(
 
     /// <summary>A job as it is signed. A job that has arrived wins over a planned job of the same name.</summary>
     /// <exception cref="FaultException">FA-7093: the study has no such job.</exception>
-    public CompiledJob FindJob(string job) => StudyLog.FindJob($"{Plan.Name}.{job}")?.Signed.Job
+    public CompiledJob FindJob(string job) => StudyLog.FindJob($"{Plan.Name}.{job}")?.Signed.Compiled
         ?? RequestedVersion.Plan.Jobs.FirstOrDefault(planned => planned.Terms.Name == job)
         ?? throw new FaultException(new Fault(
             JobFaults.UnknownJob, $"The study has no job '{job}'.", Plan.Name, "'study show' lists its jobs."));
@@ -324,7 +324,7 @@ public sealed record StudyReview(
         warnings.AddRange(Unknown.Select(DescribeUnknown));
         warnings.AddRange(DescribeOtherRevisions());
         warnings.AddRange(
-            ListFileObstacles(RequestedVersion.Plan.Jobs.Concat(Study.Jobs.Select(job => job.Signed.Job))));
+            ListFileObstacles(RequestedVersion.Plan.Jobs.Concat(Study.Jobs.Select(job => job.Signed.Compiled))));
         if (MayApprove && ReadSources().FindObstacle() is { } sourceObstacle)
             warnings.Add($"The study cannot be approved now. {sourceObstacle}");
         warnings.AddRange(Obstacles.Select(fault => $"The study cannot be approved now. {FormatFault(fault)}"));
@@ -349,7 +349,7 @@ public sealed record StudyReview(
             var policy = Node.ReadPolicy();
             foreach (var job in Planned.Concat(WaitingJobs.Select(Read)))
             {
-                var name = job.Job.ShortName;
+                var name = job.Context.ShortName;
                 warnings.AddRange(FindRefusals(job, policy).Select(why => $"The node will refuse job {name}. {why}"));
             }
             if (RequestedVersion.Plan.Budget is { } budget && policy is not null)
@@ -405,8 +405,8 @@ public sealed record StudyReview(
         Limits?.CheckAccess(version.Plan, Study.ListJobsForAccessLevel(version, Reader));
 
     private string? ExplainWarmStart(JobEntry job) =>
-        job.Decision is null && WarmStartsFromUnseen[job.Signed.Job.Terms.Name].FirstOrDefault() is { } warmStart
-            ? $"Job {warmStart.Signed.Job.Terms.Name} has no noise, and would use the model of this job."
+        job.Decision is null && WarmStartsFromUnseen[job.Signed.Terms.Name].FirstOrDefault() is { } warmStart
+            ? $"Job {warmStart.Signed.Terms.Name} has no noise, and would use the model of this job."
             : null;
 
     // The earlier result may be that of another study, so it does not matter whether this one has run a job.

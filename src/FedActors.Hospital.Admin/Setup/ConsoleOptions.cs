@@ -7,9 +7,9 @@ namespace FedActors.Hospital.Admin.Setup;
 
 /// <summary>Where a hospital's node serves its console: <c>node.hospital.console</c>.</summary>
 /// <param name="Port">The port on loopback; 0 for a free one, and null for none.</param>
-/// <param name="Session">How long a login lasts.</param>
+/// <param name="LoginLifetime">How long a login lasts.</param>
 /// <param name="Intranet">Null unless officers log in from other machines.</param>
-public sealed record ConsoleOptions(int? Port, TimeSpan Session, OidcOptions? Intranet)
+public sealed record ConsoleOptions(int? Port, TimeSpan LoginLifetime, OidcOptions? Intranet)
 {
     internal static ConsoleOptions Read(HoconReader reader)
     {

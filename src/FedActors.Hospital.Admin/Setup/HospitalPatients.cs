@@ -22,19 +22,19 @@ public sealed class HospitalPatients
     private readonly byte[] _key;
     private readonly bool _isNewKey;
 
-    private HospitalPatients(LoadedTrainer loaded, byte[] key, bool isNewKey) =>
+    private HospitalPatients(LoadedDatasets loaded, byte[] key, bool isNewKey) =>
         (Loaded, _key, _isNewKey) = (loaded, key, isNewKey);
 
-    public LoadedTrainer Loaded { get; }
+    public LoadedDatasets Loaded { get; }
 
     /// <summary>Checks each dataset in the node file. Writes nothing.</summary>
     /// <param name="isOnScreen">Whether a person reads the faults, so that they may quote the hospital's own
     /// data.</param>
-    /// <param name="openTrainer">Opens the hospital's trainer.</param>
+    /// <param name="loadDatasets">Loads the hospital's datasets.</param>
     /// <param name="log">Receives log messages about scripts and networks.</param>
     /// <exception cref="FaultException">The holdout key has a fault.</exception>
     public static HospitalPatients Load(
-        HospitalNode node, TrainerFactory openTrainer, bool isOnScreen = false, Action<string>? log = null)
+        HospitalNode node, DatasetLoader loadDatasets, bool isOnScreen = false, Action<string>? log = null)
     {
         var key = LoadOrGenerateKey(node, out var isNew);
         var runnerOptions =
@@ -48,7 +48,7 @@ public sealed class HospitalPatients
         var datasets = node.Settings.Datasets
             .Select(dataset => dataset with { Source = dataset.Source with { MayQuote = isOnScreen } });
         return new HospitalPatients(
-            openTrainer([.. datasets], runnerOptions, key, GetSnapshotFolder(node)), key, isNew);
+            loadDatasets([.. datasets], runnerOptions, key, GetSnapshotFolder(node)), key, isNew);
     }
 
     public static SnapshotFolder GetSnapshotFolder(HospitalNode node) =>

@@ -12,7 +12,7 @@ namespace FedActors.Hospital.Agent;
 /// <summary>
 /// The persistent actor that represents one hospital, a client in federated learning. It only hosts the
 /// <see cref="HospitalMachine"/>, which makes all decisions. It passes messages in, and carries out effects.
-/// Parent: the site. Children: a <see cref="StepWorker"/> (local training) and a <see cref="SessionWorker"/>
+/// Parent: the site. Children: a <see cref="StepWorker"/> (local training) and a <see cref="AggregationWorker"/>
 /// (secure aggregation) for each job, and one <see cref="StudyWorker"/>. Persistence id: <c>hospital-{id}</c>.
 /// </summary>
 public sealed class HospitalAgent : JournalingActor
@@ -74,11 +74,11 @@ public sealed class HospitalAgent : JournalingActor
     {
         switch (effect)
         {
-            case HospitalMachine.StartTrainer start:
+            case HospitalMachine.StartExecutor start:
                 Host.Start(start.Child, StepWorker.Props(_site));
                 break;
-            case HospitalMachine.StartSessions start:
-                _workers.Add(Host.Start(start.Child, SessionWorker.Props()));
+            case HospitalMachine.StartAggregationWorker start:
+                _workers.Add(Host.Start(start.Child, AggregationWorker.Props()));
                 break;
             case HospitalMachine.StartInbox start:
                 _workers.Add(Host.Start(start.Child, StudyWorker.Props(_site)));

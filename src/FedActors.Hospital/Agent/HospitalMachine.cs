@@ -15,7 +15,7 @@ namespace FedActors.Hospital.Agent;
 /// <summary>
 /// The state machine of one hospital, a client in federated learning. It admits only the jobs that the data officer has
 /// approved, and routes the hub's messages to one <see cref="RoundParticipation"/> for each job. It owns what the jobs
-/// share: the approvals, the reservations of privacy budget, the trainers, and the newest hashes (heads) of the other
+/// share: the approvals, the reservations of privacy budget, the executors, and the newest hashes (heads) of the other
 /// hospitals' privacy ledgers, which let it witness a rollback.
 /// <para>
 /// After a restart, the hospital needs a new key exchange, and then catches up on the rounds that it has missed. It
@@ -39,10 +39,10 @@ public sealed class HospitalMachine : StateMachine
     public sealed record RecordsGrown;
 
     /// <summary>Starts the actor that runs a <see cref="StepExecutor"/>.</summary>
-    public sealed record StartTrainer(Peer.Child Child) : Effect.StartChild(Child);
+    public sealed record StartExecutor(Peer.Child Child) : Effect.StartChild(Child);
 
-    /// <summary>Starts the actor that runs each <see cref="SessionTask"/> of one job.</summary>
-    public sealed record StartSessions(Peer.Child Child) : Effect.StartChild(Child);
+    /// <summary>Starts the actor that runs each <see cref="AggregationTask"/> of one job.</summary>
+    public sealed record StartAggregationWorker(Peer.Child Child) : Effect.StartChild(Child);
 
     /// <summary>Starts the actor that runs the <see cref="StudyInbox"/>.</summary>
     public sealed record StartInbox(Peer.Child Child) : Effect.StartChild(Child);
@@ -63,7 +63,7 @@ public sealed class HospitalMachine : StateMachine
     private readonly OrderedDictionary<string, RoundParticipation> _jobs = [];
     private readonly HashSet<(string Job, FaultNumber? Number)> _loggedRefusals = [];
     private readonly Queue<(object Message, Peer Sender)> _held = new();
-    private readonly SessionWorkers _sessions;
+    private readonly AggregationWorkers _aggregationWorkers;
     private bool _awaitsWitnesses;
     private Peer _scheduler = Peer.Nobody;
     private StudyLog _studyLog = StudyLog.Empty;
@@ -76,8 +76,8 @@ public sealed class HospitalMachine : StateMachine
         Site = site;
         CreateSumProtection = createSumProtection ?? (() => new SecureAggregationClient());
         _awaitsWitnesses = site.RollbackDetector is { HasReceivedAllHeads: false };
-        Trainers = new StepExecutors(site.Hospital, site.ProgramsAtOnce, Effects);
-        _sessions = new SessionWorkers(Effects);
+        Executors = new StepExecutors(site.Hospital, site.ProgramsAtOnce, Effects);
+        _aggregationWorkers = new AggregationWorkers(Effects);
     }
 
     /// <summary>The site with the rules and the members for which all open jobs are approved.</summary>
@@ -87,7 +87,7 @@ public sealed class HospitalMachine : StateMachine
 
     internal HospitalId Id => Site.Hospital;
 
-    internal StepExecutors Trainers { get; }
+    internal StepExecutors Executors { get; }
 
     /// <summary>The state of the journal.</summary>
     internal LedgerWitness Witness { get; private set; } = LedgerWitness.Empty;
@@ -132,18 +132,18 @@ public sealed class HospitalMachine : StateMachine
                 OnRoundMessage(message, sender);
                 break;
             case StepExecutor.Result result:
-                _jobs.GetValueOrDefault(result.Task.Offer.Id.Job)?.OnTrained(result);
-                Trainers.OnAnswered(result);
+                _jobs.GetValueOrDefault(result.Task.Offer.Id.Job)?.OnStepFinished(result);
+                Executors.OnAnswered(result);
                 break;
-            case SessionTask.Outcome outcome:
-                _jobs.GetValueOrDefault(outcome.Task.Context.JobName)?.OnSessionDone(outcome);
-                _sessions.OnAnswered(outcome.Task);
+            case AggregationTask.Outcome outcome:
+                _jobs.GetValueOrDefault(outcome.Task.Context.JobName)?.OnPartyDone(outcome);
+                _aggregationWorkers.OnAnswered(outcome.Task);
                 break;
             case StepExecutors.ReminderDue due:
-                Trainers.Remind(due.Job);
+                Executors.Remind(due.Job);
                 break;
             case Signal.ChildStopped:
-                Trainers.OnStopped(sender);
+                Executors.OnStopped(sender);
                 break;
             case WitnessProtocol.LedgersAsked asked:
                 var patients = Site.Privacy?.Policy.NominalPatients ?? 0;
@@ -290,7 +290,7 @@ public sealed class HospitalMachine : StateMachine
         return current is not null && !current.HasSameSnapshotAndReaders(job.Authorization);
     }
 
-    // Null without studies. The roster must be the one that the sessions get.
+    // Null without studies. The roster must be the one that the parties get.
     private JobAuthorizer? CreateJudge()
     {
         if (Site.Studies is null)
@@ -302,7 +302,7 @@ public sealed class HospitalMachine : StateMachine
     // JobClosed can get lost. But the hub names all unfinished jobs before it begins one.
     private void LeaveEndedJobs(StudyProtocol.AnswersRequested wanted)
     {
-        var ended = _jobs.Values.Where(job => !job.IsAfterJob && !wanted.Requests.Contains(job.Authorization.Job.Hash));
+        var ended = _jobs.Values.Where(job => !job.IsAfterJob && !wanted.Requests.Contains(job.Authorization.SignedJob.Hash));
         foreach (var job in ended.ToArray())
         {
             Effects.Info("{Hospital} leaves job {Job}, because the hub has ended it", Id, job.Name);
@@ -350,7 +350,7 @@ public sealed class HospitalMachine : StateMachine
         // These are trial charges. The ledger is immutable, and nothing is written.
         var ledger = Site.Privacy.Ledger.Ledger;
         var limit = Site.Privacy.Policy.Lifetime;
-        // The trainer reports what the ledger itself refuses.
+        // The executor reports what the ledger itself refuses.
         if (ledger.Charge(request, limit, Now) is LedgerDecision.Denied)
             return false;
         foreach (var other in others.Where(other => !ledger.HasCharged(other)).ToArray())
@@ -361,7 +361,7 @@ public sealed class HospitalMachine : StateMachine
         return ledger.Charge(request, limit, Now) is LedgerDecision.Denied;
     }
 
-    internal void Compute(SessionTask task) => _sessions.Send(task);
+    internal void Compute(AggregationTask task) => _aggregationWorkers.Send(task);
 
     internal void LogUnexpected(string place) => Effects.Error(
         "{Number}: an unexpected error stopped a step at {Hospital}: {Reason}", InternalFaults.Unexpected.Code(), Id,

@@ -51,7 +51,7 @@ internal sealed class RequestThrottle(HospitalStudies studies)
             throw Postpone("The hospital is still reading other requests of this person.");
         if (job is not null || !study.Plan.IsRetracted)
             RequireCapacity(studyLog, author);
-        return _passed.GetOrAdd(request, () => RunTrial(request, author, study, job?.Job));
+        return _passed.GetOrAdd(request, () => RunTrial(request, author, study, job?.Compiled));
     }
 
     /// <summary>Why the hospital's dictionary does not serve a study; null if it does. The hub may ask each second, so

@@ -17,13 +17,13 @@ namespace FedActors.Hospital.Agent;
 /// A hospital's part in the rounds of one approved job. The hub offers each round, and the hospital either uploads a
 /// masked update for secure aggregation, or declines with a reason. An offer passes these stages:
 /// <code>
-///   JobSession              this class               StepExecutor               JobSession
+///   AggregationParty        this class               StepExecutor               AggregationParty
 ///   applies the last sum,   checks the policy,       charges the ledger,        encrypts and masks
 ///   derives the step    ──▶ reserves privacy     ──▶ computes the update,   ──▶ the update         ──▶ hub
 ///                           budget                   records its release
 /// </code>
-/// The session and the trainer (<see cref="StepExecutor"/>) run on other threads. Each of their answers returns here,
-/// so an approval that the data officer has just withdrawn still stops the update. The session has one task at a time,
+/// The party and the <see cref="StepExecutor"/> run on other threads. Each of their answers returns here,
+/// so an approval that the data officer has just withdrawn still stops the update. The party has one task at a time,
 /// and further messages wait in a queue.
 /// </summary>
 internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorization authorization) : IDisposable
@@ -39,7 +39,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
     private readonly JobBuffers _buffers = new();
     private readonly Queue<(object Message, Peer Sender)> _queue = new();
     private readonly HashSet<string> _logged = [];                              // later rounds do not repeat a line
-    private SessionTask? _task;
+    private AggregationTask? _task;
     private Turn? _turn;                                                        // of the newest offer
     private RoundId? _newest;                                                   // of an offer or a key exchange
     private RoundId? _lastUpdate;
@@ -50,7 +50,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
 
     public JobAuthorization Authorization => authorization;
 
-    public string Name { get; } = authorization.Job.Job.Terms.FullName;
+    public string Name { get; } = authorization.Terms.FullName;
 
     /// <summary>Whether only the job's study is known to be approved. That is enough to release its result.</summary>
     public bool IsAfterJob { get; init; }
@@ -69,7 +69,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
             if (ActiveTurn is null)
                 return silence > TimeSpan.Zero;
             // The hub can extend an open round: to twice its deadline, plus the longest wait in a queue.
-            return (silence - RoundProtocol.MaxQueueTime) / 2 > authorization.Job.Job.Terms.Participation.Deadline;
+            return (silence - RoundProtocol.MaxQueueTime) / 2 > authorization.Terms.Participation.Deadline;
         }
     }
 
@@ -78,7 +78,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
 
     private ReactionBuilder Effects => hospital.Effects;
 
-    private JobSession Session => field ??= new(hospital.CreateSumProtection(), _buffers);
+    private AggregationParty Party => field ??= new(hospital.CreateSumProtection(), _buffers);
 
     /// <summary>Takes a message of the hub.</summary>
     public void Receive(IRoundMessage message, Peer sender)
@@ -93,7 +93,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
             Enqueue(message, sender);
     }
 
-    public void OnSessionDone(SessionTask.Outcome outcome)
+    public void OnPartyDone(AggregationTask.Outcome outcome)
     {
         if (!ReferenceEquals(outcome.Task, _task))
             return;
@@ -101,7 +101,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
         hospital.Record(outcome.Reaction.Events);
         foreach (var effect in outcome.Reaction.Effects)
         {
-            if (effect is Effect.Send { Message: SessionNotification notification })
+            if (effect is Effect.Send { Message: AggregationNotification notification })
                 OnNotification(notification, outcome.Task.Context.Sender);
             else if (!IsWithdrawn(effect))
                 Effects.Add(effect);
@@ -109,7 +109,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
         ProcessQueue();
     }
 
-    public void OnTrained(StepExecutor.Result result)
+    public void OnStepFinished(StepExecutor.Result result)
     {
         var turn = _turn;
         if (turn is null || !ReferenceEquals(result.Task, turn.Task))
@@ -121,12 +121,12 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
                 turn.Phase = Phase.Ready;
                 AnswerAgain(turn);
                 break;
-            case StepExecutor.Trained trained:
+            case StepExecutor.Computed trained:
                 Effects.Info("{Hospital} trained {RoundId}", hospital.Id, turn.Offer.Id);
                 turn.Phase = Phase.Answered;
                 _lastUpdate = turn.Offer.Id;
                 Reservation = null;
-                Enqueue(new SessionRequest.Mask(turn.Offer, turn.Round, trained.Update), turn.Sender);
+                Enqueue(new AggregationRequest.Mask(turn.Offer, turn.Round, trained.Update), turn.Sender);
                 break;
             case StepExecutor.PrivacyRefused { Reason: PrivacyRefusal.GrantExhausted exhausted }:
                 var reason = turn.Round.Step.EarlyEnd is null ? DropReason.ReserveSpent : DropReason.StepUnpaid;
@@ -144,7 +144,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
             // The fault names a path. It stays in the hospital's log.
             case StepExecutor.NotRecorded { Fault: var fault }:
                 Effects.Error("{Hospital} releases nothing for {RoundId}: {Fault}", hospital.Id, turn.Offer.Id, fault);
-                Decline(turn, SessionContext.DescribeStorage(fault.Number));
+                Decline(turn, AggregationContext.DescribeStorage(fault.Number));
                 break;
             case StepExecutor.Failed { Fault: var fault }:
                 Decline(turn, RoundRefusal.Of(fault) with { Reason = DropReason.Failed });
@@ -175,12 +175,12 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
         Effects.Info("{Hospital} leaves job {Job}: {Reason}", hospital.Id, Name, refusal.Detail);
     }
 
-    /// <summary>Ends the attempt, the trainer and the session.</summary>
+    /// <summary>Ends the attempt, the executor and the party.</summary>
     public void Close()
     {
         EndTurn();
-        hospital.Trainers.Close(Name);
-        hospital.Compute(CreateTask(new SessionRequest.CloseSession(), Peer.Nobody));
+        hospital.Executors.Close(Name);
+        hospital.Compute(CreateTask(new AggregationRequest.CloseParty(), Peer.Nobody));
         _task = null;
         // Requeue the hub's messages: they belong to the job's next start, or the hub waits for an answer.
         while (_queue.TryDequeue(out var next))
@@ -190,12 +190,12 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
         }
     }
 
-    /// <summary>The node stops. The worker may still use a busy session, so only an idle one is wiped.</summary>
+    /// <summary>The node stops. The worker may still use a busy party, so only an idle one is wiped.</summary>
     public void Dispose()
     {
         _turn?.Dispose();
         if (_task is null)
-            Session.Dispose();
+            Party.Dispose();
     }
 
     private void Enqueue(object request, Peer sender)
@@ -221,7 +221,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
                 break;
             case RoundProtocol.Offered offered when IsSuperseded(offered.Offer):
                 break;
-            case SessionRequest.Mask mask when !IsAnswered(mask.Offer):
+            case AggregationRequest.Mask mask when !IsAnswered(mask.Offer):
                 _buffers.Return(mask.Update);
                 break;
             case RoundProtocol.JobClosed closed:
@@ -230,10 +230,10 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
             case RoundProtocol.AttemptClosed closed:
                 if (closed.Id == _turn?.Offer.Id)
                     EndTurn();
-                SendToSession(closed, sender);
+                SendToParty(closed, sender);
                 break;
             default:
-                SendToSession(message, sender);
+                SendToParty(message, sender);
                 break;
         }
     }
@@ -257,7 +257,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
         hospital.Leave(this);
     }
 
-    private void SendToSession(object request, Peer sender)
+    private void SendToParty(object request, Peer sender)
     {
         if (request is RoundProtocol.Offered or KeyProtocol.AnnouncementRequested)
             _newest = ((IRoundMessage)request).Id;
@@ -265,10 +265,10 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
         hospital.Compute(_task);
     }
 
-    private SessionTask CreateTask(object request, Peer sender) =>
-        new(Session, request, new SessionContext(hospital.Site, authorization, hospital.Witness, sender, hospital.Now));
+    private AggregationTask CreateTask(object request, Peer sender) =>
+        new(Party, request, new AggregationContext(hospital.Site, authorization, hospital.Witness, sender, hospital.Now));
 
-    // The policy has changed while the session was masking the vector.
+    // The policy has changed while the party was masking the vector.
     private bool IsWithdrawn(Effect effect)
     {
         if (_turn?.Phase != Phase.Declined)
@@ -280,23 +280,23 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
         return helpsSum && answer.Id == _turn.Offer.Id;
     }
 
-    private void OnNotification(SessionNotification notification, Peer sender)
+    private void OnNotification(AggregationNotification notification, Peer sender)
     {
         switch (notification)
         {
-            case SessionNotification.StepDerived derived:
+            case AggregationNotification.StepDerived derived:
                 BeginTurn(derived);
                 break;
-            case SessionNotification.NewGeneration:
+            case AggregationNotification.NewGeneration:
                 EndTurn();
                 break;
-            case SessionNotification.StorageDue:
-                _queue.Enqueue((new SessionRequest.Store(), sender));
+            case AggregationNotification.StorageDue:
+                _queue.Enqueue((new AggregationRequest.Store(), sender));
                 break;
         }
     }
 
-    private void BeginTurn(SessionNotification.StepDerived derived)
+    private void BeginTurn(AggregationNotification.StepDerived derived)
     {
         EndTurn();
         var turn = new Turn(derived);
@@ -304,27 +304,27 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
         var run = turn.Round.Run;
         if (_logged.Add("offered"))
             Effects.Info("Job {Job} is offered to {Hospital}: {Work}, noise: {Noise}",
-                Name, hospital.Id, run.Limits.Method ?? run.Job.Settings.Analysis, EnumText.Of(run.Job.Privacy.Mode));
+                Name, hospital.Id, run.Limits.Method ?? run.Context.Settings.Analysis, EnumText.Of(run.Context.Privacy.Mode));
         if (StepRules.Check(turn.Round, hospital.Site) is { } refusal)
             DeclineStep(turn, refusal);
         else if (turn.Round.Step.Noise is null || TryReserve(turn))
-            StartTrainer(turn);
+            StartExecutor(turn);
     }
 
-    private void StartTrainer(Turn turn)
+    private void StartExecutor(Turn turn)
     {
         turn.Phase = turn.MustAsk ? Phase.Checking : Phase.Training;
         if (!turn.MustAsk && _logged.Add("accepted"))
             Effects.Info("{Hospital} takes part in job {Job}", hospital.Id, Name);
-        turn.Task = new StepExecutor.Train(turn.Offer, turn.Round, authorization, turn.CancellationToken)
+        turn.Task = new StepExecutor.RunStep(turn.Offer, turn.Round, authorization, turn.CancellationToken)
         {
             AsksOnly = turn.MustAsk,
             HasVector = turn.HasVector,
             Buffers = _buffers,
             // The hub's deadline began before the offer arrived. The margin is wide, because a job chooses it.
-            LateFrom = _offeredAt + turn.Round.Run.Job.Participation.Deadline / 2,
+            LateFrom = _offeredAt + turn.Round.Run.Context.Participation.Deadline / 2,
         };
-        hospital.Trainers.Add(turn.Task, turn.Sender);
+        hospital.Executors.Add(turn.Task, turn.Sender);
     }
 
     // A restarted hub offers the same attempt again, and expects the answer at its new address.
@@ -333,17 +333,17 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
         switch (turn.Phase)
         {
             case Phase.Ready when !turn.MustAsk:
-                StartTrainer(turn);
+                StartExecutor(turn);
                 break;
             case Phase.Ready:
             case Phase.Training when turn.Stage == OfferStage.Asks:
                 Effects.Send(turn.Sender, new RoundProtocol.Ready(turn.Offer.Id, hospital.Id));
                 break;
             case Phase.Training:
-                hospital.Trainers.Remind(Name, turn.Sender);
+                hospital.Executors.Remind(Name, turn.Sender);
                 break;
             case Phase.Answered:
-                Enqueue(new SessionRequest.Repeat(turn.Offer), turn.Sender);
+                Enqueue(new AggregationRequest.Repeat(turn.Offer), turn.Sender);
                 break;
             case Phase.Declined:
                 Enqueue(turn.Refusal!, turn.Sender);
@@ -380,7 +380,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
                 hospital.Id, Name, turn.Offer.Id, refusal.Detail);
         StopWork(turn);
         turn.Phase = Phase.Declined;
-        turn.Refusal = new SessionRequest.Decline(turn.Offer.Id, refusal, isSealed);
+        turn.Refusal = new AggregationRequest.Decline(turn.Offer.Id, refusal, isSealed);
         Enqueue(turn.Refusal, turn.Sender);
     }
 
@@ -393,14 +393,14 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
 
     private void StopWork(Turn turn)
     {
-        hospital.Trainers.Cancel(Name);
+        hospital.Executors.Cancel(Name);
         turn.Dispose();
         turn.Task = null;
         Reservation = null;
     }
 
     /// <summary>The hospital's state in one attempt at a round, from the offer to the answer.</summary>
-    private sealed class Turn(SessionNotification.StepDerived derived) : IDisposable
+    private sealed class Turn(AggregationNotification.StepDerived derived) : IDisposable
     {
         private readonly CancellationTokenSource _stop = new();
 
@@ -418,15 +418,15 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
 
         public Phase Phase { get; set; }
 
-        /// <summary>What the trainer works on; null if it has answered.</summary>
-        public StepExecutor.Train? Task { get; set; }
+        /// <summary>What the executor works on; null if it has answered.</summary>
+        public StepExecutor.RunStep? Task { get; set; }
 
-        public SessionRequest.Decline? Refusal { get; set; }
+        public AggregationRequest.Decline? Refusal { get; set; }
 
         /// <summary>Whether the hospital must say that it is ready before it computes or pays anything.</summary>
         public bool MustAsk => Stage == OfferStage.Asks || (Stage == OfferStage.Usual && Round.BeginsGrant);
 
-        // The trainer may still read the token, so its source is only cancelled.
+        // The executor may still read the token, so its source is only cancelled.
         public void Dispose() => _stop.Cancel();
     }
 }

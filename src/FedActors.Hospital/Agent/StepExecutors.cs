@@ -8,8 +8,8 @@ namespace FedActors.Hospital.Agent;
 /// <summary>
 /// Hands out the work of a hospital's jobs. Whatever the hub sends, these rules hold:
 /// <list type="bullet">
-/// <item>A job has one trainer. Its next trainer starts only when the last one has stopped.</item>
-/// <item>A trainer has one task. At most one more task of its job waits.</item>
+/// <item>A job has one executor. Its next executor starts only when the last one has stopped.</item>
+/// <item>An executor has one task. At most one more task of its job waits.</item>
 /// <item>Only so many programs run at once. They take turns, round by round, in the order of their offers.</item>
 /// </list>
 /// </summary>
@@ -20,13 +20,13 @@ internal sealed class StepExecutors(HospitalId hospital, int programsAtOnce, Rea
 
     private const int RemindersPerDeadline = 3;
 
-    private readonly OrderedDictionary<string, Trainer> _trainers = [];
+    private readonly OrderedDictionary<string, Executor> _executors = [];
     private readonly List<Turn> _waiting = [];
     private long _started;
 
-    /// <summary>Sends the task to its job's trainer, now or when it has its turn.</summary>
+    /// <summary>Sends the task to its job's executor, now or when it has its turn.</summary>
     /// <param name="hub">Hears that a program waits.</param>
-    public void Add(StepExecutor.Train task, Peer hub)
+    public void Add(StepExecutor.RunStep task, Peer hub)
     {
         var turn = new Turn(task, hub);
         Remove(turn.Job);
@@ -38,7 +38,7 @@ internal sealed class StepExecutors(HospitalId hospital, int programsAtOnce, Rea
             effects.Info("{Hospital} trains {RoundId} after {Other}. node.hospital.programs-at-once is {Limit}",
                 hospital, task.Offer.Id, running.Task.Offer.Id, programsAtOnce);
         turn.IsAnnounced = true;
-        effects.Repeat(new ReminderDue(turn.Job), task.Round.Run.Job.Participation.Deadline / RemindersPerDeadline);
+        effects.Repeat(new ReminderDue(turn.Job), task.Round.Run.Context.Participation.Deadline / RemindersPerDeadline);
         Remind(turn.Job);
     }
 
@@ -52,33 +52,33 @@ internal sealed class StepExecutors(HospitalId hospital, int programsAtOnce, Rea
         effects.Send(waiting.Hub, new RoundProtocol.Queued(waiting.Task.Offer.Id, hospital));
     }
 
-    /// <summary>The job's task no longer waits. A running task keeps its turn until the trainer answers.</summary>
+    /// <summary>The job's task no longer waits. A running task keeps its turn until the executor answers.</summary>
     public void Cancel(string job)
     {
         Remove(job);
         StartWaiting();
     }
 
-    /// <summary>Stops the job's trainer after its task.</summary>
+    /// <summary>Stops the job's executor after its task.</summary>
     public void Close(string job)
     {
-        if (_trainers.GetValueOrDefault(job) is not { IsClosing: false } trainer)
+        if (_executors.GetValueOrDefault(job) is not { IsClosing: false } executor)
             return;
-        trainer.IsClosing = true;
-        effects.Send(trainer.Child, new StepExecutor.CloseExecutor());
+        executor.IsClosing = true;
+        effects.Send(executor.Child, new StepExecutor.CloseExecutor());
     }
 
     public void OnAnswered(StepExecutor.Result result)
     {
-        if (_trainers.TryGetValue(result.Task.Offer.Id.Job, out var trainer))
-            trainer.Running = null;
+        if (_executors.TryGetValue(result.Task.Offer.Id.Job, out var executor))
+            executor.Running = null;
         StartWaiting();
     }
 
     public void OnStopped(Peer child)
     {
-        if (_trainers.FirstOrDefault(pair => pair.Value.Child == child).Key is { } job)
-            _trainers.Remove(job);
+        if (_executors.FirstOrDefault(pair => pair.Value.Child == child).Key is { } job)
+            _executors.Remove(job);
         StartWaiting();
     }
 
@@ -96,36 +96,36 @@ internal sealed class StepExecutors(HospitalId hospital, int programsAtOnce, Rea
         if (_waiting.Count == 0)
             return;
         var isProgramAhead = false;
-        foreach (var turn in _waiting.Where(turn => HasFreeTrainer(turn.Job)).ToArray())
+        foreach (var turn in _waiting.Where(turn => HasFreeExecutor(turn.Job)).ToArray())
         {
             if (turn.IsProgram && (isProgramAhead || ListPrograms().Count() >= programsAtOnce))
                 isProgramAhead = true;
-            else if (HasFreeTrainer(turn.Job))
+            else if (HasFreeExecutor(turn.Job))
                 Start(turn);
         }
     }
 
-    private bool HasFreeTrainer(string job) => _trainers.TryGetValue(job, out var trainer)
-        ? trainer is { Running: null, IsClosing: false }
-        : _trainers.Count < HospitalMachine.MaxJobs;
+    private bool HasFreeExecutor(string job) => _executors.TryGetValue(job, out var executor)
+        ? executor is { Running: null, IsClosing: false }
+        : _executors.Count < HospitalMachine.MaxJobs;
 
     private IEnumerable<Turn> ListPrograms() =>
-        _trainers.Values.Select(trainer => trainer.Running).OfType<Turn>().Where(turn => turn.IsProgram);
+        _executors.Values.Select(executor => executor.Running).OfType<Turn>().Where(turn => turn.IsProgram);
 
     private void Start(Turn turn)
     {
         Remind(turn.Job);
         Remove(turn.Job);
-        if (!_trainers.TryGetValue(turn.Job, out var trainer))
+        if (!_executors.TryGetValue(turn.Job, out var executor))
         {
-            trainer = _trainers[turn.Job] = new Trainer(new Peer.Child($"trainer-{++_started}"));
-            effects.Add(new HospitalMachine.StartTrainer(trainer.Child));
+            executor = _executors[turn.Job] = new Executor(new Peer.Child($"executor-{++_started}"));
+            effects.Add(new HospitalMachine.StartExecutor(executor.Child));
         }
-        trainer.Running = turn;
-        effects.Send(trainer.Child, turn.Task);
+        executor.Running = turn;
+        effects.Send(executor.Child, turn.Task);
     }
 
-    private sealed class Trainer(Peer.Child child)
+    private sealed class Executor(Peer.Child child)
     {
         public Peer.Child Child => child;
 
@@ -134,9 +134,9 @@ internal sealed class StepExecutors(HospitalId hospital, int programsAtOnce, Rea
         public bool IsClosing { get; set; }
     }
 
-    private sealed class Turn(StepExecutor.Train task, Peer hub)
+    private sealed class Turn(StepExecutor.RunStep task, Peer hub)
     {
-        public StepExecutor.Train Task => task;
+        public StepExecutor.RunStep Task => task;
 
         public Peer Hub { get; set; } = hub;
 

@@ -42,7 +42,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         StudyRelayed { Study: var study } =>
             Sign(StoreRequest(
                 study.Hash, $"study {study.Plan.Name} by {study.Author}", studyLog => AdmitStudy(studyLog, study))),
-        JobRelayed { Job: var job } => StoreRequest(job.Hash, $"{job.Job} by {job.Author}", log => AdmitJob(log, job)),
+        JobRelayed { Job: var job } => StoreRequest(job.Hash, $"{job.Compiled} by {job.Author}", log => AdmitJob(log, job)),
         DatasetsRequested => new DatasetsListed(
             site.Hospital, [.. _studies.ListDatasets().Select(dataset => dataset.SignedBy(site.Security.Key))]),
         _ => null,
@@ -102,7 +102,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     // A study stays approved if the node cannot run one of its jobs.
     private RequestVerdict WithFileObstacle(RequestVerdict answer, StudyLog studyLog)
     {
-        if (studyLog.FindJob(answer.Request) is { } entry && _studies.FindObstacle(entry.Signed.Job) is { } obstacle)
+        if (studyLog.FindJob(answer.Request) is { } entry && _studies.FindObstacle(entry.Signed.Compiled) is { } obstacle)
         {
             var verdict = obstacle.ExitCode == ExitCode.NotReady ? Verdict.Pending : Verdict.Refused;
             if (verdict != answer.Verdict)
@@ -261,9 +261,9 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         if (job.Snapshots.Length > version.Plan.Hospitals.Length)
             throw CreateSignatureException();
         var cost = _throttle.Admit(studyLog, version, job);
-        var name = _studies.Reader.ReadJob(version, job.Job, "job").Job.Name;
+        var name = _studies.Reader.ReadJob(version, job.Compiled, "job").Context.Name;
         // A job must not take a reserved name by naming an older version.
-        if (existing is null && study.Newest.Plan.CheckName(job.Job) is { } reserved)
+        if (existing is null && study.Newest.Plan.CheckName(job.Compiled) is { } reserved)
             throw new FaultException(reserved);
         if (existing is null && studyLog.FindJob(name) is not null)
             throw CreateException(StudyFaults.JobRunsOnce, "This hospital knows another job with this name.",
@@ -275,7 +275,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         if (existing is null && study.Jobs.Count >= StudyRules.MaxJobs)
             throw CreateException(
                 JobFaults.JobBeyondStudy, $"The study has {StudyRules.MaxJobs} jobs already.", "Propose a new study.");
-        _studies.OnAdmitted([job.Job]);
+        _studies.OnAdmitted([job.Compiled]);
         return new StudyEvent.JobReceived(facts.Now, name, job) { Cost = cost };
     }
 
@@ -286,7 +286,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             .Where(received => received.Study.Author == author);
         var jobs = unapproved.Where(study => study.Signed.Author == author).SelectMany(study => study.Jobs);
         var texts = versions.Select(received => received.Study.Plan.Length)
-            .Concat(jobs.Select(job => job.Signed.Job.Length));
+            .Concat(jobs.Select(job => job.Signed.Compiled.Length));
         if (texts.Sum(length => (long)Math.Max(length, MinSize)) >= MaxUnapprovedCharacters)
             throw CreateException(
                 JobFaults.ApprovalPending, "Too many requests of this person have never been approved.", "");

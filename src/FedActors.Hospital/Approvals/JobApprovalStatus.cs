@@ -65,7 +65,7 @@ public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobE
         if (!NeedsReviewedSourceModel || entry.Begun is not null)
             return null;
         var visited = new HashSet<string>();
-        for (var job = entry; job.Signed.Job.Terms.StartFrom is { } name && visited.Add(name);)
+        for (var job = entry; job.Signed.Terms.StartFrom is { } name && visited.Add(name);)
         {
             if (study.FindWarmStartSource(job) is not { } earlier
                 || !new JobApprovalStatus(reader, study, earlier, roster).IsReviewedByOfficer)
@@ -149,7 +149,7 @@ public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobE
             return " Exploring does not cover sums that may lack a hospital.";
         if (_job.Limits.ShowsHospitals && !plan.ListsHospital())
             return " It shows figures of single hospitals, and the study's columns do not list hospital.";
-        var analysis = _job.Job.Settings.Analysis;
+        var analysis = _job.Context.Settings.Analysis;
         return plan.Explore.Analyses.Contains(analysis) ? null : $" The study does not explore with {analysis}.";
     }
 
@@ -159,11 +159,11 @@ public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobE
     // A planned job runs once on the same data. A renewal or another set of hospitals gives it other data.
     private bool IsPlannedIn(SignedStudy version)
     {
-        var firstRunHash = entry.Signed.Job.FirstRun.Hash;
+        var firstRunHash = entry.Signed.Compiled.FirstRun.Hash;
         if (!ListPlanned(version).Any(planned => planned.Hash == firstRunHash && (_job.NeedsAll || !planned.NeedsAll)))
             return false;
         var runs = study.Jobs.Where(other => other != entry && other.Begun is { IsPlanned: true })
-            .Where(other => other.Signed.Job.FirstRun.Hash == firstRunHash && HasSameHospitals(other)).ToList();
+            .Where(other => other.Signed.Compiled.FirstRun.Hash == firstRunHash && HasSameHospitals(other)).ToList();
         if (entry.Begun is { } begun)
             return begun.IsPlanned;
         // A partner can sign any number of renewals, and each repeat would show the job's duration again.

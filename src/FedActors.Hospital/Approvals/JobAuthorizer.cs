@@ -204,7 +204,7 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
 
     // Otherwise a job could run the network of another study, by naming its hash.
     private RequestVerdict? JudgeNetwork(JobEntry job) =>
-        ReadJob(job).Limits.RunsNetwork && job.Signed.Job.Terms.FindFile(AttachedFile.Network) is null
+        ReadJob(job).Limits.RunsNetwork && job.Signed.Terms.FindFile(AttachedFile.Network) is null
             ? CreateRefusedVerdict(job, JobFaults.CannotRunNetwork, "The job does not bring the file of its network.")
             : null;
 

@@ -5,7 +5,7 @@ namespace FedActors.Hospital.Approvals;
 /// <summary>A job whose files a hospital should have.</summary>
 /// <param name="Author">Who has signed the job, or the version of the study that plans it.</param>
 /// <param name="IsApproved">Whether the officer has approved the job, or it has begun.</param>
-public sealed record RequiredFiles(CompiledJob Job, string Author, bool IsApproved)
+public sealed record RequiredFiles(CompiledJob Compiled, string Author, bool IsApproved)
 {
     /// <summary>Whether the job has read patients.</summary>
     public bool HasBegun { get; private init; }
@@ -27,9 +27,9 @@ public sealed record RequiredFiles(CompiledJob Job, string Author, bool IsApprov
         {
             var stored = new HashSet<AttachedFile>();
             var approvedFirst = List(study, isUnfinished).OrderBy(demand => !demand.IsApproved);
-            foreach (var demand in approvedFirst.DistinctBy(demand => demand.Job.Hash))
+            foreach (var demand in approvedFirst.DistinctBy(demand => demand.Compiled.Hash))
             {
-                var files = demand.Job.Terms.Files;
+                var files = demand.Compiled.Terms.Files;
                 var total = used.GetValueOrDefault(demand.Author);
                 if (!demand.IsApproved)
                     total += AttachedFile.Measure(files.Where(file => !stored.Contains(file)));
@@ -45,11 +45,11 @@ public sealed record RequiredFiles(CompiledJob Job, string Author, bool IsApprov
 
     private static IEnumerable<RequiredFiles> List(StudyEntry study, Func<JobEntry, bool> isUnfinished)
     {
-        foreach (var job in study.Jobs.Where(job => HasFiles(job.Signed.Job) && isUnfinished(job)))
+        foreach (var job in study.Jobs.Where(job => HasFiles(job.Signed.Compiled) && isUnfinished(job)))
         {
             var hasBegun = job.Begun is not null;
             if (job.Decision is not { IsApproved: false })
-                yield return new(job.Signed.Job, job.Signed.Author, hasBegun || job.Decision is not null)
+                yield return new(job.Signed.Compiled, job.Signed.Author, hasBegun || job.Decision is not null)
                 {
                     HasBegun = hasBegun,
                 };

@@ -109,7 +109,7 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     /// <summary>Reads a job within the version that it names.</summary>
     /// <inheritdoc cref="StudyReader.ReadJob" path="/exception"/>
     public StudyJob Read(JobEntry job, StudyReader reader) =>
-        reader.ReadJob(FindVersion(job.Signed.Study)!, job.Signed.Job, job.Name) with
+        reader.ReadJob(FindVersion(job.Signed.Study)!, job.Signed.Compiled, job.Name) with
         {
             NeedsAll = job.Signed.NeedsAll,
             HasExplored = job.HasExplored,
@@ -128,7 +128,7 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     /// <summary>The networks with differential privacy that have begun, or that the officer has approved by name. They
     /// do not raise the access level, but they change what it promises.</summary>
     public IEnumerable<StudyJob> ListPrivateNetworkJobs(StudyReader reader) => ListAcceptedJobs()
-        .Where(job => job.Signed.Outline.HasNoise && job.Signed.Job.Terms.FindFile(AttachedFile.Network) is not null)
+        .Where(job => job.Signed.Outline.HasNoise && job.Signed.Terms.FindFile(AttachedFile.Network) is not null)
         .Select(job => TryRead(job, reader)).OfType<StudyJob>();
 
     /// <summary>The first job that the newest version plans, and whose analysis, settings or revision this node lacks.
@@ -143,10 +143,10 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
 
     /// <summary>The planned jobs of all versions, and the jobs that have arrived.</summary>
     public IEnumerable<CompiledJob> ListAllJobs() =>
-        Versions.SelectMany(version => version.Study.Plan.Jobs).Concat(Jobs.Select(job => job.Signed.Job));
+        Versions.SelectMany(version => version.Study.Plan.Jobs).Concat(Jobs.Select(job => job.Signed.Compiled));
 
     /// <summary>Whether exactly this job has begun at the hospital.</summary>
-    public bool HasBegun(StudyJob job) => Jobs.Exists(run => run.Begun is not null && run.Signed.Job.Hash == job.Hash);
+    public bool HasBegun(StudyJob job) => Jobs.Exists(run => run.Begun is not null && run.Signed.Compiled.Hash == job.Hash);
 
     private IEnumerable<JobEntry> ListAcceptedJobs() =>
         Jobs.Where(job => job.Begun is not null || job.Decision is { IsApproved: true });
@@ -166,7 +166,7 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
 
     /// <summary>The job whose model this one takes; null if it takes none, or if that job has not arrived.</summary>
     public JobEntry? FindWarmStartSource(JobEntry job) =>
-        Jobs.Find(other => other.Name == job.Signed.Job.Terms.EarlierJob);
+        Jobs.Find(other => other.Name == job.Signed.Terms.EarlierJob);
 
     /// <summary>The jobs with differential privacy that have begun.</summary>
     public IEnumerable<StudyJob> ListPrivateJobs(StudyReader reader) =>

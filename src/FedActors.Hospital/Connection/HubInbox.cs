@@ -87,7 +87,7 @@ internal sealed class HubInbox : ReceiveActor
                 BeginUpload(wanted);
                 return;
             case ICarriesPayload message
-                when message.GetPayload() is { IsInMemory: false } and not { IsLarge: true, File: not null }:
+                when message.GetPayload() is { IsInMemory: false } and not { IsLarge: true, FileHash: not null }:
                 return;
             // A transfer of an attempt that is over would only delay the next one.
             case RoundProtocol.AttemptClosed or RoundProtocol.JobClosed:
@@ -112,7 +112,7 @@ internal sealed class HubInbox : ReceiveActor
             return;
         }
 
-        if (message.GetPayload().File is null)
+        if (message.GetPayload().FileHash is null)
         {
             Task.Run(() => new Answer(answer with { Message = Name(message) })).PipeTo(
                 Self, failure: _ => new Withdrawn());
@@ -127,9 +127,9 @@ internal sealed class HubInbox : ReceiveActor
     private static ICarriesPayload Name(ICarriesPayload message)
     {
         if (message is not RoundProtocol.Upload upload)
-            return message.With(message.GetPayload().Name());
-        return upload.Vector.Words is Payload.Lent lent
-            ? lent.Loan.Read(upload.WithChunkChecksums)
+            return message.With(message.GetPayload().WithHash());
+        return upload.Vector.Words is Payload.Leased lent
+            ? lent.Lease.Read(upload.WithChunkChecksums)
             : upload.WithChunkChecksums();
     }
 
@@ -164,7 +164,7 @@ internal sealed class HubInbox : ReceiveActor
             BeforePiece?.Invoke(transfer.Message, offset);
             var piece = bytes.Slice((int)offset, (int)Math.Min(copy.Length, bytes.Length - offset));
             progress.Report(offset + piece.Length, bytes.Length);
-            return payload is Payload.Lent lent ? lent.Loan.Read(() => Copy(piece)) : ByteString.Own(piece);
+            return payload is Payload.Leased lent ? lent.Lease.Read(() => Copy(piece)) : ByteString.Own(piece);
         }
 
         // The connection keeps a piece for as long as the hub makes it wait. The loan may end meanwhile.
@@ -252,7 +252,7 @@ internal sealed class HubInbox : ReceiveActor
 
         public ICarriesPayload Message { get; set; } = message;
 
-        public Digest File { get; } = message.GetPayload().File!.Value;
+        public Digest File { get; } = message.GetPayload().FileHash!.Value;
 
         /// <summary>For a download: as <see cref="ExpectedFile.Length"/>.</summary>
         public int Length { get; init; }

@@ -21,7 +21,7 @@ public static class PolicyRules
     /// <exception cref="FaultException">No noise reaches the job's epsilon.</exception>
     public static ImmutableArray<RuleVerdict> Check(HospitalPolicy policy, AnalysisRun run, int? invited = null)
     {
-        var privacyVerdicts = run.Job.HasNoise
+        var privacyVerdicts = run.Context.HasNoise
             ? CheckDifferentialPrivacy(policy, run, invited)
             : CheckWithoutDifferentialPrivacy(policy, run);
         var limitVerdicts = policy.Updates is { } updates ? updates.Training.Check(run.Model) : [];
@@ -29,7 +29,7 @@ public static class PolicyRules
         [
             .. privacyVerdicts,
             CheckParticipants(policy, run.Quorum, invited),
-            CheckPatients(policy, run.Job.Patients),
+            CheckPatients(policy, run.Context.Patients),
             .. limitVerdicts,
         ];
     }
@@ -43,7 +43,7 @@ public static class PolicyRules
         if (limits is not null && GetFirstRefusal(CheckLimits(limits, round)) is { } limitRefusal)
             return limitRefusal;
         if (policy is null)
-            return round.Run.Job.HasNoise ? new PrivacyRefusal.PolicyMissing() : null;
+            return round.Run.Context.HasNoise ? new PrivacyRefusal.PolicyMissing() : null;
 
         // The noise of a faulty plan may not protect anyone, even if the policy allows it.
         if (FindNoiseFault(round) is { } fault)
@@ -88,14 +88,14 @@ public static class PolicyRules
             return null;
         var allNoise = round.Run.Limits.Noise.Append(stepNoise);
         return allNoise.SelectMany(noise => noise.FindFaults(round.Participants.Length)).FirstOrDefault()
-            ?? stepNoise.Privacy.CheckDelta(round.Run.Job.Patients);
+            ?? stepNoise.Privacy.CheckDelta(round.Run.Context.Patients);
     }
 
     private static IEnumerable<RuleVerdict> CheckRound(HospitalPolicy policy, RoundTask round)
     {
         var run = round.Run;
         var invited = round.Participants.Length;
-        var jobVerdicts = run.Job.HasNoise
+        var jobVerdicts = run.Context.HasNoise
             ? CheckDifferentialPrivacy(policy, run, invited)
             : CheckWithoutDifferentialPrivacy(policy, run);
         var stepVerdicts = round.Step.Noise is { } noise ? CheckReleases(policy, run, [noise]) : [];
@@ -119,7 +119,7 @@ public static class PolicyRules
     private static IEnumerable<RuleVerdict> CheckDifferentialPrivacy(
         HospitalPolicy policy, AnalysisRun run, int? invited)
     {
-        var privacy = run.Job.Privacy;
+        var privacy = run.Context.Privacy;
         var modes = string.Join(" or ", policy.Modes.Select(mode => EnumText.Of(mode)));
         yield return RuleVerdict.Judge("modes", policy.Modes.Contains(privacy.Mode), PrivacyFaults.ModeNotAllowed,
             EnumText.Of(privacy.Mode), modes.Length > 0 ? modes : "no noise at all");

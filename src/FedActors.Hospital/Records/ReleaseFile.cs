@@ -10,7 +10,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Hospital.Records;
 
 /// <summary>
-/// The release record in a hospital's data folder: <c>releases.jsonl</c> and <c>releases.head</c>. The node's trainers
+/// The release record in a hospital's data folder: <c>releases.jsonl</c> and <c>releases.head</c>. The node's executors
 /// and the officer's command line write it. Any number of threads and processes may use it at once.
 /// </summary>
 public sealed class ReleaseFile : IReleaseRecord, IHashChain
@@ -54,7 +54,7 @@ public sealed class ReleaseFile : IReleaseRecord, IHashChain
 
     /// <inheritdoc/>
     /// <remarks>Begins a record if the folder has none.</remarks>
-    public void Check() => Use("written", _file.Check);
+    public void RequireWritable() => Use("written", _file.Check);
 
     /// <inheritdoc/>
     public Digest Append(ReleaseEntry entry) => Use("written", () => _file.Append(_clock.GetUtcNow(), entry)).Link;

@@ -10,7 +10,7 @@ public interface IReleaseRecord
 {
     /// <summary>Checks that an entry could be added now.</summary>
     /// <exception cref="FaultException">The record cannot be opened, or its end is damaged.</exception>
-    void Check();
+    void RequireWritable();
 
     /// <summary>Adds an entry, and returns when it is on the disk.</summary>
     /// <returns>The entry's link. It depends on all entries so far, and reveals nothing about them.</returns>

@@ -82,12 +82,12 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
             Attempt = offer.Id.Attempt,
             Columns = run.Limits.Columns,
             Step = round.Step.Name,
-            Noise = EnumText.Of(run.Job.Privacy.Mode),
+            Noise = EnumText.Of(run.Context.Privacy.Mode),
             Bytes = (long)round.PaddedWords * round.Encoding.ValueBytes,
             State = $"{round.State.Hash}",
             Partners = [.. offer.Invited.Where(other => other != hospital).Select(other => $"{other}")],
         };
-        if (!run.Job.HasNoise)
+        if (!run.Context.HasNoise)
             return entry;
         var cost = run.ComputePrivacyCost();
         var epsilon = double.Parse(NumberText.Above(cost.Epsilon, EpsilonDigits), CultureInfo.InvariantCulture);
@@ -134,6 +134,6 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
         };
 
     private static ReleaseEntry Begin(ReleaseKind kind, JobAuthorization authorization) =>
-        new(kind, authorization.Job.Author, authorization.Study.Plan.Name, authorization.Job.Job.Terms.Name,
+        new(kind, authorization.SignedJob.Author, authorization.Study.Plan.Name, authorization.Terms.Name,
             $"{authorization.Snapshot}");
 }

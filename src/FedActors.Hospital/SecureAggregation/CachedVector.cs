@@ -14,7 +14,7 @@ internal sealed record CachedVector(int Round, Digest Plan, byte[] Vector)
     public bool IsStored { get; private init; }
 
     /// <summary>Null if the job has no file.</summary>
-    public static CachedVector? Read(SessionContext context)
+    public static CachedVector? Read(AggregationContext context)
     {
         if (context.Read(
             context.JobName, JobFileKind.Vector) is not [{ Length: sizeof(int) + Digest.Size } header, var vector])
@@ -24,7 +24,7 @@ internal sealed record CachedVector(int Round, Digest Plan, byte[] Vector)
     }
 
     /// <summary>Returns when the vector is on the disk.</summary>
-    public CachedVector Store(SessionContext context)
+    public CachedVector Store(AggregationContext context)
     {
         if (IsStored)
             return this;

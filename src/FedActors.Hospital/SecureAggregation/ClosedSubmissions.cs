@@ -17,17 +17,17 @@ internal static class ClosedSubmissions
 
     /// <summary>Whether the hub has closed this submission, or has the job's last result.</summary>
     /// <param name="submission">If the author has not made this signature, the approved job's own one counts.</param>
-    public static bool Contains(Signature submission, SessionContext context)
+    public static bool Contains(Signature submission, AggregationContext context)
     {
         if (context.Read(context.JobName, JobFileKind.Closed) is not { } closed)
             return false;
-        return Contains(closed, Name(HasValidSignature(submission, context) ? submission : context.Job.Signature));
+        return Contains(closed, Name(HasValidSignature(submission, context) ? submission : context.SignedJob.Signature));
     }
 
     /// <summary>Returns when the end is on the disk.</summary>
-    public static void Add(RoundProtocol.JobClosed end, SessionContext context)
+    public static void Add(RoundProtocol.JobClosed end, AggregationContext context)
     {
-        var submission = end.Submission == default ? context.Job.Signature : end.Submission;
+        var submission = end.Submission == default ? context.SignedJob.Signature : end.Submission;
         if (!end.IsFinal && !HasValidSignature(submission, context))
             return;
         var name = end.IsFinal ? All : Name(submission);
@@ -39,8 +39,8 @@ internal static class ClosedSubmissions
     private static bool Contains(IReadOnlyList<byte[]> closed, byte[] name) =>
         closed.Any(known => known.SequenceEqual(All) || known.SequenceEqual(name));
 
-    private static bool HasValidSignature(Signature submission, SessionContext context) =>
-        (context.Job with { Signature = submission }).HasValidSignature(context.Roster);
+    private static bool HasValidSignature(Signature submission, AggregationContext context) =>
+        (context.SignedJob with { Signature = submission }).HasValidSignature(context.Roster);
 
     private static byte[] Name(Signature submission) => submission.Span[..(Signature.Size / 2)].ToArray();
 }

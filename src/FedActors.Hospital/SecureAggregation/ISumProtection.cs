@@ -16,35 +16,35 @@ namespace FedActors.Hospital.SecureAggregation;
 /// thread-safe.</summary>
 public interface ISumProtection : IDisposable
 {
-    /// <summary>Whether the session keeps its last vector and its last answer, to repeat them.</summary>
+    /// <summary>Whether the party keeps its last vector and its last answer, to repeat them.</summary>
     bool RepeatsAnswers => true;
 
     /// <summary>Answers a message of the <see cref="KeyProtocol"/>.</summary>
     /// <param name="lastRound">As <see cref="KeyAnnouncement.LastRound"/>.</param>
-    void Exchange(IRoundMessage message, int lastRound, SessionContext context);
+    void Exchange(IRoundMessage message, int lastRound, AggregationContext context);
 
     /// <summary>The job key of the current key generation, which must be this one. Do not dispose it.</summary>
-    SecretKey RequireGeneration(Digest generation, SessionContext context);
+    SecretKey RequireGeneration(Digest generation, AggregationContext context);
 
     /// <summary>Checks that the hospital may mask a vector for this offer.</summary>
-    void Check(RoundOffer offer, RoundTask round, LastRelease last, SessionContext context);
+    void Check(RoundOffer offer, RoundTask round, LastRelease last, AggregationContext context);
 
     /// <summary>The words of a true sum; null for any other sum.</summary>
     /// <param name="isWellFormed">Whether a true sum of this offer may have these hospitals.</param>
-    ReadOnlyMemory<byte>? Open(SealedSum sum, SumShape shape, SessionContext context, out bool isWellFormed);
+    ReadOnlyMemory<byte>? Open(SealedSum sum, SumShape shape, AggregationContext context, out bool isWellFormed);
 
     /// <summary>The first answer of an attempt.</summary>
     /// <param name="vector">Changed in place. The answer may keep it.</param>
-    IRoundAnswer Mask(RoundOffer offer, SumShape shape, byte[] vector, SessionContext context);
+    IRoundAnswer Mask(RoundOffer offer, SumShape shape, byte[] vector, AggregationContext context);
 
     /// <summary>The answer to a later question of a guarded attempt.</summary>
-    IRoundAnswer Answer(IRoundMessage question, SessionContext context);
+    IRoundAnswer Answer(IRoundMessage question, AggregationContext context);
 
     /// <summary>Wipes the secrets of the open attempt.</summary>
     void EndAttempt();
 
     /// <summary>Whose signatures a result needs before any researcher gets it.</summary>
-    ReleaseRule ChooseReleaseRule(JobHistory history, SessionContext context);
+    ReleaseRule ChooseReleaseRule(JobHistory history, AggregationContext context);
 }
 
 /// <summary>Whose signatures a result needs before a hospital encrypts it to a researcher.</summary>

@@ -46,15 +46,15 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     /// <summary>
     /// Checks that the hub's job is the approved job, and stores the hub's nominal number of patients.
     /// </summary>
-    public void AcceptJobAnnouncement(KeyProtocol.AnnouncementRequested request, SessionContext context)
+    public void AcceptJobAnnouncement(KeyProtocol.AnnouncementRequested request, AggregationContext context)
     {
-        if (request.Job != context.Job.Hash)
+        if (request.Job != context.SignedJob.Hash)
             throw new RoundRefusedException(DropReason.NotApproved, JobFaults.OfferNotSigned,
-                $"The hub's job is not the job that {context.Job.Author} signed.");
+                $"The hub's job is not the job that {context.SignedJob.Author} signed.");
         if (History is not null && request.NominalPatients != _nominalPatients)
             throw new RoundRefusedException(DropReason.NotApproved, StudyFaults.JobRunsOnce,
                 "The job has begun with another plan. Give it another name.");
-        if (context.Site.Studies?.FindObstacle(context.Job.Job) is { } obstacle)
+        if (context.Site.Studies?.FindObstacle(context.SignedJob.Compiled) is { } obstacle)
             throw new RoundRefusedException(DropReason.ApprovalPending, obstacle.Number, obstacle.What);
         _nominalPatients = request.NominalPatients;
         _isClosed = ClosedSubmissions.Contains(request.Submission, context);
@@ -62,20 +62,20 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     }
 
     /// <inheritdoc cref="KeyAnnouncement.LastRound"/>
-    public int FindLastRound(SessionContext context) =>
+    public int FindLastRound(AggregationContext context) =>
         Math.Max(ReadLastRelease(context).Round, History?.Rounds.Count ?? 0);
 
-    public LastRelease ReadLastRelease(SessionContext context) =>
-        _lastRelease ??= context.UseDisk(() => context.Site.Releases?.FindLast(context.JobName)) ?? LastRelease.None;
+    public LastRelease ReadLastRelease(AggregationContext context) =>
+        _lastRelease ??= context.UseDisk(() => context.Site.ReleaseRecord?.FindLast(context.JobName)) ?? LastRelease.None;
 
     /// <summary>The release record has a vector for the next round.</summary>
     public void RecordRelease() => _lastRelease = _lastRelease!.AfterVector(History!.NextRound, History.StateHash);
 
     /// <summary>Checks that the job may go on. Without differential privacy, a second model would reveal the sums in
     /// between.</summary>
-    public void RequireOpen(SessionContext context)
+    public void RequireOpen(AggregationContext context)
     {
-        _hasLastResult ??= !context.Job.Outline.HasNoise && StoredResult.Read(context.JobName, context) is not null;
+        _hasLastResult ??= !context.SignedJob.Outline.HasNoise && StoredResult.Read(context.JobName, context) is not null;
         if (_hasLastResult.Value)
             throw new RoundRefusedException(DropReason.NotApproved, StudyFaults.JobRunsOnce,
                 "The hospital has signed a result of this job. To go on, submit a new job with start-from.");
@@ -88,7 +88,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     /// Applies all aggregates that are available locally. Returns the request for what is still missing, or null if the
     /// history has reached the round of the question.
     /// </summary>
-    public IRoundAnswer? CatchUp(IRoundMessage question, SessionContext context)
+    public IRoundAnswer? CatchUp(IRoundMessage question, AggregationContext context)
     {
         var id = question.Id;
         if (question is not RoundProtocol.Offered)
@@ -112,12 +112,12 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     public int? GetSumLength(SealedSum sum) => FindShape(sum.Offer)?.Bytes;
 
     /// <inheritdoc cref="StartWeights.Expects"/>
-    public bool ExpectsStart(Payload file, SessionContext context) =>
+    public bool ExpectsStart(Payload file, AggregationContext context) =>
         new StartWeights(_nominalPatients, context).Expects(file);
 
     /// <summary>Applies the aggregates that the hospital has requested.</summary>
     /// <param name="before">The round of the hub's question.</param>
-    public void Update(RoundProtocol.Sums sums, int before, SessionContext context)
+    public void Update(RoundProtocol.Sums sums, int before, AggregationContext context)
     {
         if (sums.Rounds.IsEmpty)
             throw new RoundRefusedException(DropReason.CannotCatchUp, SumFaults.CannotCatchUp,
@@ -128,7 +128,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
 
     /// <summary>Begins with what the hub has sent.</summary>
     /// <param name="jobKey">Of the current key generation.</param>
-    public void Begin(Payload sent, SecretKey jobKey, SessionContext context)
+    public void Begin(Payload sent, SecretKey jobKey, AggregationContext context)
     {
         WarmStartResult.Import(sent, jobKey, context);
         Begin(() => new StartWeights(_nominalPatients, context).TryBegin()!, context);
@@ -138,7 +138,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     /// Persists new ledger heads and, if due, the job's state. No round waits for this. After a failure, the hub only
     /// retains its aggregates for longer.
     /// </summary>
-    public void Store(SessionContext context)
+    public void Store(AggregationContext context)
     {
         var others = _unjournaledHeads.Where(head => head.Hospital != context.Hospital);
         if (context.Witness.SelectNewVerifiedHeads([.. others], context.Roster) is [_, ..] newHeads)
@@ -151,7 +151,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
         _unstoredBytes = 0;
     }
 
-    /// <summary>Lets a later model use the memory of the model before the last sum. Call this only when the trainer has
+    /// <summary>Lets a later model use the memory of the model before the last sum. Call this only when the executor has
     /// answered the newest round. Until then, it may still read that model for a round that has ended.</summary>
     public void ReturnFormerModel()
     {
@@ -164,7 +164,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     /// <summary>The bytes of the newest model; 0 if there is none.</summary>
     public int GetModelLength() => History?.State.Weights.Bytes ?? 0;
 
-    /// <summary>Leaves all models to the garbage collector. The session has ended.</summary>
+    /// <summary>Leaves all models to the garbage collector. The party has ended.</summary>
     public void Forget()
     {
         _formerModel = GlobalModel.None;
@@ -178,7 +178,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
                 new RoundRefusal(DropReason.Ahead, $"It has reached aggregation {reachedRound} of this job."));
     }
 
-    private bool TryBegin(SessionContext context)
+    private bool TryBegin(AggregationContext context)
     {
         var start = new StartWeights(_nominalPatients, context);
         if ((context.Site.SharedHistory?.Newest ?? start.TryBegin()) is not { } first)
@@ -187,14 +187,14 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
         return true;
     }
 
-    private void Begin(Func<JobHistory> begin, SessionContext context)
+    private void Begin(Func<JobHistory> begin, AggregationContext context)
     {
         History = context.Site.SharedHistory is { } shared ? shared.Begin(begin) : begin();
         Stored = History.Rounds.Count;
     }
 
     // In a simulation, hospitals share one history. Adopts that history, and returns true, if it is ahead.
-    private bool TryAdoptSharedHistory(SessionContext context)
+    private bool TryAdoptSharedHistory(AggregationContext context)
     {
         if (context.Site.SharedHistory?.Newest is not { } shared || shared.NextRound <= History!.NextRound)
             return false;
@@ -202,7 +202,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
         return true;
     }
 
-    private void Update(SealedSum sum, SessionContext context)
+    private void Update(SealedSum sum, AggregationContext context)
     {
         var before = History!;
         var id = new RoundId(context.JobName, before.NextRound, sum.Offer.Id.Attempt);
@@ -219,7 +219,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
 
         History = next ?? throw RecordRejection(id, isWellFormed ? sum.ListHospitals() : [], context);
         _formerModel = before.State.Weights;
-        if (context.Job.Outline.HasNoise)
+        if (context.SignedJob.Outline.HasNoise)
             RecordLedgerHeads(sum);
         if (sum.Vector.Words.IsLarge && context.Site.SharedHistory is null)
             _unstoredBytes += sum.Vector.Words.Length;
@@ -249,14 +249,14 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     }
 
     private RoundRefusedException RecordRejection(
-        RoundId id, ImmutableArray<HospitalId> hospitals, SessionContext context)
+        RoundId id, ImmutableArray<HospitalId> hospitals, AggregationContext context)
     {
         var entry = ReleaseEntry.DescribeRejection(context.Authorization, id, hospitals);
         _lastRelease = ReadLastRelease(context).After(entry);
         if (_rejections++ < MaxRejections)
         {
             context.Effects.Error("{Hospital} rejects the sum of {RoundId}. {Note}", context.Hospital, id, entry.Note);
-            context.UseDisk(() => context.Site.Releases?.Append(entry));
+            context.UseDisk(() => context.Site.ReleaseRecord?.Append(entry));
         }
 
         var refusal = RoundRefusal.Of(

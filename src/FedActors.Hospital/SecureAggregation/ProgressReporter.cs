@@ -18,13 +18,13 @@ internal sealed class ProgressReporter : IDisposable
     private DateTimeOffset _reportedAt;
 
     /// <summary>Whether this hospital reports now. The first invited hospital does, at most once a second.</summary>
-    public bool IsDue(RoundProtocol.Offered offered, JobHistory history, SessionContext context) =>
+    public bool IsDue(RoundProtocol.Offered offered, JobHistory history, AggregationContext context) =>
         offered.Offer.Invited is [var first, ..] && first == context.Hospital
         && offered.Reported >= 0 && offered.Reported < history.Rounds.Count
         && (context.Now - _reportedAt).Duration() >= Interval;
 
     /// <summary>The rounds that no progress report at the hub describes yet.</summary>
-    public EncryptedProgress Report(RoundProtocol.Offered offered, JobHistory history, SessionContext context)
+    public EncryptedProgress Report(RoundProtocol.Offered offered, JobHistory history, AggregationContext context)
     {
         _reportedAt = context.Now;
         var news =
@@ -33,7 +33,7 @@ internal sealed class ProgressReporter : IDisposable
     }
 
     /// <summary>A refusal that the hub must not read.</summary>
-    public EncryptedProgress Explain(RoundRefusal refusal, SessionContext context)
+    public EncryptedProgress Explain(RoundRefusal refusal, AggregationContext context)
     {
         var fault = new Fault(
             refusal.Number ?? JobFaults.JobFailed, UntrustedText.Safe(refusal.Detail), Where: "", Fix: "");
@@ -42,13 +42,13 @@ internal sealed class ProgressReporter : IDisposable
 
     public void Dispose() => _writer?.Dispose();
 
-    private EncryptedProgress Write(JobProgressReport news, int round, SessionContext context)
+    private EncryptedProgress Write(JobProgressReport news, int round, AggregationContext context)
     {
         // A revoked person has the old key.
         if (_writer is null || !ReferenceEquals(_roster, context.Roster))
         {
             _writer?.Dispose();
-            _writer = new ProgressEncryptor(context.Job.Hash, context.Hospital, context.ListReaders(), context.Random);
+            _writer = new ProgressEncryptor(context.SignedJob.Hash, context.Hospital, context.ListReaders(), context.Random);
             _roster = context.Roster;
         }
         return _writer.Write(round, news.ToBytes(), news.MeasureCapacity(), context.Site.Security.Key);

@@ -27,7 +27,7 @@ internal static class ResultSigner
 
     /// <summary>The hospital's own outcome, under a new key.</summary>
     public static ResultProtocol.ResultProposed Propose(
-        RoundId id, JobHistory history, SecretKey jobKey, SessionContext context)
+        RoundId id, JobHistory history, SecretKey jobKey, AggregationContext context)
     {
         var local = history.CreateOutcome(context.StudyHospitals);
         // Prefer an equivalent outcome that was already signed. Floating-point results can differ in the last bits
@@ -45,7 +45,7 @@ internal static class ResultSigner
 
     /// <summary>Lets the hospital fetch an offered result, if it is as long as the hospital's own.</summary>
     public static ExpectedFile ExpectDownload(
-        ResultProtocol.ResultOffered offered, JobHistory history, SecretKey jobKey, SessionContext context)
+        ResultProtocol.ResultOffered offered, JobHistory history, SecretKey jobKey, AggregationContext context)
     {
         using var key = offered.Result.Unwrap(jobKey, history.Link) ?? throw CreateBadResultException();
         var local = history.CreateOutcome(context.StudyHospitals).ToBytes();
@@ -58,7 +58,7 @@ internal static class ResultSigner
     /// <summary>Compares another hospital's outcome with this one's, records the verdict, and signs it.</summary>
     public static ResultProtocol.ResultAnswered VerifyAndSign(
         ResultProtocol.ResultOffered offered, JobHistory history, SecretKey jobKey, ReleaseRule rule,
-        SessionContext context)
+        AggregationContext context)
     {
         using var key = offered.Result.Unwrap(jobKey, history.Link) ?? throw CreateBadResultException();
         var bytes = ResultPart.Outcome.Decrypt(key, offered.Result.Content.Bytes);
@@ -66,11 +66,11 @@ internal static class ResultSigner
             || offered.Result.HasFailed != (proposed.Fault is not null))
             throw CreateBadResultException();
 
-        var claim = proposed.Claim(context.Authorization.Study, context.Job);
+        var claim = proposed.Claim(context.Authorization.Study, context.SignedJob);
         var signed = FindSigned(claim, context);
         var difference = history.CreateOutcome(context.StudyHospitals).FindDifference(proposed);
-        var name = offered.Result.Name();
-        var stored = new StoredResult(context.Job.Hash, bytes, [])
+        var name = offered.Result.ComputeHash();
+        var stored = new StoredResult(context.SignedJob.Hash, bytes, [])
         {
             Sealed = name,
             Key = key.Span.ToArray(),
@@ -84,12 +84,12 @@ internal static class ResultSigner
         var sealedAnswer = ResultPart.Verdict.Encrypt(key, answer.ToBytes(), context.Random);
         var verdict = new SealedVerdict(context.Hospital, name, Agrees: difference is null, sealedAnswer);
         return new ResultProtocol.ResultAnswered(
-            offered.Id, verdict.SignedBy(context.Site.Security.Key, context.Job.Hash));
+            offered.Id, verdict.SignedBy(context.Site.Security.Key, context.SignedJob.Hash));
     }
 
     /// <summary>Encrypts the key of a signed result to the study's researchers, once enough hospitals have signed.
     /// </summary>
-    public static ResultProtocol.Released Release(ResultProtocol.ReleaseRequested request, SessionContext context)
+    public static ResultProtocol.Released Release(ResultProtocol.ReleaseRequested request, AggregationContext context)
     {
         if (StoredResult.Read(context.JobName, context) is not { Key.Length: SecretKey.Size } stored
             || stored.Sealed != request.Result)
@@ -119,11 +119,11 @@ internal static class ResultSigner
 
     private static StoredResult LiftHold(
         StoredResult stored, ReleaseRule rule, ImmutableArray<SealedVerdict> verdicts, SecretKey key,
-        SessionContext context)
+        AggregationContext context)
     {
         var agreeing = verdicts.Where(verdict => verdict.Agrees && verdict.Result == stored.Sealed)
             .DistinctBy(verdict => verdict.Hospital)
-            .Where(verdict => verdict.HasValidSignature(context.Roster, context.Job.Hash))
+            .Where(verdict => verdict.HasValidSignature(context.Roster, context.SignedJob.Hash))
             .ToList();
         var signers = agreeing.Select(verdict => verdict.Hospital).ToHashSet();
         if (rule.ListMissing(signers) is [_, ..] missing)
@@ -136,13 +136,13 @@ internal static class ResultSigner
 
     // Null if the hospital has not signed this claim. Without differential privacy, it does not even compare a second
     // result. Its verdicts would let a researcher guess that result, one number after the other.
-    private static StoredResult? FindSigned(ResultClaim claim, SessionContext context)
+    private static StoredResult? FindSigned(ResultClaim claim, AggregationContext context)
     {
         if (StoredResult.Read(context.JobName, context) is not { } earlier)
             return null;
         if (JobOutcome.Parse(earlier.Outcome)?.Claim(claim.Study, claim.Job).ComputeHash() == claim.ComputeHash())
             return earlier;
-        if (context.Job.Outline.HasNoise)
+        if (context.SignedJob.Outline.HasNoise)
             return null;
         throw new RoundRefusedException(
             DropReason.NotApproved, StudyFaults.JobRunsOnce, "The hospital has signed another result of this job.");
@@ -151,7 +151,7 @@ internal static class ResultSigner
     // Writes the result to disk before answering, so that the hospital cannot sign another result after a crash.
     private static ResultAnswer Agree(
         ResultClaim claim, JobOutcome outcome, StoredResult result, StoredResult? signed, JobHistory history,
-        SessionContext context)
+        AggregationContext context)
     {
         if (signed is null && context.Site.ReviewsResults)
             RequireReview(claim.Result, outcome, context);
@@ -169,7 +169,7 @@ internal static class ResultSigner
     }
 
     // The hub asks again until the officer has decided.
-    private static void RequireReview(Digest result, JobOutcome outcome, SessionContext context)
+    private static void RequireReview(Digest result, JobOutcome outcome, AggregationContext context)
     {
         var studyLog = context.Site.Studies!.StudyLog;
         var job = studyLog.Read().FindJob(context.JobName)!;
@@ -190,10 +190,10 @@ internal static class ResultSigner
             DropReason.Held, SumFaults.ResultHeld, "The result waits for the data officer.");
     }
 
-    private static ResultAnswer? FindLocalAnswer(StoredResult stored, SessionContext context) =>
+    private static ResultAnswer? FindLocalAnswer(StoredResult stored, AggregationContext context) =>
         ResultAnswer.Parse(stored.Answers[0]) is { } first && first.Hospital == context.Hospital ? first : null;
 
-    private static ResultAnswer Disagree(ResultClaim claim, string difference, SessionContext context)
+    private static ResultAnswer Disagree(ResultClaim claim, string difference, AggregationContext context)
     {
         context.Effects.Error(
             "{Number}: {Hospital} computed another result of job {Job} than the hub has offered. {Detail}",
@@ -201,11 +201,11 @@ internal static class ResultSigner
         return Sign(claim, ResultVerdict.Differs, difference, context);
     }
 
-    private static ResultAnswer Sign(ResultClaim claim, ResultVerdict verdict, string detail, SessionContext context)
+    private static ResultAnswer Sign(ResultClaim claim, ResultVerdict verdict, string detail, AggregationContext context)
     {
         var statement = $"The hospital {ResultAnswer.Describe(verdict)}. SHA-256 of result.json: {claim.Result}";
         var link = context.UseDisk(
-            () => context.Site.Releases?.Append(ReleaseEntry.DescribeSignature(context.Authorization, statement)));
+            () => context.Site.ReleaseRecord?.Append(ReleaseEntry.DescribeSignature(context.Authorization, statement)));
         var answer = new ResultAnswer(context.Hospital, verdict, detail, link.GetValueOrDefault(), Signature: default);
         answer = answer with { Snapshot = context.Authorization.SnapshotName, Version = SoftwareVersion.Text };
         return answer.Sign(claim, context.Site.Security.Key);

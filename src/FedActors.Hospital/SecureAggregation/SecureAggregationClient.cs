@@ -27,7 +27,7 @@ internal sealed class SecureAggregationClient : ISumProtection
     private KeyGeneration? _generation;
     private GuardedAttempt? _guarded;
 
-    public void Exchange(IRoundMessage message, int lastRound, SessionContext context)
+    public void Exchange(IRoundMessage message, int lastRound, AggregationContext context)
     {
         if (message is KeyProtocol.AnnouncementRequested request)
         {
@@ -53,17 +53,17 @@ internal sealed class SecureAggregationClient : ISumProtection
         }
     }
 
-    public SecretKey RequireGeneration(Digest generation, SessionContext context) =>
+    public SecretKey RequireGeneration(Digest generation, AggregationContext context) =>
         GetGeneration(context).Id == generation ? _keys!.Find(_generation!.KeyId)! : throw CreateMissingKeysException();
 
-    public void Check(RoundOffer offer, RoundTask round, LastRelease last, SessionContext context)
+    public void Check(RoundOffer offer, RoundTask round, LastRelease last, AggregationContext context)
     {
         GetGeneration(context).Check(offer);
-        if (OfferRules.Check(offer, round, last, context.Job, context.StudyHospitals) is { } refusal)
+        if (OfferRules.Check(offer, round, last, context.SignedJob, context.StudyHospitals) is { } refusal)
             throw new RoundRefusedException(refusal);
     }
 
-    public ReadOnlyMemory<byte>? Open(SealedSum sum, SumShape shape, SessionContext context, out bool isWellFormed)
+    public ReadOnlyMemory<byte>? Open(SealedSum sum, SumShape shape, AggregationContext context, out bool isWellFormed)
     {
         var offer = sum.Offer;
         GetGeneration(context);
@@ -72,18 +72,18 @@ internal sealed class SecureAggregationClient : ISumProtection
                 $"No other hospital has given this hospital a key for the sum of aggregation {offer.Id.Round}.");
         var cipher = new SumCipher(key, offer, shape);
         isWellFormed = cipher.Fits(sum)
-            && OfferRules.CheckHospitals(offer, context.Job, context.StudyHospitals) is null;
+            && OfferRules.CheckHospitals(offer, context.SignedJob, context.StudyHospitals) is null;
         if (!isWellFormed || cipher.Open(sum) is not { } words)
             return null;
         return words;
     }
 
-    public IRoundAnswer Mask(RoundOffer offer, SumShape shape, byte[] vector, SessionContext context)
+    public IRoundAnswer Mask(RoundOffer offer, SumShape shape, byte[] vector, AggregationContext context)
     {
         EndAttempt();
         var cipher = new SumCipher(RequireGeneration(offer.Generation, context), offer, shape);
         var keys = _generation!.Use(offer, cipher);
-        var ledgerHead = context.Job.Outline.HasNoise ? context.Site.SignLedgerHead() : null;
+        var ledgerHead = context.SignedJob.Outline.HasNoise ? context.Site.SignLedgerHead() : null;
         var padded = Pad(vector, shape);
         if (!offer.IsGuarded)
             return keys.MaskDirectly(padded, ledgerHead);
@@ -91,7 +91,7 @@ internal sealed class SecureAggregationClient : ISumProtection
         return _guarded.Deal;
     }
 
-    public IRoundAnswer Answer(IRoundMessage question, SessionContext context)
+    public IRoundAnswer Answer(IRoundMessage question, AggregationContext context)
     {
         GetGeneration(context);
         if (_guarded is not { } attempt || attempt.Id != question.Id)
@@ -120,10 +120,10 @@ internal sealed class SecureAggregationClient : ISumProtection
 
     // A hospital whose announcement this hospital has never seen counts as reviewing. The voters come from the first
     // sum, because the results of all rounds share it.
-    public ReleaseRule ChooseReleaseRule(JobHistory history, SessionContext context)
+    public ReleaseRule ChooseReleaseRule(JobHistory history, AggregationContext context)
     {
         var reviewers = history.Hospitals.Except(_nonReviewingHospitals);
-        var hasVoters = !context.Job.Outline.HasNoise && !history.Rounds.IsEmpty;
+        var hasVoters = !context.SignedJob.Outline.HasNoise && !history.Rounds.IsEmpty;
         return new ReleaseRule([.. reviewers], hasVoters ? history.Rounds[0].Included : []);
     }
 
@@ -150,15 +150,15 @@ internal sealed class SecureAggregationClient : ISumProtection
     }
 
     private KeyProtocol.AnnouncementSent BeginKeyExchange(
-        KeyProtocol.AnnouncementRequested request, int lastRound, SessionContext context)
+        KeyProtocol.AnnouncementRequested request, int lastRound, AggregationContext context)
     {
         if (_handshake?.Ticket != request.Ticket)
         {
             EndKeyExchange();
             _keys ??= LoadKeys(context);
-            var head = context.Job.Outline.HasNoise ? VerifyAndSignLedgerHead(request, context) : null;
+            var head = context.SignedJob.Outline.HasNoise ? VerifyAndSignLedgerHead(request, context) : null;
             var reviews = context.Site.ReviewsResults;
-            var exchange = new KeyExchange(context.Site.ToSigner(), context.Job.Hash, lastRound, reviews, head);
+            var exchange = new KeyExchange(context.Site.ToSigner(), context.SignedJob.Hash, lastRound, reviews, head);
             _handshake = new Handshake(request.Ticket, exchange, context.Witness);
         }
         return new KeyProtocol.AnnouncementSent(request.Id, request.Ticket, _handshake.Exchange.Announcement);
@@ -166,7 +166,7 @@ internal sealed class SecureAggregationClient : ISumProtection
 
     // The ledger must contain every head that this hospital has signed.
     private static SignedLedgerHead VerifyAndSignLedgerHead(
-        KeyProtocol.AnnouncementRequested request, SessionContext context)
+        KeyProtocol.AnnouncementRequested request, AggregationContext context)
     {
         var rules = context.Site.Privacy;
         var refusal = rules?.ForRound(context.Site.Security.Key.Public) is { } privacy
@@ -177,7 +177,7 @@ internal sealed class SecureAggregationClient : ISumProtection
         return context.Site.SignLedgerHead()!;
     }
 
-    private KeyProtocol.Keys Answer(KeyProtocol.Members members, Handshake handshake, SessionContext context)
+    private KeyProtocol.Keys Answer(KeyProtocol.Members members, Handshake handshake, AggregationContext context)
     {
         if (context.Site.RollbackDetector is { } rollbackDetector)
         {
@@ -186,7 +186,7 @@ internal sealed class SecureAggregationClient : ISumProtection
                 rollbackDetector.ListHeadsFor(ownHead, receiver, all);
         }
         var keys = handshake.Exchange.Answer(members, context.StudyHospitals, _keys!, context.Site.ToSigner());
-        if (!context.Job.Outline.HasNoise)
+        if (!context.SignedJob.Outline.HasNoise)
             return keys;
         foreach (var announcement in members.Announcements.Where(
             keyAnnouncement => keyAnnouncement.Hospital != context.Hospital))
@@ -207,12 +207,12 @@ internal sealed class SecureAggregationClient : ISumProtection
         throw new RoundRefusedException(refusal with { Ledger = conflictingHead });
     }
 
-    private void Complete(KeyProtocol.AllKeys all, Handshake handshake, SessionContext context)
+    private void Complete(KeyProtocol.AllKeys all, Handshake handshake, AggregationContext context)
     {
         var generation = handshake.Exchange.Complete(all.Envelopes, _keys!, context.Site.ToSigner());
         EndKeyExchange();
         EndGeneration();
-        context.Tell(new SessionNotification.NewGeneration());
+        context.Tell(new AggregationNotification.NewGeneration());
         var reviewing = generation.Announcements.Where(announcement => announcement.Reviews)
             .Select(keyAnnouncement => keyAnnouncement.Hospital);
         _nonReviewingHospitals = _nonReviewingHospitals.Union(generation.Members).Except(reviewing);
@@ -237,7 +237,7 @@ internal sealed class SecureAggregationClient : ISumProtection
             context.Effects.Write(new LedgerHeadsSeen(newHeads));
     }
 
-    private JobKeys LoadKeys(SessionContext context)
+    private JobKeys LoadKeys(AggregationContext context)
     {
         var keys = new JobKeys();
         if (context.Read(context.JobName, JobFileKind.Keys) is not [var secret, var nonReviewingJson])
@@ -248,7 +248,7 @@ internal sealed class SecureAggregationClient : ISumProtection
         return keys;
     }
 
-    private void SaveKeys(SessionContext context)
+    private void SaveKeys(AggregationContext context)
     {
         using var exported = _keys!.Export();
         var secret = exported.Span.ToArray();
@@ -263,7 +263,7 @@ internal sealed class SecureAggregationClient : ISumProtection
         }
     }
 
-    private KeyGeneration GetGeneration(SessionContext context)
+    private KeyGeneration GetGeneration(AggregationContext context)
     {
         if (_generation?.HasSameMembers(context.Roster) == false)
         {

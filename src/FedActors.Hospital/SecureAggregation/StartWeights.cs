@@ -14,7 +14,7 @@ namespace FedActors.Hospital.SecureAggregation;
 /// Each method throws <see cref="RoundRefusedException"/> if the job cannot begin here.
 /// </summary>
 /// <param name="nominalPatients">What the hub has added.</param>
-internal sealed class StartWeights(long nominalPatients, SessionContext context)
+internal sealed class StartWeights(long nominalPatients, AggregationContext context)
 {
     // The hospital has not seen the result that it imports. So it knows only a limit of its length.
     private const long ImportTimeout = 128 << 20;
@@ -22,7 +22,7 @@ internal sealed class StartWeights(long nominalPatients, SessionContext context)
     // The weights, and the state of an optimiser.
     private const int ModelsPerImport = 3;
 
-    private JobTerms Terms => context.Job.Job.Terms;
+    private JobTerms Terms => context.SignedJob.Terms;
 
     /// <summary>The hospital's stored state, or else the job's first state. Null if the hub must send something.
     /// </summary>
@@ -39,7 +39,7 @@ internal sealed class StartWeights(long nominalPatients, SessionContext context)
 
     /// <summary>Whether the earlier job's result can have the length of this file.</summary>
     public bool Expects(Payload file) =>
-        file.Length <= Math.Min(ImportTimeout + ModelsPerImport * context.Job.Outline.ModelBytes, Array.MaxLength);
+        file.Length <= Math.Min(ImportTimeout + ModelsPerImport * context.SignedJob.Outline.ModelBytes, Array.MaxLength);
 
     private static RoundRefusedException Refuse(string what) =>
         new(DropReason.Refused, SumFaults.SecaggStartUnknown, what);
@@ -71,7 +71,7 @@ internal sealed class StartWeights(long nominalPatients, SessionContext context)
     {
         try
         {
-            var run = AnalysisRun.Open(context.Job.Job with { Start = start }, context.Site.Analyses);
+            var run = AnalysisRun.Open(context.SignedJob.Compiled with { Start = start }, context.Site.Analyses);
             if (checksHospitals && run.FindFaults(context.StudyHospitals, Terms.Name) is [var fault, ..])
                 throw Refuse(fault);
             return run;

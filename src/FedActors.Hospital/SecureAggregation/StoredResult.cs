@@ -13,7 +13,7 @@ namespace FedActors.Hospital.SecureAggregation;
 /// <param name="Answers">The bytes of each <see cref="ResultAnswer"/> that this hospital holds, its own first.</param>
 internal sealed record StoredResult(Digest Job, byte[] Outcome, ImmutableArray<byte[]> Answers)
 {
-    /// <summary>As <see cref="SealedResult.Name"/>; default for an imported result.</summary>
+    /// <summary>As <see cref="SealedResult.ComputeHash"/>; default for an imported result.</summary>
     public Digest Sealed { get; init; }
 
     /// <summary>R; empty for an imported result.</summary>
@@ -29,14 +29,14 @@ internal sealed record StoredResult(Digest Job, byte[] Outcome, ImmutableArray<b
     public ReleaseRule? Hold { get; init; }
 
     /// <summary>Null if the hospital has no result of this job.</summary>
-    internal static StoredResult? Read(string job, SessionContext context) =>
+    internal static StoredResult? Read(string job, AggregationContext context) =>
         context.Read(job, JobFileKind.Result) is [var bytes] ? OutcomeJson.Read<StoredResult>(bytes) : null;
 
     /// <summary>The result without this hospital's key and rule, as another hospital may have it.</summary>
     internal StoredResult ToImport() =>
         new(Job, Outcome, Answers) { Room = Room, PaddedModelLength = PaddedModelLength };
 
-    internal void Write(string job, SessionContext context) =>
+    internal void Write(string job, AggregationContext context) =>
         context.Write(job, JobFileKind.Result, OutcomeJson.Write(this));
 
     public override string ToString() => "kept result";

@@ -41,7 +41,7 @@ internal sealed class WarmStartResult
     public bool IsFinal { get; }
 
     /// <summary>Null if the hospital has no released result of this job.</summary>
-    public static WarmStartResult? Find(string job, SessionContext context)
+    public static WarmStartResult? Find(string job, AggregationContext context)
     {
         if (StoredResult.Read(job, context) is not { Hold: null } stored)
             return null;
@@ -52,9 +52,9 @@ internal sealed class WarmStartResult
 
     /// <summary>The result that the call's job starts from, for another member of the key generation. Empty if this
     /// hospital lacks it too.</summary>
-    public static Payload Pack(SecretKey jobKey, SessionContext context)
+    public static Payload Pack(SecretKey jobKey, AggregationContext context)
     {
-        if (context.Job.Job.Terms.EarlierJob is not { } name || Find(name, context) is not { IsFinal: true })
+        if (context.SignedJob.Terms.EarlierJob is not { } name || Find(name, context) is not { IsFinal: true })
             return Payload.Empty;
         var stored = StoredResult.Read(name, context)!;
         var header = OutcomeJson.Write(stored.ToImport());
@@ -70,9 +70,9 @@ internal sealed class WarmStartResult
 
     /// <summary>Checks and keeps what another hospital has packed.</summary>
     /// <exception cref="RoundRefusedException">It is not the signed result of the earlier job.</exception>
-    public static void Import(Payload packed, SecretKey jobKey, SessionContext context)
+    public static void Import(Payload packed, SecretKey jobKey, AggregationContext context)
     {
-        var terms = context.Job.Job.Terms;
+        var terms = context.SignedJob.Terms;
         var bytes = ResultPart.Start.Decrypt(jobKey, packed.Bytes) ?? [];
         var separatorIndex = Array.IndexOf(bytes, (byte)0);
         var stored = separatorIndex < 0 ? null : OutcomeJson.Read<StoredResult>(bytes.AsSpan(0, separatorIndex));
@@ -86,7 +86,7 @@ internal sealed class WarmStartResult
     }
 
     /// <exception cref="RoundRefusedException">The hospital has lost the weights.</exception>
-    public GlobalModel ReadWeights(SessionContext context)
+    public GlobalModel ReadWeights(AggregationContext context)
     {
         if (context.Read(_job, JobFileKind.Model) is [var bytes] && Digest.Of(bytes) is var hash
             && $"{hash}" == _result.WeightsSha256)
@@ -96,7 +96,7 @@ internal sealed class WarmStartResult
     }
 
     private static bool HasEnoughSignatures(
-        StoredResult stored, ReadOnlySpan<byte> weights, string name, SessionContext context)
+        StoredResult stored, ReadOnlySpan<byte> weights, string name, AggregationContext context)
     {
         if (JobOutcome.Parse(stored.Outcome) is not { Result: { } bytes } outcome)
             return false;

@@ -101,13 +101,13 @@ public sealed record HospitalSite(
     }
 
     /// <summary>Gets an entry before anything leaves the hospital. Null in a simulation.</summary>
-    public IReleaseRecord? Releases { get; init; }
+    public IReleaseRecord? ReleaseRecord { get; init; }
 
     /// <summary>Detects a rollback of the records. Null in a simulation, which has no disk.</summary>
     public RollbackDetector? RollbackDetector { get; init; }
 
     /// <summary>Records incidents. Null in a simulation, which has no officer.</summary>
-    public IncidentRecorder? Readings { get; init; }
+    public IncidentRecorder? Incidents { get; init; }
 
     /// <summary>Gets the name of a job and its outcome, unless the hospital disputes it. It never throws.</summary>
     public Action<string, JobOutcome> StoreResult { get; init; } = (_, _) => { };

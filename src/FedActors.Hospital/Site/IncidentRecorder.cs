@@ -39,7 +39,7 @@ public sealed class IncidentRecorder(
 
     /// <summary>Call this before a charge.</summary>
     /// <exception cref="FaultException">An incident is open, or an earlier failure cannot be recorded.</exception>
-    public void Check()
+    public void RequireNoneOpen()
     {
         Save();
         if (studyLog.Read().Incidents.Stopping is [var incident, ..])
@@ -53,7 +53,7 @@ public sealed class IncidentRecorder(
     {
         lock (_writeLock)
         {
-            Check();
+            RequireNoneOpen();
             store.Write(id.Job, JobFileKind.Reading, EncodeMarker(id));
             _jobsReadingData.Add(id.Job);
         }

@@ -209,7 +209,7 @@ public sealed class RollbackDetector(
         var lacksRules = lostHead.RulesAt != default && !state.Rules.Exists(rules => rules.At == lostHead.RulesAt);
         var loss = new RollbackLoss(lostHead, state.Decisions, releasedEntries, lacksRules);
         if (!ReferenceEquals(_lastGap, lostHead))
-            site.Releases!.Append(ReleaseEntry.DescribeGap(loss.Describe()));
+            site.ReleaseRecord!.Append(ReleaseEntry.DescribeGap(loss.Describe()));
         _lastGap = lostHead;
         StudyLog.Write(current =>
         {

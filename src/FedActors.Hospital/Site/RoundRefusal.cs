@@ -37,7 +37,7 @@ public sealed record RoundRefusal(DropReason Reason, string Detail, FaultNumber?
         new(id, hospital, Reason, Detail) { Number = Number, Subject = Subject, Ledger = Ledger };
 }
 
-/// <summary>Ends the answer to a message of the hub with an <see cref="Sessions.RoundRefusal"/>.</summary>
+/// <summary>Ends the answer to a message of the hub with an <see cref="Site.RoundRefusal"/>.</summary>
 public sealed class RoundRefusedException(RoundRefusal roundRefusal) : Exception(roundRefusal.Detail)
 {
     /// <inheritdoc cref="RoundRefusal.Of(DropReason, FaultNumber, string)"/>

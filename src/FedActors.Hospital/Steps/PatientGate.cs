@@ -10,10 +10,10 @@ namespace FedActors.Hospital.Steps;
 /// opens with a view that has columns but no patients, so no check or refusal can depend on anyone. The only way to
 /// the real rows is <see cref="Open"/>, which takes the ledger's decision as proof of the charge.
 /// </summary>
-/// <param name="Job">The hash of the job that the view was opened for.</param>
+/// <param name="JobHash">The hash of the job that the view was opened for.</param>
 /// <param name="Snapshot">The snapshot that the job reads.</param>
 /// <param name="View">The view that <see cref="IHospitalData.OpenAsync"/> returned.</param>
-internal sealed record PatientGate(Digest Job, Digest Snapshot, DataView View)
+internal sealed record PatientGate(Digest JobHash, Digest Snapshot, DataView View)
 {
     private IJobData? _allPatients;
     private DataView? _chargedPatients;

@@ -19,7 +19,7 @@ using FedActors.Protocol.Text;
 namespace FedActors.Hospital.Steps;
 
 /// <summary>
-/// A hospital's local computation in a round, also called its trainer. It runs one <see cref="Step"/>, such as local
+/// A hospital's local computation in a round. It runs one <see cref="Step"/>, such as local
 /// training or a query, on the hospital's patients, and returns the encoded update. With differential privacy, it
 /// charges the privacy ledger before it reads any patient. It records each update in the release record before the
 /// update can leave. It blocks on data and disks, so its host gives it a thread of its own, and one task at a time.
@@ -27,9 +27,9 @@ namespace FedActors.Hospital.Steps;
 /// <param name="log">Writes a line to the hospital's own log.</param>
 internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
 {
-    /// <summary>Machine → trainer. Answered by a <see cref="Result"/>.</summary>
+    /// <summary>Machine → executor. Answered by a <see cref="Result"/>.</summary>
     /// <param name="CancellationToken">Cancelled once nobody needs the update any more.</param>
-    public sealed record Train(
+    public sealed record RunStep(
         RoundOffer Offer, RoundTask Round, JobAuthorization Authorization, CancellationToken CancellationToken)
     {
         /// <summary>If true, the task gets all checks, but no update and no charge.</summary>
@@ -46,44 +46,44 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         public JobBuffers Buffers { get => field ??= new(); init; }
     }
 
-    /// <summary>Machine → trainer. Free the job's patients and stop. Not answered.</summary>
+    /// <summary>Machine → executor. Free the job's patients and stop. Not answered.</summary>
     public sealed record CloseExecutor;
 
-    /// <summary>Trainer → machine. How training for a round ended.</summary>
-    public abstract record Result(Train Task);
+    /// <summary>Executor → machine. How training for a round ended.</summary>
+    public abstract record Result(RunStep Task);
 
     /// <summary>
-    /// The encoded update, which the machine now owns. Once the trainer has read patients, this is the usual answer. So
+    /// The encoded update, which the machine now owns. Once the executor has read patients, this is the usual answer. So
     /// a problem with one patient's values shows only in the masked sum.
     /// </summary>
-    /// <param name="Update">Null if the task <see cref="Train.HasVector"/>.</param>
-    public sealed record Trained(Train Task, byte[]? Update) : Result(Task);
+    /// <param name="Update">Null if the task <see cref="RunStep.HasVector"/>.</param>
+    public sealed record Computed(RunStep Task, byte[]? Update) : Result(Task);
 
     /// <summary>Data, program and ledger allow the round that the offer asks about.</summary>
-    public sealed record Prepared(Train Task) : Result(Task);
+    public sealed record Prepared(RunStep Task) : Result(Task);
 
     /// <summary>The hospital's ledger does not allow the release. Nothing was computed.</summary>
-    public sealed record PrivacyRefused(Train Task, PrivacyRefusal Reason) : Result(Task);
+    public sealed record PrivacyRefused(RunStep Task, PrivacyRefusal Reason) : Result(Task);
 
     /// <summary>The job has lost its approval while it waited. Nothing was computed.</summary>
-    public sealed record Unapproved(Train Task, StudyProtocol.RequestVerdict Answer) : Result(Task);
+    public sealed record Unapproved(RunStep Task, StudyProtocol.RequestVerdict Answer) : Result(Task);
 
     /// <summary>The hospital's data or programs do not fit the job. Nothing was computed.</summary>
-    public sealed record Unfit(Train Task, Fault Fault) : Result(Task);
+    public sealed record Unfit(RunStep Task, Fault Fault) : Result(Task);
 
     /// <summary>A record of the hospital takes no entry, or has an open incident. No update may leave.</summary>
-    public sealed record NotRecorded(Train Task, Fault Fault) : Result(Task);
+    public sealed record NotRecorded(RunStep Task, Fault Fault) : Result(Task);
 
     /// <summary>The round ended before the training finished.</summary>
-    public sealed record Cancelled(Train Task) : Result(Task);
+    public sealed record Cancelled(RunStep Task) : Result(Task);
 
     /// <summary>An unexpected exception. No update may leave. If a job with differential privacy was reading
     /// patients, the study log has an incident now.</summary>
     /// <param name="Reason">Kind and place of the exception.</param>
-    public sealed record StepFailed(Train Task, string Reason) : Result(Task);
+    public sealed record StepFailed(RunStep Task, string Reason) : Result(Task);
 
     /// <summary>The job's script or network has failed. The hospital is absent from this round.</summary>
-    public sealed record Failed(Train Task, Fault Fault) : Result(Task);
+    public sealed record Failed(RunStep Task, Fault Fault) : Result(Task);
 
     private static readonly Fault GpuTooLate = new(HospitalFaults.GpuTooLate,
         "The hospital's GPU was not free until half of the round's deadline had passed. No privacy budget was spent.",
@@ -99,7 +99,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     public Func<RoundId, IProgress<StepProgress>?> Watch { get; init; } = _ => null;
 
     /// <summary>Checks the round, charges the ledger, makes the update and records it.</summary>
-    public async ValueTask<Result> RunAsync(Train task)
+    public async ValueTask<Result> RunAsync(RunStep task)
     {
         if (task.CancellationToken.IsCancellationRequested)
             return new Cancelled(task);
@@ -141,10 +141,10 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         return open?.View.Data.CloseAsync() ?? ValueTask.CompletedTask;
     }
 
-    private bool IsLate(Train task) => site.Privacy?.Clock.GetUtcNow() >= task.LateFrom;
+    private bool IsLate(RunStep task) => site.Privacy?.Clock.GetUtcNow() >= task.LateFrom;
 
     // The checks follow the wait for the GPU, because the records and the policy may change meanwhile.
-    private async ValueTask<Result> CheckAndAnswerAsync(Train task, Readiness readiness)
+    private async ValueTask<Result> CheckAndAnswerAsync(RunStep task, Readiness readiness)
     {
         // A round that cannot be recorded must cost no privacy budget.
         if (TryRecord(() => CheckRecords(task)) is { } unusable)
@@ -169,18 +169,18 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         return await AnswerAsync(task, _gate!.View.Data, readiness, noise: null);
     }
 
-    private void CheckRecords(Train task)
+    private void CheckRecords(RunStep task)
     {
-        site.Releases?.Check();
+        site.ReleaseRecord?.RequireWritable();
         if (task.Round.Step.Noise is not null)
-            site.Readings?.Check();
+            site.Incidents?.RequireNoneOpen();
     }
 
     // The policy may have changed while the task waited.
     private HospitalPrivacyOptions? ReadPrivacy() => site.ReadPrivacy?.Invoke() ?? site.Privacy;
 
     // Binds the job to its plan and its snapshot, and takes its cost from the study. Returns the refusal, if any.
-    private StudyProtocol.RequestVerdict? BeginJob(Train task)
+    private StudyProtocol.RequestVerdict? BeginJob(RunStep task)
     {
         if (site.Studies is not { } studies)
             return null;
@@ -212,19 +212,19 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         }
     }
 
-    private static Result CheckLedger(Train task, RoundPrivacy? privacy)
+    private static Result CheckLedger(RunStep task, RoundPrivacy? privacy)
     {
         var refusal = privacy?.Try(task.Round.Price(task.Offer.Id));
         return refusal is null ? new Prepared(task) : new PrivacyRefused(task, refusal);
     }
 
     // A refusal is not remembered: the hospital may have corrected its data before the next attempt.
-    private async ValueTask<Readiness> PrepareAsync(Train task)
+    private async ValueTask<Readiness> PrepareAsync(RunStep task)
     {
         try
         {
             var snapshot = task.Authorization.Snapshot;
-            if (_gate?.Job != task.Round.Run.Hash || _gate.Snapshot != snapshot)
+            if (_gate?.JobHash != task.Round.Run.Hash || _gate.Snapshot != snapshot)
             {
                 await CloseAsync();
                 _loggedNotes.Clear();
@@ -255,7 +255,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     }
 
     // Each new attempt at a round is charged again.
-    private async ValueTask<Result> ChargeAndAnswerAsync(Train task, RoundPrivacy privacy)
+    private async ValueTask<Result> ChargeAndAnswerAsync(RunStep task, RoundPrivacy privacy)
     {
         var decision = privacy.Charge(task.Round.Price(task.Offer.Id));
         if (decision is not LedgerDecision.Allowed charge)
@@ -267,11 +267,11 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         return await AnswerPrivatelyAsync(task, charge, privacy.Noise);
     }
 
-    private async ValueTask<Result> AnswerPrivatelyAsync(Train task, LedgerDecision.Allowed charge, NoiseSource noise)
+    private async ValueTask<Result> AnswerPrivatelyAsync(RunStep task, LedgerDecision.Allowed charge, NoiseSource noise)
     {
         IncidentRecorder.MonitoredDataAccess? reading = null;
         var recordFault =
-            TryRecord(() => reading = site.Readings?.Begin(task.Offer.Id, task.LateFrom, task.CancellationToken));
+            TryRecord(() => reading = site.Incidents?.Begin(task.Offer.Id, task.LateFrom, task.CancellationToken));
         if (recordFault is not null)
             return new NotRecorded(task, recordFault);
         try
@@ -300,7 +300,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         }
     }
 
-    private async ValueTask<Result> AnswerAsync(Train task, IJobData data, Readiness readiness, NoiseSource? noise)
+    private async ValueTask<Result> AnswerAsync(RunStep task, IJobData data, Readiness readiness, NoiseSource? noise)
     {
         var id = task.Offer.Id;
         var encoding = task.Round.Encoding;
@@ -321,7 +321,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
                 ReportSteering(id);
             if (outcome.PatientFailure is { } failure)
                 LogPatientFailure(id, failure);
-            if (outcome.TensorBeyond is { } tensor && _loggedNotes.Add(tensor))
+            if (outcome.OutOfRangeTensor is { } tensor && _loggedNotes.Add(tensor))
                 LogShortened(id, tensor);
         }
         catch (OperationCanceledException) when (noise is null || task.CancellationToken.IsCancellationRequested)
@@ -341,19 +341,19 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     }
 
     // Every update passes here before it leaves the hospital. So the release record misses none.
-    private Result Release(Train task, byte[]? update)
+    private Result Release(RunStep task, byte[]? update)
     {
-        if (TryRecord(() => site.Releases?.Append(DescribeVector(task))) is { } fault)
+        if (TryRecord(() => site.ReleaseRecord?.Append(DescribeVector(task))) is { } fault)
         {
             task.Buffers.Return(update);
             return new NotRecorded(task, fault);
         }
 
-        return new Trained(task, update);
+        return new Computed(task, update);
     }
 
     // An entry names all other hospitals. A large simulation keeps no record, and must not pay for that.
-    private ReleaseEntry DescribeVector(Train task) =>
+    private ReleaseEntry DescribeVector(RunStep task) =>
         ReleaseEntry.DescribeVector(site.Hospital, task.Authorization, task.Offer, task.Round);
 
     // Returns the fault if a record cannot be read or written.
@@ -394,7 +394,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     {
         Log(Severity.Warning, "{Number}: {Hospital} withholds its sums for {RoundId}, because its patients contradict "
             + "the coefficients of the fit", HospitalFaults.FitSteered.Code(), site.Hospital, id);
-        site.Readings?.ReportManipulatedFit(id);
+        site.Incidents?.ReportManipulatedFit(id);
     }
 
     private void LogPatientFailure(RoundId id, Exception failure)

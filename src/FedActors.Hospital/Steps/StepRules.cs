@@ -37,7 +37,7 @@ internal static class StepRules
         var limits = policy is null ? site.Updates : policy.Updates;
         if (PolicyRules.FindRefusal(round, policy, limits) is { } refusal)
             return refusal;
-        var job = round.Run.Job;
+        var job = round.Run.Context;
         var patientId = site.Privacy?.PatientId;
         if (job.HasNoise && job.Privacy.PatientId is { } asked && asked != patientId)
             return new PrivacyRefusal.UnitMismatch(asked, patientId);

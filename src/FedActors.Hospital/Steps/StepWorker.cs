@@ -18,21 +18,21 @@ internal sealed class StepWorker : ReceiveActor
     private static readonly TimeSpan ProgressEvery = TimeSpan.FromSeconds(30);
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly StepExecutor _trainer;
+    private readonly StepExecutor _executor;
 
     public StepWorker(HospitalSite site)
     {
-        _trainer = new StepExecutor(site, line => MachineHost.Write(_log, line))
+        _executor = new StepExecutor(site, line => MachineHost.Write(_log, line))
         {
             IsVerbose = _log.IsInfoEnabled,
             Watch = id => _log.IsInfoEnabled ? new ProgressLog(_log, site.Hospital, id) : null,
         };
-        Receive<StepExecutor.Train>(task => Answer(RunAsync(site, task)));
+        Receive<StepExecutor.RunStep>(task => Answer(RunAsync(site, task)));
         Receive<StepExecutor.CloseExecutor>(_ => Context.Stop(Self));
     }
 
     /// <summary>A failpoint: tests set it to hold a job before a round. No file or message can set it.</summary>
-    internal static Func<HospitalSite, StepExecutor.Train, Task>? BeforeRound { get; set; }
+    internal static Func<HospitalSite, StepExecutor.RunStep, Task>? BeforeRound { get; set; }
 
     public static Props Props(HospitalSite site) =>
         Akka.Actor.Props.Create<StepWorker>(site).WithDispatcher("fedactors.training-dispatcher");
@@ -40,7 +40,7 @@ internal sealed class StepWorker : ReceiveActor
     // Reply, or the agent waits forever.
     protected override void PreRestart(Exception reason, object message)
     {
-        if (message is StepExecutor.Train task)
+        if (message is StepExecutor.RunStep task)
             Sender.Tell(new StepExecutor.StepFailed(task, UnexpectedError.Locate(reason)));
         base.PreRestart(reason, message);
     }
@@ -52,18 +52,18 @@ internal sealed class StepWorker : ReceiveActor
             _ = CloseAsync();
     }
 
-    private async ValueTask<StepExecutor.Result> RunAsync(HospitalSite site, StepExecutor.Train task)
+    private async ValueTask<StepExecutor.Result> RunAsync(HospitalSite site, StepExecutor.RunStep task)
     {
         if (BeforeRound is { } hold)
             await hold(site, task);
-        return await _trainer.RunAsync(task);
+        return await _executor.RunAsync(task);
     }
 
     private async Task CloseAsync()
     {
         try
         {
-            await _trainer.CloseAsync();
+            await _executor.CloseAsync();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -25,7 +25,7 @@ internal static class AuditCommands
         {
             try
             {
-                audits.Add(await AuditJobAsync(hub, job.Job.Name, cancellationToken));
+                audits.Add(await AuditJobAsync(hub, job.Name, cancellationToken));
             }
             // A job that waits for its approvals has no journal yet.
             catch (FaultException e) when (e.Faults[0].Number == HubFaults.NothingCommitted && request.Job is null)
@@ -35,7 +35,7 @@ internal static class AuditCommands
         if (audits.Count == 0)
             throw new FaultException(new Fault(
                 HubFaults.NothingCommitted, "No job has begun yet.", "", "Try again after a job has started."));
-        var main = audits.Find(audit => audit.Job == chosen.Job.Name) ?? audits[^1];
+        var main = audits.Find(audit => audit.Job == chosen.Scheduled.Name) ?? audits[^1];
         if (request.Link is not null)
             main = audits.Find(audit => audit.Links.Contains(link)) ?? throw DescribeMissingLink(request);
         int? noted = request.Link is null ? null : main.Links.IndexOf(link);
@@ -53,7 +53,7 @@ internal static class AuditCommands
         if (result is not null)
         {
             await hub.LoadAsync(result.Result.Content, cancellationToken);
-            if (!view.Job.IsModelDeleted)
+            if (!view.Scheduled.IsModelDeleted)
                 await hub.LoadAsync(result.Model, cancellationToken);
         }
         return new JobAudit(job, audited.Links, result is not null);

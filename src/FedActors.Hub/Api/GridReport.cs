@@ -31,7 +31,7 @@ internal static class GridReport
         OperatorHub hub, OperatorRequest.ShowGrid request, CancellationToken cancellationToken)
     {
         var view = await hub.GetJobAsync(request.Job, cancellationToken);
-        var job = view.Job;
+        var job = view.Scheduled;
         var study = (await hub.GetViewAsync(cancellationToken))
             .Studies.First(signedStudy => signedStudy.Hash == job.Signed.Study);
         var grid =

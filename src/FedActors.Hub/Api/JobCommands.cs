@@ -29,7 +29,7 @@ internal static class JobCommands
     // The scheduler accepts a job once its hospitals have answered. If they have refused it, it has failed already.
     private static async Task ThrowIfFailedAsync(OperatorHub hub, string name, CancellationToken cancellationToken)
     {
-        if ((await hub.GetJobAsync(name, cancellationToken)).Job.Fault is { } fault && !HasEncryptedReason(fault))
+        if ((await hub.GetJobAsync(name, cancellationToken)).Scheduled.Fault is { } fault && !HasEncryptedReason(fault))
             throw new FaultException(fault);
     }
 
@@ -63,7 +63,7 @@ internal static class JobCommands
     // Returns the job's full name. Only the jobs that the caller may see are searched.
     private static async Task<string> GetFullNameAsync(
         OperatorHub hub, string name, CancellationToken cancellationToken) =>
-        (await hub.GetJobAsync(name, cancellationToken)).Job.Name;
+        (await hub.GetJobAsync(name, cancellationToken)).Scheduled.Name;
 
     internal static async Task<HubReply> ListAsync(
         OperatorHub hub, ListJobs request, CancellationToken cancellationToken)
@@ -78,7 +78,7 @@ internal static class JobCommands
         OperatorHub hub, ShowJob request, CancellationToken cancellationToken)
     {
         var job = await hub.GetJobAsync(request.Name, cancellationToken);
-        var signed = job.Job.Signed;
+        var signed = job.Signed;
         var records = await hub.GetRecordsAsync(job, cancellationToken);
         var view = await hub.GetViewAsync(cancellationToken);
         return new JobDetails(Describe(job, RoundReport.DescribeReason(view, job, hub.Storage())))
@@ -90,7 +90,7 @@ internal static class JobCommands
             Method = signed.Outline.Method,
             MinimumHospitals = signed.HasFixedHospitals ? null : view.CountMinimum(signed),
             Privacy = signed.Outline.Privacy,
-            Result = await StudyCommands.FindResultStateAsync(hub, signed.Job.Terms, cancellationToken),
+            Result = await StudyCommands.FindResultStateAsync(hub, signed.Terms, cancellationToken),
         };
     }
 
@@ -105,7 +105,7 @@ internal static class JobCommands
     }
 
     private static PrivacyListing.Guarantee DescribeGuarantee(SchedulerProtocol.JobView job) =>
-        new(job.Job.Name, FormatStage(job.Stage), job.Job.Signed.Outline.Privacy, FormatGuarantee(job.Job.Signed));
+        new(job.Name, FormatStage(job.Stage), job.Signed.Outline.Privacy, FormatGuarantee(job.Signed));
 
     // The cost is rounded up, so the shown guarantee is never too strong.
     private static string FormatGuarantee(SignedJob job)
@@ -113,7 +113,7 @@ internal static class JobCommands
         if (!job.Outline.HasNoise)
             return "none";
         var guarantee = job.Outline.Guarantee;
-        if (job.Job.Terms.EarlierJob is { } earlier)
+        if (job.Terms.EarlierJob is { } earlier)
             guarantee += $", plus all that the model of '{earlier}' reveals";
         return guarantee;
     }
@@ -123,29 +123,29 @@ internal static class JobCommands
         var perRound = job.Progress?.PerRound ?? TimeSpan.Zero;
         return new JobStatus
         {
-            Name = job.Job.Name,
-            SubmittedBy = job.Job.Signed.Author,
+            Name = job.Name,
+            SubmittedBy = job.Signed.Author,
             Stage = FormatStage(job.Stage),
             Reason = reason,
-            Code = job.Job.Fault?.Code,
-            Refused = job.Job.Fault?.Number.IsRefusal() == true,
+            Code = job.Scheduled.Fault?.Code,
+            Refused = job.Scheduled.Fault?.Number.IsRefusal() == true,
             Fault = FindFault(job) is { } fault ? FailureReply.Reason.From(fault) : null,
-            SubmittedAt = job.Job.SubmittedAt,
-            Ends = job.Job.CountEnds(),
-            Rounds = job.Job.Signed.Outline.Rounds,
-            Exact = job.Job.Signed.Outline.IsExact,
+            SubmittedAt = job.Scheduled.SubmittedAt,
+            Ends = job.Scheduled.CountEnds(),
+            Rounds = job.Signed.Outline.Rounds,
+            Exact = job.Signed.Outline.IsExact,
             Committed = job.Progress?.Committed,
             Since = job.Progress?.Since,
             SecondsPerRound = perRound > TimeSpan.Zero ? Math.Round(perRound.TotalSeconds, 3) : null,
-            PlanHash = $"{job.Job.Signed.Job.Hash}",
+            PlanHash = $"{job.Signed.Compiled.Hash}",
         };
     }
 
     private static Fault? FindFault(SchedulerProtocol.JobView job)
     {
         if (job.Stage != JobStage.Aborted)
-            return job.Job.Fault;
-        return new Fault(HubFaults.JobAborted, $"Job '{job.Job.Name}' was aborted: {job.Job.Reason}", "",
+            return job.Scheduled.Fault;
+        return new Fault(HubFaults.JobAborted, $"Job '{job.Name}' was aborted: {job.Scheduled.Reason}", "",
             "To continue from its last committed aggregation, submit the job again.");
     }
 

@@ -23,11 +23,11 @@ public static class JobResults
         var job = await hub.GetJobAsync(name, cancellationToken);
         if (await hub.FindResultAsync(job, cancellationToken) is not { Model: { Length: > 0 } model })
             throw new FaultException(new Fault(HubFaults.NothingCommitted,
-                $"Job '{job.Job.Name}' has released no model.", name, "'job export' gives its result."));
+                $"Job '{job.Name}' has released no model.", name, "'job export' gives its result."));
         // A small model stays in the journal, but it is useless without its network.
-        var hasNetwork = job.Job.Signed.Job.Terms.FindFile(AttachedFile.Network) is not null;
-        if (job.Job.IsModelDeleted && (model.IsLarge || hasNetwork))
-            throw CreateModelDeletedException(job.Job.Name,
+        var hasNetwork = job.Signed.Terms.FindFile(AttachedFile.Network) is not null;
+        if (job.Scheduled.IsModelDeleted && (model.IsLarge || hasNetwork))
+            throw CreateModelDeletedException(job.Name,
                 "Use a folder that was exported earlier. 'job export' without --out still prints the result.");
         return (await hub.LoadAsync(model, cancellationToken)).Bytes;
     }
@@ -36,7 +36,7 @@ public static class JobResults
         OperatorHub hub, ListLetters request, CancellationToken cancellationToken)
     {
         var view = await hub.GetJobAsync(request.Name, cancellationToken);
-        var job = view.Job;
+        var job = view.Scheduled;
         var records = await hub.GetRecordsAsync(view, cancellationToken);
         var letters = records.Progress.Where(progress => progress.Round == 0 || progress.Round > request.After)
             .Select(
@@ -48,11 +48,11 @@ public static class JobResults
         OperatorHub hub, ExportJob request, CancellationToken cancellationToken)
     {
         var job = await hub.GetJobAsync(request.Name, cancellationToken);
-        if (job.Job.Signers.IsEmpty)
+        if (job.Scheduled.Signers.IsEmpty)
             job = await AwaitNewestModelAsync(hub, job, cancellationToken);
         var result = await hub.FindResultAsync(job, cancellationToken)
             ?? throw new FaultException(new Fault(SumFaults.ResultHeld,
-            $"The hospitals have not released the newest model of job '{job.Job.Name}'.", "",
+            $"The hospitals have not released the newest model of job '{job.Name}'.", "",
             "'rounds explain' names the hospitals that are missing. Export the job again when they are connected."));
 
         var sealedResult =
@@ -60,19 +60,19 @@ public static class JobResults
         var own = result with
         {
             Result = sealedResult,
-            Boxes = await FindBoxesAsync(hub, job.Job.Name, result, cancellationToken),
+            Boxes = await FindBoxesAsync(hub, job.Name, result, cancellationToken),
             Model = result.Model.WithoutBytes(),
         };
         var study = (await hub.GetViewAsync(cancellationToken))
-            .Studies.First(signedStudy => signedStudy.Hash == job.Job.Signed.Study);
-        return new SealedExport(study, job.Job.Signed, own);
+            .Studies.First(signedStudy => signedStudy.Hash == job.Signed.Study);
+        return new SealedExport(study, job.Signed, own);
     }
 
     /// <inheritdoc cref="JobStatus.UnfinishedStart"/>
     internal static string? FindUnfinishedStart(SchedulerProtocol.View view, SchedulerProtocol.JobView job)
     {
-        var earlier = view.Jobs.FirstOrDefault(jobView => jobView.Job.Name == job.Job.Signed.Job.Terms.EarlierJob);
-        return earlier is { Stage: JobStage.Aborted or JobStage.Failed } ? earlier.Job.Name : null;
+        var earlier = view.Jobs.FirstOrDefault(jobView => jobView.Name == job.Signed.Terms.EarlierJob);
+        return earlier is { Stage: JobStage.Aborted or JobStage.Failed } ? earlier.Scheduled.Name : null;
     }
 
     private static FaultException CreateModelDeletedException(string job, string fix) => new(new Fault(
@@ -89,7 +89,7 @@ public static class JobResults
     {
         if (SelectOwn(result.Boxes, hub.Caller) is [_, ..] known)
             return known;
-        var wanted = new SchedulerProtocol.WrappedKeysRequested(job, result.Result.Name(), hub.Caller.Key);
+        var wanted = new SchedulerProtocol.WrappedKeysRequested(job, result.Result.ComputeHash(), hub.Caller.Key);
         if ((await hub.AskAsync<SchedulerProtocol.WrappedKeys>(wanted, cancellationToken)).All is [_, ..] boxes)
             return boxes;
         throw new FaultException(new Fault(JobFaults.KeyNotApproved,
@@ -101,9 +101,9 @@ public static class JobResults
     private static async Task<SchedulerProtocol.JobView> AwaitNewestModelAsync(
         OperatorHub hub, SchedulerProtocol.JobView job, CancellationToken cancellationToken)
     {
-        var name = job.Job.Name;
-        var hasModel = !job.Job.Signed.Outline.IsExact && await hub.HasTrainedAsync(job, cancellationToken);
-        if (!job.Stage.IsOver() && !job.Job.WantsNewestModel)
+        var name = job.Name;
+        var hasModel = !job.Signed.Outline.IsExact && await hub.HasTrainedAsync(job, cancellationToken);
+        if (!job.Stage.IsOver() && !job.Scheduled.WantsNewestModel)
             throw new FaultException(new Fault(HubFaults.NothingCommitted, $"Job '{name}' has not ended.", name,
                 hasModel && !job.HidesRounds
                     ? "Wait for its end. To get its newest model now, run 'job abort' first."
@@ -111,12 +111,12 @@ public static class JobResults
         if (!hasModel)
             throw new FaultException(new Fault(HubFaults.NothingCommitted,
                 $"Job '{name}' has ended before it had a result.", name, "'job show' says why."));
-        if (job.Job.IsModelDeleted)
+        if (job.Scheduled.IsModelDeleted)
             throw CreateModelDeletedException(name, "To train it again, propose a new study.");
 
         await hub.AskAsync<SchedulerProtocol.CommandAccepted>(
             new SchedulerProtocol.NewestModelRequested(name), cancellationToken);
-        while ((job = await hub.GetJobAsync(name, cancellationToken)).Job.WantsNewestModel)
+        while ((job = await hub.GetJobAsync(name, cancellationToken)).Scheduled.WantsNewestModel)
             await hub.WaitForUpdatesAsync(name, cancellationToken);
         return job;
     }

@@ -35,7 +35,7 @@ internal static class NodeCommands
             .Where(drop => drop.Hospital == one.Hospital).OrderBy(drop => drop.Reason);
         return Describe(one) with
         {
-            Job = job.Job.Name,
+            Job = job.Name,
             Committed = records.Committed.Length,
             Included = records.Committed.Count(record => record.Included.Contains(one.Hospital)),
             Lost = lost.CountBy(drop => $"{drop.Reason}").ToDictionary(),

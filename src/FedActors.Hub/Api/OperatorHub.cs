@@ -105,12 +105,12 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     public async Task<SchedulerProtocol.JobView> GetJobAsync(string? name, CancellationToken cancellationToken)
     {
         var job = ChooseJob((await GetViewAsync(cancellationToken)).Jobs, name);
-        if (!Caller.MayReadResults || job.Job.CheckReader(Caller.Key) is null)
+        if (!Caller.MayReadResults || job.Scheduled.CheckReader(Caller.Key) is null)
             return job;
         // The hub hears of an approval only when it asks the hospitals.
         await AskAsync<SchedulerProtocol.Studies>(new SchedulerProtocol.StudiesRequested(), cancellationToken);
-        job = ChooseJob((await GetViewAsync(cancellationToken)).Jobs, job.Job.Name);
-        return job.Job.CheckReader(Caller.Key) is { } fault ? throw new FaultException(fault) : job;
+        job = ChooseJob((await GetViewAsync(cancellationToken)).Jobs, job.Name);
+        return job.Scheduled.CheckReader(Caller.Key) is { } fault ? throw new FaultException(fault) : job;
     }
 
     /// <summary>Waits until the job has ended, or until it is time to show its progress again.</summary>
@@ -133,14 +133,14 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     /// <summary>Null unless the hospitals have released a result since the job was last submitted.</summary>
     public async Task<ReleasedResult?> FindResultAsync(
         SchedulerProtocol.JobView job, CancellationToken cancellationToken) =>
-        job.Job.Signers.IsEmpty ? null : (await GetRecordsAsync(job, cancellationToken)).Result;
+        job.Scheduled.Signers.IsEmpty ? null : (await GetRecordsAsync(job, cancellationToken)).Result;
 
     /// <summary>A payload of the journal with its bytes. The store has checked the hash of a large one.</summary>
     public async Task<Payload> LoadAsync(Payload payload, CancellationToken cancellationToken)
     {
         if (payload.IsInMemory)
             return payload;
-        var request = new SchedulerProtocol.BlobRequested(payload.File!.Value);
+        var request = new SchedulerProtocol.BlobRequested(payload.FileHash!.Value);
         var found = await AskAsync<BlobProtocol.Found>(request, ModelTimeout, cancellationToken);
         return Payload.Of(ByteString.Own(found.Bytes.AsMemory()));
     }
@@ -189,7 +189,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     {
         if (job.Stage != JobStage.Running || job.HidesRounds)
             return null;
-        var question = new SchedulerProtocol.Ask(job.Job.Name, new RoundStatusRequested());
+        var question = new SchedulerProtocol.Ask(job.Name, new RoundStatusRequested());
         return await AskAsync<IWireMessage>(question, cancellationToken) as RoundStatus;
     }
 
@@ -200,7 +200,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     private Task<JobProtocol.JobRecords> AskRecordsAsync(
         SchedulerProtocol.JobView job, CancellationToken cancellationToken) =>
         AskAsync<JobProtocol.JobRecords>(
-            new SchedulerProtocol.Ask(job.Job.Name, new JobProtocol.RecordsRequested()), cancellationToken);
+            new SchedulerProtocol.Ask(job.Name, new JobProtocol.RecordsRequested()), cancellationToken);
 
     // Runs each person's uploads one at a time, which limits the temporary disk space that a person can use.
     private async Task RunWithUploadLockAsync(Func<Task> work, CancellationToken cancellationToken)
@@ -221,7 +221,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     {
         if ((name is null ? FindDefaultJob(jobs) : FindJob(jobs, name)) is { } found)
             return found;
-        var jobNames = string.Join(", ", jobs.Select(job => job.Job.Name));
+        var jobNames = string.Join(", ", jobs.Select(job => job.Name));
         var fix = jobs.IsEmpty
             ? "A researcher submits jobs with 'job run'. She sees only the jobs of her own studies."
             : $"The jobs are: {jobNames}.";
@@ -236,14 +236,14 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
 
     private static SchedulerProtocol.JobView? FindJob(ImmutableArray<SchedulerProtocol.JobView> jobs, string name)
     {
-        if (jobs.FirstOrDefault(job => job.Job.Name == name) is { } named)
+        if (jobs.FirstOrDefault(job => job.Name == name) is { } named)
             return named;
-        var matches = jobs.Where(job => job.Job.Name.Split('.', 2)[^1] == name).ToList();
+        var matches = jobs.Where(job => job.Name.Split('.', 2)[^1] == name).ToList();
         if (matches.Count <= 1)
             return matches.FirstOrDefault();
         throw new FaultException(new Fault(JobFaults.UnknownJob,
             $"Several studies have a job '{name}'.", "",
-            $"Write one of: {string.Join(", ", matches.Select(job => job.Job.Name))}."));
+            $"Write one of: {string.Join(", ", matches.Select(job => job.Name))}."));
     }
 
     // Removes the studies and jobs that the caller may not see. Every command looks up its job in this view.
@@ -253,7 +253,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
             .ToDictionary(versions => versions.Key, versions => versions.Last());
         var studies = view.Studies.RemoveAll(study => !Caller.MaySee(newest[study.Plan.Name]));
         var hidden = view.Studies.Except(studies).Select(study => study.Hash).ToHashSet();
-        var jobs = view.Jobs.RemoveAll(job => hidden.Contains(job.Job.Signed.Study));
+        var jobs = view.Jobs.RemoveAll(job => hidden.Contains(job.Signed.Study));
         if (Caller.MayReadResults)
             jobs = [.. jobs.Select(ReviewFilter.Apply)];
         return view with { Studies = studies, Jobs = jobs };

@@ -16,11 +16,11 @@ internal static class ReviewFilter
     /// <summary>The job as its researchers may see it.</summary>
     public static SchedulerProtocol.JobView Apply(SchedulerProtocol.JobView view)
     {
-        if (view.Job is not { IsReviewed: true, Signers.IsEmpty: true } job)
+        if (view.Scheduled is not { IsReviewed: true, Signers.IsEmpty: true } job)
             return view;
         var hasBegun = (view.Progress ?? job.Progress) is not null;
         job = HideReason(job, hasBegun) with { Progress = null };
-        return view with { Job = job, Progress = null, HidesRounds = true };
+        return view with { Scheduled = job, Progress = null, HidesRounds = true };
     }
 
     /// <summary>The records of a job that hides its rounds. A hospital's sealed refusal stays.</summary>
@@ -30,7 +30,7 @@ internal static class ReviewFilter
     /// <summary>For a command that shows nothing but rounds.</summary>
     /// <exception cref="FaultException">FA-8142: the job hides them.</exception>
     internal static SchedulerProtocol.JobView RequireRounds(SchedulerProtocol.JobView job) => job.HidesRounds
-        ? throw new FaultException(new Fault(HubFaults.RoundsHidden, RoundText.UnderReview, job.Job.Name,
+        ? throw new FaultException(new Fault(HubFaults.RoundsHidden, RoundText.UnderReview, job.Name,
             "'job show' says where the job stands. The hub's operator can see the aggregations."))
         : job;
 

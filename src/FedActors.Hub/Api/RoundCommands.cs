@@ -18,7 +18,7 @@ internal static class RoundCommands
     {
         var job = ReviewFilter.RequireRounds(await hub.GetJobAsync(request.Job, cancellationToken));
         var records = await hub.GetRecordsAsync(job, cancellationToken);
-        return new RoundListing(job.Job.Name,
+        return new RoundListing(job.Name,
             [.. records.Committed.Select(RoundReport.ToReply)], [.. records.Failures.Select(RoundReport.ToReply)]);
     }
 
@@ -30,8 +30,8 @@ internal static class RoundCommands
         var round = request.Round;
         if (round < 1 || round > committed.Length)
             throw new FaultException(new Fault(HubFaults.RoundUnknown,
-                $"Job '{job.Job.Name}' has committed no aggregation '{request.Round}'.",
-                job.Job.Name,
+                $"Job '{job.Name}' has committed no aggregation '{request.Round}'.",
+                job.Name,
                     $"The job has committed {committed.Length} aggregations. 'rounds explain' shows the open one."));
         return RoundReport.ToReply(committed[round - 1]);
     }
@@ -51,7 +51,7 @@ internal static class RoundCommands
         var round = requestedRound ?? open?.Id.Round ?? newest;
         if (requestedRound is not null && (round < 1 || round > records.Committed.Length + 1))
             throw new FaultException(new Fault(HubFaults.RoundUnknown,
-                $"Job '{job.Job.Name}' has no aggregation '{requestedRound}'.", job.Job.Name,
+                $"Job '{job.Name}' has no aggregation '{requestedRound}'.", job.Name,
                 $"The job has committed {records.Committed.Length} aggregations. The next aggregation is "
                     + $"{records.Committed.Length + 1}."));
         return RoundReport.Explain(view, job, round, records, open);
@@ -67,7 +67,7 @@ internal static class RoundCommands
         DateTimeOffset? heldSince = null;
         while (true)
         {
-            job = await hub.GetJobAsync(job.Job.Name, cancellationToken);
+            job = await hub.GetJobAsync(job.Name, cancellationToken);
             var records = await hub.GetRecordsAsync(job, cancellationToken);
             for (; shownFailures < records.Failures.Length; shownFailures++)
                 yield return RoundReport.ToReply(records.Failures[shownFailures]);
@@ -86,7 +86,7 @@ internal static class RoundCommands
             if (job.Stage.IsOver())
             {
                 var start = JobResults.FindUnfinishedStart(await hub.GetViewAsync(cancellationToken), job);
-                yield return JobCommands.Describe(job, job.Job.Reason) with { UnfinishedStart = start };
+                yield return JobCommands.Describe(job, job.Scheduled.Reason) with { UnfinishedStart = start };
                 yield break;
             }
             var open = await hub.GetRoundStatusAsync(job, cancellationToken);
@@ -101,7 +101,7 @@ internal static class RoundCommands
                 lastStatusJson = json;
                 yield return status;
             }
-            await hub.WaitForUpdatesAsync(job.Job.Name, cancellationToken);
+            await hub.WaitForUpdatesAsync(job.Name, cancellationToken);
         }
     }
 

@@ -21,7 +21,7 @@ internal static class RoundReport
     /// <summary>The reason why a job waits.</summary>
     public static JobWaiting CreateWaitingReply(
         SchedulerProtocol.View view, SchedulerProtocol.JobView job, Fault? storage) =>
-        new(job.Job.Name, Waiting: true, DescribeWait(view, job, storage));
+        new(job.Name, Waiting: true, DescribeWait(view, job, storage));
 
     public static RoundExplanation Explain(
         SchedulerProtocol.View view, SchedulerProtocol.JobView job, int round, JobProtocol.JobRecords records,
@@ -32,10 +32,10 @@ internal static class RoundReport
         var failures = records.Failures.Where(failure => failure.Id.Round == round).Select(ToReply);
         var waits = current is null && !job.Stage.IsOver();
         return new RoundExplanation(
-            job.Job.Name, JobCommands.FormatStage(job.Stage), round, committed, current, [.. failures],
+            job.Name, JobCommands.FormatStage(job.Stage), round, committed, current, [.. failures],
             JobResults.FindUnfinishedStart(view, job))
         {
-            Reason = waits ? DescribeWait(view, job, storage: null) : job.Job.Reason,
+            Reason = waits ? DescribeWait(view, job, storage: null) : job.Scheduled.Reason,
             Hospitals = [.. view.Hospitals.Select(NodeCommands.Describe)],
             TimeoutSeconds = view.Timeout.TotalSeconds,
         };
@@ -72,12 +72,12 @@ internal static class RoundReport
     public static string DescribeReason(SchedulerProtocol.View view, SchedulerProtocol.JobView job, Fault? storage)
     {
         if (job.Stage.IsOver())
-            return job.Job.Reason;
+            return job.Scheduled.Reason;
         if (job.Stage != JobStage.Running || storage is not null)
             return DescribeWait(view, job, storage);
-        if (job.Job.Reason.Length == 0 && ListAbsent(view) is [_, ..] absent)
+        if (job.Scheduled.Reason.Length == 0 && ListAbsent(view) is [_, ..] absent)
             return $"Not connected: {string.Join(", ", absent)}";
-        return job.Job.Reason;
+        return job.Scheduled.Reason;
     }
 
     // An open round waits for a lost hospital until its deadline.
@@ -89,10 +89,10 @@ internal static class RoundReport
     /// <param name="storage">The fault of the hub's database, or null.</param>
     public static string DescribeWait(SchedulerProtocol.View view, SchedulerProtocol.JobView job, Fault? storage)
     {
-        var name = job.Job.Name;
+        var name = job.Name;
         job = Refresh(view, job);
         if (job.Stage == JobStage.Paused)
-            return $"Job {name} is paused. To resume it, run 'job resume {name}'. Reason: {job.Job.Reason}";
+            return $"Job {name} is paused. To resume it, run 'job resume {name}'. Reason: {job.Scheduled.Reason}";
         if (storage is not null)
             return $"Job {name} is waiting. {storage.What} {storage.Fix}";
         if (job is { Stage: JobStage.Running, HidesRounds: true })
@@ -101,8 +101,8 @@ internal static class RoundReport
             return $"Job {name} is running.";
         if (DescribeMissingHospitals(view, job) is { } shortage)
             return shortage;
-        if (job.Job.Reason.Length > 0)
-            return $"Job {name} is waiting. {job.Job.Reason}";
+        if (job.Scheduled.Reason.Length > 0)
+            return $"Job {name} is waiting. {job.Scheduled.Reason}";
         return $"Job {name} begins soon. If its inputs need statistics, the hospitals count their patients first.";
     }
 
@@ -113,7 +113,7 @@ internal static class RoundReport
 
     // The caller may have asked for the job before it began, and for the view afterwards.
     private static SchedulerProtocol.JobView Refresh(SchedulerProtocol.View view, SchedulerProtocol.JobView job) =>
-        view.Jobs.FirstOrDefault(jobView => jobView.Job.Name == job.Job.Name && jobView.Stage == JobStage.Running)
+        view.Jobs.FirstOrDefault(jobView => jobView.Name == job.Name && jobView.Stage == JobStage.Running)
             ?? job;
 
     // Null if the hospitals that the job needs are attached.
@@ -122,15 +122,15 @@ internal static class RoundReport
         var away = view.Hospitals.Where(hospital => !hospital.IsAttached).Select(hospitalView => hospitalView.Hospital)
             .ToImmutableArray();
         var attached = view.Hospitals.Length - away.Length;
-        var participation = job.Job.Signed.Job.Terms.Participation;
-        var minimum = view.CountMinimum(job.Job.Signed);
+        var participation = job.Signed.Terms.Participation;
+        var minimum = view.CountMinimum(job.Signed);
         if (attached >= minimum && !participation.Require.Any(away.Contains))
             return null;
         var required = participation.Require.IsEmpty ? "" : $" and {JoinNames(participation.Require)}";
         ImmutableArray<HospitalId> suspended =
             [.. view.Hospitals.Where(hospital => hospital.Suspended is not null)
                 .Select(hospitalView => hospitalView.Hospital)];
-        return $"Job {job.Job.Name} waits for hospitals: {attached} are attached, but it needs "
+        return $"Job {job.Name} waits for hospitals: {attached} are attached, but it needs "
             + $"{minimum}{required}."
             + (suspended.IsEmpty ? "" : $" Suspended until 'hospitals resume': {JoinNames(suspended)}.")
             + (away.RemoveRange(suspended) is [_, ..] others ? $" Offline: {JoinNames(others)}" : "");

@@ -72,16 +72,16 @@ internal static class StudyCommands
             new Fault(JobFaults.UnknownStudy, $"{hub.Caller.Name} has no study '{request.Name}'.", "",
                 "'study list' shows your studies, and 'study propose' adds one."));
         var jobs = (await hub.GetViewAsync(cancellationToken))
-            .Jobs.Where(job => job.Job.Signed.Job.Terms.Study == request.Name);
+            .Jobs.Where(job => job.Signed.Terms.Study == request.Name);
         var evidence = new StudyEvidence(
             [.. view.Versions.SkipLast(1).Select(version => version.Study)], ListAnswers(view),
-            [.. jobs.Select(job => job.Job.Signed.ToHeader())]);
+            [.. jobs.Select(job => job.Signed.ToHeader())]);
         // A client refuses a false signature. So one hospital could block the study, if the hub passed it on.
         if (hub.Identity is { Roster: var roster })
             evidence = evidence.KeepSignedAnswers(roster);
         return StudyDetails.Describe(
             view.Study, evidence, [.. view.Versions.Select(version => version.At)], Replies.ListNames(view.Away),
-            [.. jobs.Select(job => JobCommands.Describe(job, job.Job.Reason))]);
+            [.. jobs.Select(job => JobCommands.Describe(job, job.Scheduled.Reason))]);
     }
 
     public static async Task<HubReply> ListDatasetsAsync(

@@ -23,7 +23,7 @@ public static class BlobProtocol
     public sealed record Put(Digest Name, ByteString Bytes, OwnedBlobs Owner)
     {
         public static Put Of(Payload payload, OwnedBlobs owner) =>
-            new(payload.Name().File!.Value, payload.Bytes, owner);
+            new(payload.WithHash().FileHash!.Value, payload.Bytes, owner);
     }
 
     /// <summary>As <see cref="Put"/>, for bytes that need not fit in memory.</summary>

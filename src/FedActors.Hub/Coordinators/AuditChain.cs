@@ -40,7 +40,7 @@ internal static class AuditChain
         var vector = round.Sum.Vector;
         var writer = new CanonicalWriter("FA/audit-round/v2").Digest(previous).Int64(round.At.UtcTicks)
             .Int32(record.Id.Round).Int32(record.Id.Attempt).Digest(round.Sum.Offer.Hash)
-            .Bytes(vector.Tag).Digest(vector.Words.Name().File!.Value)
+            .Bytes(vector.Tag).Digest(vector.Words.WithHash().FileHash!.Value)
             .Hospitals(record.Included).Int32(record.Dropped.Length);
         foreach (var drop in record.Dropped)
             writer.Hospital(drop.Hospital).Int32((int)drop.Phase).Int32((int)drop.Reason).Text(drop.Detail);

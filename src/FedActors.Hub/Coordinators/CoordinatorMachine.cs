@@ -199,7 +199,7 @@ internal sealed class CoordinatorMachine : StateMachine
     private void Start(JobProtocol.StartJob start, Peer submitter)
     {
         _submitter = submitter;
-        _name = start.Job.Job.Terms.FullName;
+        _name = start.Job.Terms.FullName;
         var decision = _state.DecideJob(_name, start.Job.Hash, start.Roster, Now);
         if (decision is Decision<FederationEvent>.Rejected rejected)
         {

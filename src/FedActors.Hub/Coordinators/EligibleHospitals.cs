@@ -23,7 +23,7 @@ internal sealed record EligibleHospitals(
         var quorum = draw == 0 ? job.Quorum.InvitingAll() : job.Quorum;
         if (job.Outline.IsExact)
             return first.IsEmpty ? InviteWilling(quorum) : Invitation.InviteAll(quorum, first, Absence);
-        return Invitation.Invite(quorum, new HospitalSampler(job.Job.Terms.Seed, draw), Members, Absence);
+        return Invitation.Invite(quorum, new HospitalSampler(job.Terms.Seed, draw), Members, Absence);
     }
 
     // An exact job takes all hospitals that are not suspended and have not refused.

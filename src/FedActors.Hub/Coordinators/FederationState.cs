@@ -107,7 +107,7 @@ internal sealed record FederationState
 
     /// <summary>The names of the large sums that the hub must keep.</summary>
     public ImmutableArray<Digest> ListKeptSums() =>
-        [.. Rounds.Skip(KeptFrom - 1).Select(round => round.Sum.Vector.Words.File).OfType<Digest>()];
+        [.. Rounds.Skip(KeptFrom - 1).Select(round => round.Sum.Vector.Words.FileHash).OfType<Digest>()];
 
     /// <summary>The event that commits the open attempt.</summary>
     /// <param name="ledgers">As <see cref="FederationEvent.RoundCommitted.Ledgers"/>.</param>

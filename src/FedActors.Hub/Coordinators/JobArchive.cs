@@ -32,7 +32,7 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
     /// <summary>Calls <paramref name="then"/> once the words of a round's sum are durable.</summary>
     public void KeepSum(Payload words, FederationState state, Action then)
     {
-        if (_newest is Payload.InSum previous)
+        if (_newest is Payload.Accumulated previous)
             previous.Sum.Replace();
         _newest = words;
         Keep(words, () => BlobProtocol.OwnedBlobs.Sums(journal) with { Needed = state.ListKeptSums() }, then);
@@ -41,7 +41,7 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
     /// <summary>Calls <paramref name="then"/> once the result is durable, with the form for the journal.</summary>
     public void KeepResult(ReleasedResult result, FederationState state, Action<ReleasedResult> then)
     {
-        var content = result.Result.Content.IsLarge ? result.Result.Content.Name() : result.Result.Content;
+        var content = result.Result.Content.IsLarge ? result.Result.Content.WithHash() : result.Result.Content;
         var earlier = state.Result?.Result;
         var contentOwner = new BlobProtocol.OwnedBlobs($"result-{journal}", ListBlobs(earlier?.Result.Content));
         var modelOwner = BlobProtocol.OwnedBlobs.Models(journal) with { Needed = ListBlobs(earlier?.Model) };
@@ -74,7 +74,7 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
             return;
         var answer = new RoundProtocol.Sums(wanted.Id, wanted.Round, []);
         var first = state.Rounds[wanted.Round - 1].Sum;
-        if (first.Vector.Words is not { IsLarge: true, File: { } name })
+        if (first.Vector.Words is not { IsLarge: true, FileHash: { } name })
             effects.Tell(wanted.Hospital, answer with { Rounds = ListSmall(state, wanted.Round) });
         else if (wanted.Round < state.KeptFrom)
             effects.Tell(wanted.Hospital, answer);
@@ -137,7 +137,7 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
         return null;
     }
 
-    private static ImmutableArray<Digest> ListBlobs(Payload? payload) => payload?.File is { } name ? [name] : [];
+    private static ImmutableArray<Digest> ListBlobs(Payload? payload) => payload?.FileHash is { } name ? [name] : [];
 
     private static ImmutableArray<SealedSum> ListSmall(FederationState state, int from)
     {
@@ -170,7 +170,7 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
     // A hospital has one question at a time, and many hospitals share one read.
     private void Load(HospitalId hospital, Digest name, Func<Payload, IRoundMessage> answer)
     {
-        if (_newest?.File == name)
+        if (_newest?.FileHash == name)
         {
             effects.Tell(hospital, answer(_newest));
             return;

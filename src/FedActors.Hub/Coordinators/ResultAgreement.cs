@@ -114,7 +114,7 @@ internal sealed class ResultAgreement(
         {
             case ResultProposed { Result: var result } when _step == Step.Proposing && result.Content.IsInMemory:
                 _result = result;
-                _resultHash = result.Name();
+                _resultHash = result.ComputeHash();
                 _pending.Take(hospital);
                 break;
             case ResultAnswered { Verdict: var verdict } when _step == Step.Signing && verdict.Result == _resultHash

@@ -24,7 +24,7 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
 
     public SignedJob Signed => start.Job;
 
-    public JobTerms Terms => start.Job.Job.Terms;
+    public JobTerms Terms => start.Job.Terms;
 
     /// <summary>Attempts at a round count from this time.</summary>
     public DateTimeOffset SubmittedAt { get; } = start.SubmittedAt ?? now;

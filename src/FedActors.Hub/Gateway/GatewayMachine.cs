@@ -316,7 +316,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
     {
         var (hospital, conversation, message, _) = awaited.File;
         if (awaited.IsAllowed)
-            Tell(hospital, conversation, new SessionProtocol.FileRequested(message.GetPayload().File!.Value));
+            Tell(hospital, conversation, new SessionProtocol.FileRequested(message.GetPayload().FileHash!.Value));
         else
             LogRefusal(hospital, "The job allows no such file.");
     }
@@ -417,7 +417,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
     /// <summary>Returns the message without the bytes of its payload.</summary>
     private ICarriesPayload OfferAsFile(HospitalId hospital, ICarriesPayload message)
     {
-        var payload = message.GetPayload().Name();
+        var payload = message.GetPayload().WithHash();
         Effects.Add(new OfferFile(hospital, message.With(payload)));
         return message.With(payload.WithoutBytes());
     }

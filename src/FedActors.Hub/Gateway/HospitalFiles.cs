@@ -71,12 +71,12 @@ public sealed class HospitalFiles(string folder)
     /// <summary>Lets a hospital read a message's payload. Returns the name of its file.</summary>
     public Digest Offer(HospitalId hospital, ICarriesPayload message)
     {
-        var payload = message.GetPayload().Name();
+        var payload = message.GetPayload().WithHash();
         var job = GetOrAddJob(message.Id.Job);
         var offered = message is ResultProtocol.ResultOffered ? job.Results : job.Offered;
-        if (offered.GetValueOrDefault(hospital)?.Payload.File != payload.File)
+        if (offered.GetValueOrDefault(hospital)?.Payload.FileHash != payload.FileHash)
             offered[hospital] = new OfferedFile(payload);
-        return payload.File!.Value;
+        return payload.FileHash!.Value;
     }
 
     /// <summary>Opens a file for download; null if this hospital may not read it.</summary>
@@ -84,7 +84,7 @@ public sealed class HospitalFiles(string folder)
     {
         if (FindOffered(hospital, name)?.File.Payload is not { } payload)
             return null;
-        if (payload is Payload.InSum inSum && !inSum.Sum.TryBeginDownload())
+        if (payload is Payload.Accumulated inSum && !inSum.Sum.TryBeginDownload())
             return null;
         return new OutgoingFile(payload);
     }
@@ -110,7 +110,7 @@ public sealed class HospitalFiles(string folder)
         var payload = message.GetPayload();
         if (!_jobs.TryGetValue(message.Id.Job, out var job))
             return false;
-        var isAllowedFile = payload.IsLarge && payload.Length <= job.MaxBytes && payload.File is not null;
+        var isAllowedFile = payload.IsLarge && payload.Length <= job.MaxBytes && payload.FileHash is not null;
         if (!isAllowedFile)
             return false;
         if (!HasWellFormedChecksums(message, areRequired: directAttemptId is not null))
@@ -170,7 +170,7 @@ public sealed class HospitalFiles(string folder)
         foreach (var job in _jobs.Values)
         {
             OfferedFile?[] files = [job.Offered.GetValueOrDefault(hospital), job.Results.GetValueOrDefault(hospital)];
-            if (Array.Find(files, offeredFile => offeredFile?.Payload.File == name) is { } file)
+            if (Array.Find(files, offeredFile => offeredFile?.Payload.FileHash == name) is { } file)
                 return (job, file);
         }
         return null;
@@ -199,7 +199,7 @@ public sealed class HospitalFiles(string folder)
         public void AddTransferredBytes(long bytes) => Interlocked.Add(ref _transferredBytes, bytes);
 
         public bool IsOffered(RunningSum sum) =>
-            Offered.Values.Any(file => file.Payload is Payload.InSum inSum && inSum.Sum == sum);
+            Offered.Values.Any(file => file.Payload is Payload.Accumulated inSum && inSum.Sum == sum);
     }
 
     private sealed record OfferedFile(Payload Payload)

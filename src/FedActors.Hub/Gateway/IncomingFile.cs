@@ -25,11 +25,11 @@ internal sealed class IncomingFile(
     private IncrementalHash? _hash;                                             // if there are no checksums
     private FileStream? _spool;
     private CancellationTokenSource? _transfer;
-    private long _received = sum?.Resume(hospital, message.GetPayload().File!.Value) ?? 0;
+    private long _received = sum?.Resume(hospital, message.GetPayload().FileHash!.Value) ?? 0;
     private long? _damagedAt;
     private bool _hasEnded;
 
-    public Digest Name { get; } = message.GetPayload().File!.Value;
+    public Digest Name { get; } = message.GetPayload().FileHash!.Value;
 
     /// <summary>Takes a repeated message. False if it names another file or sum, or if the spool is gone.</summary>
     public bool TryRedirect(ICarriesPayload again, RunningSum? into, Action<ICarriesPayload> to)
@@ -37,7 +37,7 @@ internal sealed class IncomingFile(
         lock (_lock)
         {
             var payload = again.GetPayload();
-            var isSame = payload.File == Name && payload.Length == _length && GetChecksums(again) == _checksums;
+            var isSame = payload.FileHash == Name && payload.Length == _length && GetChecksums(again) == _checksums;
             if (_hasEnded || !isSame || into != sum)
                 return false;
             _receiver = new Receiver(again, to);
@@ -159,7 +159,7 @@ internal sealed class IncomingFile(
     private Payload TakePayload()
     {
         if (sum is not null)
-            return new Payload.InSum(sum, Bytes: default, Name);
+            return new Payload.Accumulated(sum, Bytes: default, Name);
         if (_receiver.Message is not RoundProtocol.Upload)
             return ReadSpool();
         var payload = new Payload.Spooled(_spool!, Name);

@@ -12,7 +12,7 @@ public sealed class OutgoingFile : IDisposable
     internal OutgoingFile(Payload payload)
     {
         Bytes = payload.Bytes;
-        _sum = (payload as Payload.InSum)?.Sum;
+        _sum = (payload as Payload.Accumulated)?.Sum;
     }
 
     public ByteString Bytes { get; }

@@ -52,7 +52,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
 
     private RoundId Id => Offer.Id;
 
-    private JobTerms Terms => _request.Job.Job.Terms;
+    private JobTerms Terms => _request.Job.Terms;
 
     private Quorum Quorum => field ??= _request.Job.ChooseQuorum(Offer.Participants);
 
@@ -185,13 +185,13 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
     private void ResumeRecovery(SealedSum masked)
     {
         var words = masked.Vector.Words;
-        if (words.IsInMemory || words.File is null)
+        if (words.IsInMemory || words.FileHash is null)
         {
             BeginRecovery(masked);
             return;
         }
         _roll.Begin(RoundPhase.Consistency, [], Terms.PhaseDeadline, Now);
-        Effects.Send(Peer.Blobs, new BlobProtocol.Get(words.File.Value));
+        Effects.Send(Peer.Blobs, new BlobProtocol.Get(words.FileHash.Value));
     }
 
     private void MakeOffer()
@@ -286,7 +286,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
     private bool IsWellFormed(Upload upload)
     {
         var words = upload.Vector.Words;
-        var hasArrived = words.IsInMemory || words is Payload.Spooled or Payload.InSum;
+        var hasArrived = words.IsInMemory || words is Payload.Spooled or Payload.Accumulated;
         if (!upload.Vector.IsWellFormed || !hasArrived)
             return false;
         if (upload.Iteration < 0 || upload.Iteration > Id.Round)

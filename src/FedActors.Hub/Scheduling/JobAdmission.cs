@@ -66,7 +66,7 @@ internal static class JobAdmission
             throw new FaultException(faults.Select(fault => fault with { Where = $"{submit.Where}: {fault.Where}" }));
 
         // To continue a job, or to start from it, reveals its model.
-        var terms = signed.Job.Terms;
+        var terms = signed.Terms;
         var earlier = terms.EarlierJob is { } name ? state.Find(name) : null;
         var key = roster.FindPerson(signed.Author)!.Key.Hash;
         if ((state.Find(terms.FullName)?.CheckReader(key) ?? earlier?.CheckReader(key)) is { } readerFault)
@@ -98,16 +98,16 @@ internal static class JobAdmission
         SchedulerProtocol.Submit submit, StudyPlan study, Roster roster, SchedulerState state)
     {
         var signed = submit.Job;
-        var terms = signed.Job.Terms;
-        signed.Job.CheckTerms();
-        var isSound = terms.Study == study.Name && signed.Job.Start == JobStart.None && signed.Outline.IsValid();
-        if (!isSound || signed.Job.Length > StudyRules.MaxStudyDuration
+        var terms = signed.Terms;
+        signed.Compiled.CheckTerms();
+        var isSound = terms.Study == study.Name && signed.Compiled.Start == JobStart.None && signed.Outline.IsValid();
+        if (!isSound || signed.Compiled.Length > StudyRules.MaxStudyDuration
             || signed.Snapshots.Length > study.Hospitals.Length)
             return [new Fault(
                 JobFaults.JobBeyondStudy, "The job was not made for this study, or it is too long.", "job",
                 "Submit it with 'fedactors job run'.")];
         if (state.Find(terms.FullName) is null
-            && state.GetNewestStudyVersion(signed).Plan.CheckName(signed.Job) is { } reserved)
+            && state.GetNewestStudyVersion(signed).Plan.CheckName(signed.Compiled) is { } reserved)
             return [reserved];
         if (StudyRules.CheckCase(terms.FullName, state.Jobs.Select(job => job.Name), "job.name") is { } caseConflict)
             return [caseConflict];

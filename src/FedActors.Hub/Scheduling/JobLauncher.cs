@@ -67,7 +67,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
 
     public ScheduledJob Job => scheduler.State.Find(name)!;
 
-    private JobTerms Terms => Job.Signed.Job.Terms;
+    private JobTerms Terms => Job.Signed.Terms;
 
     private JobHospitals Hospitals => field ??= new(scheduler, name) { Required = isNew ? [] : null };
 
@@ -82,13 +82,13 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     /// <summary>Adds the job's stage, progress and reason to wait. The journal does not hold them.</summary>
     public SchedulerProtocol.JobView Complete(SchedulerProtocol.JobView view)
     {
-        var job = view.Job;
+        var job = view.Scheduled;
         if (job.Reason.Length == 0 && !IsActive)
             job = job with { Reason = _waitReason ?? "" };
         var stage = IsActive ? JobStage.Running : job.Stage;
         return view with
         {
-            Job = job,
+            Scheduled = job,
             Stage = job.IsPaused ? JobStage.Paused : stage,
             Progress = _progress,
             PublicRounds = job.IsReviewed ? null : _publicRounds,

@@ -132,16 +132,20 @@ public static class SchedulerProtocol
         /// <summary>The fewest hospitals that a job's settings allow in a round.</summary>
         public int CountMinimum(SignedJob job)
         {
-            var study = Studies.LastOrDefault(version => version.Plan.Name == job.Job.Terms.Study);
+            var study = Studies.LastOrDefault(version => version.Plan.Name == job.Terms.Study);
             var hospitals = study?.Plan.Hospitals.Length ?? Hospitals.Length;
             return job.Quorum.CountMin(job.Quorum.Participation.CountInvited(hospitals));
         }
     }
 
-    /// <param name="Job">The job. If it waits for hospitals or for the database, its reason says so. While it trains,
+    /// <param name="Scheduled">The job. If it waits for hospitals or for the database, its reason says so. While it trains,
     /// its reason names the hospitals that have not approved it.</param>
-    public sealed record JobView(ScheduledJob Job, JobStage Stage)
+    public sealed record JobView(ScheduledJob Scheduled, JobStage Stage)
     {
+        public string Name => Scheduled.Name;
+
+        public SignedJob Signed => Scheduled.Signed;
+
         /// <summary>Null if the job has neither ended nor trained since the hub's start.</summary>
         public JobPace? Progress { get; init; }
 
@@ -168,7 +172,7 @@ public static class SchedulerProtocol
 
     /// <summary>Researcher → scheduler. Asks the hospitals to encrypt the key of a released result to her new key.
     /// Answered by <see cref="WrappedKeys"/>.</summary>
-    /// <param name="Result">As <see cref="SealedResult.Name"/>.</param>
+    /// <param name="Result">As <see cref="SealedResult.ComputeHash"/>.</param>
     /// <param name="Reader">As <see cref="WrappedKey.Reader"/>.</param>
     public sealed record WrappedKeysRequested(string Job, Digest Result, Digest Reader) : IJobCommand;
 

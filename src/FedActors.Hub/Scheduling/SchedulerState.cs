@@ -60,7 +60,7 @@ public sealed record ScheduledJob(
     {
         if (IsModelDeleted)
             return [];
-        var terms = Signed.Job.Terms;
+        var terms = Signed.Terms;
         var mayReleaseModel = Stage != JobStage.Done && Progress?.Committed > 0 && !hasStudyEnded;
         if (!Stage.IsOver() || mayReleaseModel)
             return terms.Files;
@@ -116,7 +116,7 @@ internal sealed record SchedulerState
     {
         var plan = ListVersions(study)[^1].Plan;
         var hasEnded = plan.HasEnded(now);
-        var jobs = Jobs.Where(job => job.Signed.Job.Terms.Study == study);
+        var jobs = Jobs.Where(job => job.Signed.Terms.Study == study);
         return jobs.SelectMany(job => job.ListNeededFiles(hasEnded)).Concat(hasEnded ? [] : plan.ListFiles());
     }
 
@@ -126,7 +126,7 @@ internal sealed record SchedulerState
         var newestVersions = Proposals.GroupBy(proposal => proposal.Study.Plan.Name).Select(Enumerable.Last);
         var studies = newestVersions.Where(HadEnded).Select(proposal => proposal.Study.Plan.Name).ToHashSet();
         var candidates = Jobs.Where(job => job.Stage.IsOver() && !job.IsModelDeleted);
-        return [.. candidates.Where(job => studies.Contains(job.Signed.Job.Terms.Study))];
+        return [.. candidates.Where(job => studies.Contains(job.Signed.Terms.Study))];
 
         bool HadEnded(SchedulerEvent.StudyProposed version) => version.Study.Plan.IsRetracted
             ? version.At < endedBefore
@@ -247,7 +247,7 @@ internal sealed record SchedulerState
     /// <summary>The events that put a study's jobs under review, unless their results are released.</summary>
     public ImmutableArray<SchedulerEvent> DecideReview(string study, DateTimeOffset now) =>
     [
-        .. Jobs.Where(job => job is { IsReviewed: false, Signers.IsEmpty: true } && job.Signed.Job.Terms.Study == study)
+        .. Jobs.Where(job => job is { IsReviewed: false, Signers.IsEmpty: true } && job.Signed.Terms.Study == study)
             .Select(job => new SchedulerEvent.ReviewAnnounced(now, job.Name)),
     ];
 
@@ -320,7 +320,7 @@ internal sealed record SchedulerState
     };
 
     private bool LacksReader(ScheduledJob job, Digest study, Digest key) =>
-        !job.Readers.Contains(key) && job.Signed.Job.Terms.Study == FindStudy(study)?.Plan.Name;
+        !job.Readers.Contains(key) && job.Signed.Terms.Study == FindStudy(study)?.Plan.Name;
 
     private ScheduledJob AddReader(ScheduledJob job, SchedulerEvent.ReaderApproved approved) =>
         LacksReader(job, approved.Study, approved.Key) ? job with { Readers = job.Readers.Add(approved.Key) } : job;

@@ -51,8 +51,8 @@ internal sealed class UserQuota(SchedulerState state, string person, DateTimeOff
         var unfinished = Jobs.Where(other => !other.Stage.IsOver()).ToList();
         if (unfinished.Count >= MaxUnfinished)
             return Refuse($"A person can have {MaxUnfinished} jobs that have not ended.", EndJobs);
-        var terms = job.Signed.Job.Terms;
-        return CheckFiles([terms], replaced: null) ?? CheckCharacters(job.Signed.Job.Length);
+        var terms = job.Signed.Terms;
+        return CheckFiles([terms], replaced: null) ?? CheckCharacters(job.Signed.Compiled.Length);
     }
 
     /// <summary>FA-8125 if the person has too many entries in the audit trail; else null.</summary>
@@ -72,7 +72,7 @@ internal sealed class UserQuota(SchedulerState state, string person, DateTimeOff
         var newest = state.Studies.Reverse().DistinctBy(study => study.Plan.Name);
         var own = newest.Where(signedStudy =>
             signedStudy.Author == person && signedStudy.Plan.Name != replaced && !signedStudy.Plan.HasEnded(now));
-        var unfinished = Jobs.Where(job => !job.Stage.IsOver()).Select(job => job.Signed.Job);
+        var unfinished = Jobs.Where(job => !job.Stage.IsOver()).Select(job => job.Signed.Compiled);
         var jobs = own.SelectMany(study => study.Plan.Jobs).Concat(unfinished).Select(job => job.Terms).Concat(added);
         var byStudy = jobs.GroupBy(job => job.Study);
         if (byStudy.Sum(study => AttachedFile.Measure(study.SelectMany(job => job.Files))) <= MaxFileBytes)
@@ -85,7 +85,7 @@ internal sealed class UserQuota(SchedulerState state, string person, DateTimeOff
     {
         var studies = RecentStudies.Sum(study => Charge(study.Plan.Length));
         var jobs = Jobs.Where(job => job.Stage != JobStage.Done && IsRecent(job.SubmittedAt))
-            .Sum(job => Charge(job.Signed.Job.Length) * (1 + job.Repeats));
+            .Sum(job => Charge(job.Signed.Compiled.Length) * (1 + job.Repeats));
         if (studies + jobs + Charge(added) <= MaxCharacters)
             return null;
         return Refuse(

@@ -69,7 +69,7 @@ internal sealed class AggregatorMachine : StateMachine
     {
         var vector = sum.ToVector();
         if (vector.Words.IsLarge)
-            vector = vector with { Words = vector.Words.Name() };
+            vector = vector with { Words = vector.Words.WithHash() };
         Effects.Send(Peer.Parent, new Added(id, vector));
         Effects.Info("The masked updates of {RoundId} are added. Their sum stays sealed", id);
     }

@@ -54,7 +54,7 @@ public sealed record CommittedRound : HubReply
 
     /// <summary>The tensors that exceeded their range.</summary>
     [JsonIgnore]
-    public ImmutableArray<string> TensorsBeyond { get; init; } = [];
+    public ImmutableArray<string> OutOfRangeTensors { get; init; } = [];
 
     /// <summary>The round with only what the hub can know.</summary>
     public CommittedRound WithoutFigures() => this with

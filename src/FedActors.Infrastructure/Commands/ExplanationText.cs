@@ -40,8 +40,8 @@ internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffs
             yield return Describe(drop);
         if (round.Shortened > 0)
             yield return $"{round.Shortened} hospitals scaled their update down to job.secure-aggregation.range.";
-        if (!round.TensorsBeyond.IsEmpty)
-            yield return $"These tensors exceeded their range: {string.Join(", ", round.TensorsBeyond)}.";
+        if (!round.OutOfRangeTensors.IsEmpty)
+            yield return $"These tensors exceeded their range: {string.Join(", ", round.OutOfRangeTensors)}.";
         if (round.Failed > 0)
             yield return $"The {RoundText.DescribeFailures(round)}. The log of such a hospital says why.";
         if (round.WeightsSha256 is { } model)

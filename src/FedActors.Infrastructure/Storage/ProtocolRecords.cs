@@ -52,7 +52,7 @@ public static class ProtocolRecords
         Part<SealedSum>("Offer", "Contributions", "Vector"),
         Part<Contribution>("Hospital", "Nonce", "Note"),
         Part<SealedVector>("WordBits", "Tag", "Words"),
-        Part<Payload>("Length", "Bytes", "File") with { ReadAs = typeof(Payload.Plain) },
+        Part<Payload>("Length", "Bytes", "FileHash") with { ReadAs = typeof(Payload.Plain) },
         Part<Dealer>("Hospital", "SeedCommitment", "EscrowCommitment", "Escrows"),
         Part<EncryptedProgress>("Hospital", "Round", "Boxes", "Content"),
         Part<WrappedKey>("Reader", "Point", "Ciphertext", "Content"),
@@ -97,7 +97,7 @@ public static class ProtocolRecords
         Part<LegalFacts>("Controller", "Basis", "Permit", "Contact"),
         Part<NamedExpression>("Name", "Is", "Label", "Unit", "Step"),
         Part<ExploratoryJobs>("Analyses", "Jobs"),
-        Part<SignedJob>("Study", "Job", "Outline", "NeedsAll", "Author", "Signature", "Snapshots"),
+        Part<SignedJob>("Study", "Compiled", "Outline", "NeedsAll", "Author", "Signature", "Snapshots"),
         Part<SignedSnapshot>("Hospital", "Name", "Signature"),
         Part<SnapshotName>("Number", "Taken"),
         Part<JobOutline>(

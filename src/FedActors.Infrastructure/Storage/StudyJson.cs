@@ -70,6 +70,6 @@ public static class StudyJson
             JsonSerializer.Deserialize<Payload.Plain>(ref reader, options);
 
         public override void Write(Utf8JsonWriter writer, Payload value, JsonSerializerOptions options) =>
-            JsonSerializer.Serialize(writer, new Payload.Plain(value.Length, value.Bytes, value.File), options);
+            JsonSerializer.Serialize(writer, new Payload.Plain(value.Length, value.Bytes, value.FileHash), options);
     }
 }

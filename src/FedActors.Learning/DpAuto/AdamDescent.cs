@@ -15,7 +15,7 @@ using FedActors.Learning.Plans;
 namespace FedActors.Learning.DpAuto;
 
 /// <summary>Trains a model with hidden layers, whose inputs should have a magnitude of about 1.</summary>
-internal abstract class AdamDescent(TrainingPlan job) : GradientDescent(job)
+internal abstract class AdamDescent(TrainingPlan plan) : GradientDescent(plan)
 {
     // A smaller norm would clip most patients' gradients, which would miscalibrate the predicted risks.
     protected const double Clip = 4;
@@ -34,9 +34,9 @@ internal abstract class AdamDescent(TrainingPlan job) : GradientDescent(job)
     private const double Beta2 = 0.999;
     private const double Epsilon = 1e-8;
 
-    protected override double Tail => 0.3;
+    protected override double AveragedFraction => 0.3;
 
-    protected ModelLayout Layout => Job.Model.Layout;
+    protected ModelLayout Layout => Plan.Model.Layout;
 
     protected override double CountUsefulSteps(AnalysisState state) =>
         MeasureSignalToNoise(state) / SignalToNoisePerStep;

@@ -14,13 +14,13 @@ internal sealed record BudgetAllocation(double Precision, double LargestShare)
     public double MinShare { get; init; } = 0.005;
 
     /// <param name="length">The numbers in the sum.</param>
-    public int ChooseParts(TrainingPlan job, AnalysisState state, int length) =>
-        (int)Math.Clamp(CountNeeded(state, length), job.Budget!.ToParts(MinShare), job.Budget.ToParts(LargestShare));
+    public int ChooseParts(TrainingPlan plan, AnalysisState state, int length) =>
+        (int)Math.Clamp(CountNeeded(state, length), plan.Budget!.ToParts(MinShare), plan.Budget.ToParts(LargestShare));
 
     /// <summary>Whether the largest share reaches the precision.</summary>
     /// <inheritdoc cref="ChooseParts"/>
-    public bool IsAffordable(TrainingPlan job, AnalysisState state, int length) =>
-        CountNeeded(state, length) <= job.Budget!.ToParts(LargestShare);
+    public bool IsAffordable(TrainingPlan plan, AnalysisState state, int length) =>
+        CountNeeded(state, length) <= plan.Budget!.ToParts(LargestShare);
 
     private double CountNeeded(AnalysisState state, int length) =>
         state.Find<NoisyCounts>()!.CountParts(Precision / Math.Sqrt(length));

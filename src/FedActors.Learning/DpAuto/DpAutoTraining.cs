@@ -7,30 +7,30 @@ using FedActors.Learning.Rounds;
 namespace FedActors.Learning.DpAuto;
 
 /// <summary>The last part of dp-auto. It asks nothing, and publishes the model. See DpAuto.md.</summary>
-internal sealed class DpAutoTraining(TrainingPlan job, GradientDescent descent) : IAnalysis
+internal sealed class DpAutoTraining(TrainingPlan plan, GradientDescent descent) : IAnalysis
 {
-    public AnalysisLimits Limits => field ??= job.Disclose(maxRounds: 0);
+    public AnalysisLimits Limits => field ??= plan.DescribeLimits(maxRounds: 0);
 
-    public IJobModel Model => job;
+    public IJobModel Model => plan;
 
     /// <summary>All parts of dp-auto after the count of the patients.</summary>
-    public static IEnumerable<IAnalysis> ListParts(TrainingPlan job)
+    public static IEnumerable<IAnalysis> ListParts(TrainingPlan plan)
     {
-        yield return new MissingValueCountStage(job);
-        if (FeatureSizeStage.AppliesTo(job))
-            yield return new FeatureSizeStage(job);
-        if (InputScalingStage.AppliesTo(job))
-            yield return new InputScalingStage(job);
-        GradientDescent descent = job.Model switch
+        yield return new MissingValueCountStage(plan);
+        if (FeatureSizeStage.AppliesTo(plan))
+            yield return new FeatureSizeStage(plan);
+        if (InputScalingStage.AppliesTo(plan))
+            yield return new InputScalingStage(plan);
+        GradientDescent descent = plan.Model switch
         {
-            { IsLinear: true } => new NesterovDescent(job),
-            { IsNetwork: true } => new NetworkAdam(job),
-            _ => new PerceptronAdam(job),
+            { IsLinear: true } => new NesterovDescent(plan),
+            { IsNetwork: true } => new NetworkAdam(plan),
+            _ => new PerceptronAdam(plan),
         };
         yield return descent;
-        yield return new DpAutoTraining(job, descent);
-        if (RecalibrationStage.Suits(job.Model))
-            yield return new RecalibrationStage(job);
+        yield return new DpAutoTraining(plan, descent);
+        if (RecalibrationStage.Suits(plan.Model))
+            yield return new RecalibrationStage(plan);
     }
 
     public Step? NextStep(AnalysisState state) => null;
@@ -39,10 +39,10 @@ internal sealed class DpAutoTraining(TrainingPlan job, GradientDescent descent) 
 
     public JobResult Finish(AnalysisState state, JobResult result)
     {
-        var preparation = InputScalingStage.AppliesTo(job)
+        var preparation = InputScalingStage.AppliesTo(plan)
             ? "Noisy sums found the centres and scales of the inputs. "
             : "";
-        var completed = EstimatedFeatures.Complete(job, state);
+        var completed = EstimatedFeatures.Complete(plan, state);
         return result.WithModel(completed).WithWeights(completed, state.Weights)
             .Explain($"The model was trained with dp-auto. {preparation}{descent.DescribeSteps(state)}")
             .Explain("A patient with several rows has the same weight as a patient with one row. The weights serve for "
@@ -51,11 +51,11 @@ internal sealed class DpAutoTraining(TrainingPlan job, GradientDescent descent) 
 
     public JobResult Review(AnalysisState state, JobResult result, IReadOnlyList<RoundRecord> rounds)
     {
-        var counted = job with { Patients = (long)Math.Max(1, state.Find<NoisyCounts>()!.Training) };
+        var counted = plan with { Patients = (long)Math.Max(1, state.Find<NoisyCounts>()!.Training) };
         result = TrainingDiagnostics.AddTo(result, counted, rounds);
         var parts = rounds.Last(round => round.Iteration > 0).BudgetParts;
-        var multiplier = job.Budget!.PlanNoise(parts).Multiplier;
-        var ringBits = job.Noise!.ChooseRingBits(RoundSummary.CountInvited(rounds));
+        var multiplier = plan.Budget!.PlanNoise(parts).Multiplier;
+        var ringBits = plan.Noise!.ChooseRingBits(RoundSummary.CountInvited(rounds));
         return result with
         {
             Privacy = result.Privacy with { NoiseMultiplier = multiplier },

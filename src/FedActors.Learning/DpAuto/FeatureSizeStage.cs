@@ -20,7 +20,7 @@ using FedActors.Tables.PrivateQueries;
 namespace FedActors.Learning.DpAuto;
 
 /// <summary>Estimates the root mean square of a typical patient's features, with differential privacy.</summary>
-internal sealed class FeatureSizeStage(TrainingPlan job) : IAnalysis
+internal sealed class FeatureSizeStage(TrainingPlan plan) : IAnalysis
 {
     // The bins reach from 4^-12 to 4^12.
     private const int MiddleBin = 12;
@@ -39,14 +39,14 @@ internal sealed class FeatureSizeStage(TrainingPlan job) : IAnalysis
     private static readonly BudgetAllocation Allocation = new(Precision: 0.2, TrainingBudget.MaxShare);
     private static readonly double LogOfBase = PortableMath.Log(4);
 
-    public AnalysisLimits Limits => field ??= job.Budget!.Disclose(
+    public AnalysisLimits Limits => field ??= plan.Budget!.DescribeLimits(
         "counts of patients by the size of their images' features, with differential privacy", rounds: 1,
-        job.Budget.ToParts(Allocation.LargestShare));
+        plan.Budget.ToParts(Allocation.LargestShare));
 
     public MaxVectorLengths MaxVectorLengths => new(Length);
 
     /// <summary>Whether the job trains a linear probe on images.</summary>
-    public static bool AppliesTo(TrainingPlan job) => job.Model is { IsProbe: true, Network.Probe.Features: > 0 };
+    public static bool AppliesTo(TrainingPlan plan) => plan.Model is { IsProbe: true, Network.Probe.Features: > 0 };
 
     /// <summary>The estimated size; 1 if the job has none.</summary>
     public static double ReadSize(AnalysisState state) => state.Find<FeatureSize>()?.Value ?? 1;
@@ -67,8 +67,8 @@ internal sealed class FeatureSizeStage(TrainingPlan job) : IAnalysis
     {
         if (state.Sums > 0)
             return null;
-        var question = job.CreateQuestion(state, Length, () => new SizeHistogram(job.Model.Network!.Probe!));
-        return job.Ask(state, "prepare", Allocation.ChooseParts(job, state, Bins), question);
+        var question = plan.CreateQuestion(state, Length, () => new SizeHistogram(plan.Model.Network!.Probe!));
+        return plan.Ask(state, "prepare", Allocation.ChooseParts(plan, state, Bins), question);
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)

@@ -19,19 +19,19 @@ using FedActors.Learning.Trainers;
 namespace FedActors.Learning.DpAuto;
 
 /// <summary>Spends all of the budget that the preparation has left and that no later sum needs.</summary>
-internal abstract class GradientDescent(TrainingPlan job) : IAnalysis
+internal abstract class GradientDescent(TrainingPlan plan) : IAnalysis
 {
     // The number of steps is a multiple of this.
     private const int Multiple = 10;
 
-    public AnalysisLimits Limits => field ??= new(Job.Rounds) { Sums = [.. ListSums()], Noise = [Job.Noise!] };
+    public AnalysisLimits Limits => field ??= new(Plan.Rounds) { Sums = [.. ListSums()], Noise = [Plan.Noise!] };
 
-    public MaxVectorLengths MaxVectorLengths => new() { InTraining = Job.StepLength };
+    public MaxVectorLengths MaxVectorLengths => new() { InTraining = Plan.StepLength };
 
-    protected TrainingPlan Job => job;
+    protected TrainingPlan Plan => plan;
 
     /// <summary>The share of the steps whose models are averaged.</summary>
-    protected abstract double Tail { get; }
+    protected abstract double AveragedFraction { get; }
 
     /// <summary>Whether a step mixes coordinates, as a preconditioner does, and so cannot run block by block.</summary>
     protected virtual bool NeedsWholeModel => true;
@@ -39,13 +39,13 @@ internal abstract class GradientDescent(TrainingPlan job) : IAnalysis
     /// <summary>Whether to ignore the weights that the job brings, and start from zeros.</summary>
     protected virtual bool StartsAtZero => false;
 
-    protected int Weights => Job.Model.Layout.Length;
+    protected int WeightCount => Plan.Model.Layout.Length;
 
     /// <summary>The planned number of steps. It is known once the patients are counted.</summary>
     public int CountSteps(AnalysisState state)
     {
         var useful = Multiple * Math.Ceiling(CountUsefulSteps(state) / Multiple);
-        return (int)Math.Min(Job.Rounds, Math.Max(DpAutoSettings.MinSteps, useful));
+        return (int)Math.Min(Plan.Rounds, Math.Max(DpAutoSettings.MinSteps, useful));
     }
 
     public AnalysisState Start(AnalysisState before)
@@ -53,9 +53,9 @@ internal abstract class GradientDescent(TrainingPlan job) : IAnalysis
         var start = before.Weights;
         if (StartsAtZero || start.IsEmpty)
         {
-            var weights = StartsAtZero ? new double[Weights] : Job.ReadWeights(start);
+            var weights = StartsAtZero ? new double[WeightCount] : Plan.ReadWeights(start);
             Initialize(before, weights);
-            start = GlobalModel.Of(weights, element: Job.Model.Element);
+            start = GlobalModel.Of(weights, element: Plan.Model.Element);
         }
         return before with { Weights = CreateUpdate(before, noise: 0).Start(start) };
     }
@@ -66,16 +66,16 @@ internal abstract class GradientDescent(TrainingPlan job) : IAnalysis
         var steps = CountSteps(state) - state.Sums;
         if (steps <= 0)
             return null;
-        var later = RecalibrationStage.CountParts(Job, state) + Job.Budget!.MeanRiskParts.Sum();
+        var later = RecalibrationStage.CountParts(Plan, state) + Plan.Budget!.MeanRiskParts.Sum();
         var left =
-            Job.Budget.Whole.Parts - SpentBudget.Read(state, HeldOutTestDecision.ChooseTraining(Job, state)) - later;
-        var noise = StepNoise.ForGradients(Job.Job, Job.Budget.Whole, Job.StepLength, Math.Max(1, left / steps));
-        var step = Job.Ask(state, "train", noise, CreateQuestion(state));
+            Plan.Budget.Whole.Parts - SpentBudget.Read(state, HeldOutEvaluationDecision.ChooseTraining(Plan, state)) - later;
+        var noise = StepNoise.ForGradients(Plan.Context, Plan.Budget.Whole, Plan.StepLength, Math.Max(1, left / steps));
+        var step = Plan.Ask(state, "train", noise, CreateQuestion(state));
         return step with
         {
             Iteration = state.Sums + 1,
             PlannedIterations = CountSteps(state),
-            FullWeight = Job.Patients,
+            FullWeight = Plan.Patients,
             EarlyEnd = EarlyEnd.AfterTraining(state.Sums, CountSteps(state)),
         };
     }
@@ -83,23 +83,23 @@ internal abstract class GradientDescent(TrainingPlan job) : IAnalysis
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         state = Observe(state, sum);
-        var next = CreateUpdate(state, sum.Noise).Advance(state.Weights.As(Job.Model.Layout), sum.Decoded);
+        var next = CreateUpdate(state, sum.Noise).Advance(state.Weights.As(Plan.Model.Layout), sum.Decoded);
         var isLast = state.Sums + 1 == CountSteps(state);
-        return state with { Weights = isLast ? next.Slice(Weights, Weights) : next };
+        return state with { Weights = isLast ? next.Slice(WeightCount, WeightCount) : next };
     }
 
     // The mean so far divides by the planned number of models. If it has none yet, the newest model is the result.
     public AnalysisState EndEarly(AnalysisState state)
     {
-        var model = state.Weights.As(Job.Model.Layout);
+        var model = state.Weights.As(Plan.Model.Layout);
         var steps = CountSteps(state);
         var planned = CountAveraged(steps);
         var averaged = planned - (steps - state.Sums);
-        var weights = model.Read(averaged > 0 ? Weights : 0, Weights);
+        var weights = model.Read(averaged > 0 ? WeightCount : 0, WeightCount);
         if (averaged > 0)
             TensorPrimitives.Multiply(weights, (double)planned / averaged, weights);
         state = state.With(new Shortened(state.Sums, IsAveraged: averaged > 1));
-        return state with { Weights = GlobalModel.Of(weights, [], Job.Model.Element) };
+        return state with { Weights = GlobalModel.Of(weights, [], Plan.Model.Element) };
     }
 
     public JobResult Finish(AnalysisState state, JobResult result) => result;
@@ -117,7 +117,7 @@ internal abstract class GradientDescent(TrainingPlan job) : IAnalysis
     protected double MeasureSignalToNoise(AnalysisState state)
     {
         var counts = state.Find<NoisyCounts>()!;
-        return counts.Patients / counts.MeasureNoise(Job.Budget!.TrainingParts);
+        return counts.Patients / counts.MeasureNoise(Plan.Budget!.TrainingParts);
     }
 
     /// <summary>Further steps would add more noise than they remove error.</summary>
@@ -142,31 +142,31 @@ internal abstract class GradientDescent(TrainingPlan job) : IAnalysis
         AnalysisState state, int offset, Span<double> gradient, double noise, Span<double> weights,
         Span<double> memory);
 
-    private NextGlobalModel CreateUpdate(AnalysisState state, double noise) =>
-        new(new Strategy(this, state, noise), Job.Model.Layout)
+    private ServerUpdate CreateUpdate(AnalysisState state, double noise) =>
+        new(new Strategy(this, state, noise), Plan.Model.Layout)
         {
-            NoisyLength = Job.Noise!.Dimension,
+            NoisyLength = Plan.Noise!.Dimension,
             NeedsWholeModel = NeedsWholeModel,
         };
 
-    private int CountAveraged(int steps) => (int)Math.Ceiling(Tail * steps);
+    private int CountAveraged(int steps) => (int)Math.Ceiling(AveragedFraction * steps);
 
     private IEnumerable<string> ListSums()
     {
         yield return Invariant(
-            $"gradients of the model's {Weights:#,0} weights, with differential privacy");
-        if (Job.HasNoisyLoss)
+            $"gradients of the model's {WeightCount:#,0} weights, with differential privacy");
+        if (Plan.HasNoisyLoss)
             yield return GradientAndLoss.Sum;
     }
 
     /// <param name="noise">The standard deviation of each total in the step's sum.</param>
-    private sealed class Strategy(GradientDescent descent, AnalysisState before, double noise) : IAggregationStrategy
+    private sealed class Strategy(GradientDescent descent, AnalysisState before, double noise) : IServerOptimizer
     {
         private readonly NoisyCounts _counts = before.Find<NoisyCounts>()!;
         private readonly int _steps = descent.CountSteps(before);
         private double[] _gradient = [];
 
-        public double[] FirstState(int parameters) => new double[3 * parameters];
+        public double[] CreateInitialState(int parameters) => new double[3 * parameters];
 
         public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
         {

@@ -15,7 +15,7 @@ namespace FedActors.Learning.DpAuto;
 
 /// <summary>dp-auto's preprocessing. Differentially private sums estimate the centre and scale of the inputs, and then
 /// of a numeric target.</summary>
-internal sealed class InputScalingStage(TrainingPlan job) : IAnalysis
+internal sealed class InputScalingStage(TrainingPlan plan) : IAnalysis
 {
     private const double Reach = DataIndependentDefaults.MaxScaledValue;
 
@@ -33,41 +33,41 @@ internal sealed class InputScalingStage(TrainingPlan job) : IAnalysis
     public AnalysisLimits Limits => field ??= new(LocationScale.CountMaxSums(MaxPasses) + MaxSumsOfTarget)
     {
         Sums = ["means and spreads of the columns, with differential privacy"],
-        Noise = [job.Budget!.PlanNoise(job.Budget.ToParts(Mean.LargestShare))],
+        Noise = [plan.Budget!.PlanNoise(plan.Budget.ToParts(Mean.LargestShare))],
     };
 
-    public MaxVectorLengths MaxVectorLengths => new(job.Model.Features.Length + (Probe?.Features ?? 0));
+    public MaxVectorLengths MaxVectorLengths => new(plan.Model.Features.Length + (Probe?.Features ?? 0));
 
     // Features can lie far from 0, and no declared range says where.
-    private int MaxPasses => (FeatureSizeStage.AppliesTo(job) ? 2 : 1) * LocationScale.UsualPasses;
+    private int MaxPasses => (FeatureSizeStage.AppliesTo(plan) ? 2 : 1) * LocationScale.UsualPasses;
 
     private int MaxSumsOfTarget => HasNumericTarget ? LocationScale.CountMaxSums(LocationScale.UsualPasses) : 0;
 
-    private LinearProbe? Probe => job.Model.IsProbe ? job.Model.Network!.Probe : null;
+    private LinearProbe? Probe => plan.Model.IsProbe ? plan.Model.Network!.Probe : null;
 
-    private bool HasNumericTarget => job.Model is { IsGeneralNetwork: false, Outcome: OutcomeKind.Real };
+    private bool HasNumericTarget => plan.Model is { IsGeneralNetwork: false, Outcome: OutcomeKind.Real };
 
     /// <summary>Whether the job has a table to prepare. A general network that continues an earlier one keeps its
     /// scales.</summary>
-    public static bool AppliesTo(TrainingPlan job) =>
-        !job.Model.IsGeneralNetwork || !job.Model.Network!.Terms.IsEmpty && job.Job.Terms.StartFrom is null;
+    public static bool AppliesTo(TrainingPlan plan) =>
+        !plan.Model.IsGeneralNetwork || !plan.Model.Network!.Terms.IsEmpty && plan.Context.Terms.StartFrom is null;
 
     public AnalysisState Start(AnalysisState before)
     {
-        var design = job.Model.AsTableModel().Design;
+        var design = plan.Model.AsTableModel().Design;
         var columns = design.Matrix.Design.Columns;
-        var canWiden = RoughSpreads.IsAffordable(job, before, columns.Length)
+        var canWiden = RoughSpreads.IsAffordable(plan, before, columns.Length)
             && columns.Length > 1 + design.Marked.Length;
         ImmutableArray<bool> mayWiden = [.. columns.Select(column => canWiden && !column.IsIndicator)];
         var inputs = LocationScale.Begin(Math.Sqrt(DataIndependentDefaults.GetMaxSquaredNorm(design)), mayWiden) with
         {
             // If the spreads are affordable, each pass takes only a small share of the budget.
             MaxPasses = canWiden ? MaxPasses : LocationScale.UsualPasses,
-            WidensIndicators = FeatureSizeStage.AppliesTo(job),
+            WidensIndicators = FeatureSizeStage.AppliesTo(plan),
             Known = [.. columns.Select(column => MissingValueCountStage.ReadKnown(before, column.Factors[0].Variable))],
         };
         var target = HasNumericTarget ? LocationScale.Begin(Reach, [false]) : null;
-        if (job.Model.IsProbe)
+        if (plan.Model.IsProbe)
             return before.With(ScaleProbe(inputs, target, FeatureSizeStage.ReadSize(before)));
         return before.With(new InputLocationScales(inputs, target));
     }
@@ -83,8 +83,8 @@ internal sealed class InputScalingStage(TrainingPlan job) : IAnalysis
             LocationStage.Radius => Radius,
             _ => Spreads,
         };
-        var question = job.CreateQuestion(state, location.Length, () => new LocationQuery(location, scales.HasInputs));
-        return job.Ask(state, "prepare", allocation.ChooseParts(job, state, location.Length), question);
+        var question = plan.CreateQuestion(state, location.Length, () => new LocationQuery(location, scales.HasInputs));
+        return plan.Ask(state, "prepare", allocation.ChooseParts(plan, state, location.Length), question);
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
@@ -103,25 +103,25 @@ internal sealed class InputScalingStage(TrainingPlan job) : IAnalysis
     // A probe's regression leaves its features and its target unscaled, so their first scales go into the gains.
     private InputLocationScales ScaleProbe(LocationScale inputs, LocationScale? target, double featureSize)
     {
-        var terms = job.Model.Network!.Terms.Length;
+        var terms = plan.Model.Network!.Terms.Length;
         var termUnit = Math.Min(1, Math.Sqrt((double)MaxFeaturesPerTerm * terms / Math.Max(1, Probe!.Features)));
         var units = Probe.Arrange(Enumerable.Repeat(featureSize, Probe.Features), Enumerable.Repeat(termUnit, terms));
         inputs = inputs with { Gains = [.. inputs.Gains.Zip(units, (gain, unit) => gain / unit)] };
         if (target is null)
             return new InputLocationScales(inputs, Target: null);
-        var centre = job.Model.Design.Target.Centre!.Value;
-        return new(inputs, target with { Centre = [centre], Gains = [target.Gains[0] / job.Model.Unit] });
+        var centre = plan.Model.Design.Target.Centre!.Value;
+        return new(inputs, target with { Centre = [centre], Gains = [target.Gains[0] / plan.Model.Unit] });
     }
 
     // Updates each imputation value to the new centre. A general network's weights cannot absorb centres and scales,
     // so its features store them once they are final.
     private AnalysisState WithEstimatedFeatures(AnalysisState state, LocationScale inputs)
     {
-        var design = job.Model.Design;
-        if (job.Model.Network is { Terms.IsEmpty: true })
+        var design = plan.Model.Design;
+        if (plan.Model.Network is { Terms.IsEmpty: true })
             return state;
         var firstTerm = Probe?.TermsAt ?? 0;
-        var appliesScaling = job.Model.IsGeneralNetwork && inputs.Stage == LocationStage.Done;
+        var appliesScaling = plan.Model.IsGeneralNetwork && inputs.Stage == LocationStage.Done;
         var hasNewCentre = design.FillsMissing && inputs.Stage == LocationStage.Radius;
         return appliesScaling || hasNewCentre
             ? state.With(new EstimatedFeatures([.. design.Features.Select(UpdateFeature)]))

@@ -28,8 +28,8 @@ internal sealed class LinearPreconditioner(ModelPlan model, LocationScale inputs
 
     private int Features => _factors.Length;
 
-    public IQuestion CreateQuestion(TrainingPlan job, AnalysisState state, Func<double[]> point, double clip) =>
-        job.CreateQuestion(state, job.Model.Layout.Length,
+    public IQuestion CreateQuestion(TrainingPlan plan, AnalysisState state, Func<double[]> point, double clip) =>
+        plan.CreateQuestion(state, plan.Model.Layout.Length,
             () => new Query(new RowModel(model, point()), inputs.Centre, _factors, targetSpread * clip));
 
     /// <summary>Multiplies a vector by the transpose of P, in place.</summary>

@@ -14,7 +14,7 @@ namespace FedActors.Learning.DpAuto;
 /// known values needs their share. There is no such sum unless the first count has clearly found patients with missing
 /// values.
 /// </summary>
-internal sealed class MissingValueCountStage(TrainingPlan job) : IAnalysis
+internal sealed class MissingValueCountStage(TrainingPlan plan) : IAnalysis
 {
     // A column that is nearly empty must not get a long step.
     private const double MinKnown = 0.2;
@@ -24,13 +24,13 @@ internal sealed class MissingValueCountStage(TrainingPlan job) : IAnalysis
     public AnalysisLimits Limits => field ??= new(MaxRounds: 1)
     {
         Sums = ["counts of missing values, with differential privacy"],
-        Noise = [job.Budget!.PlanNoise(job.Budget.ToParts(Allocation.LargestShare))],
+        Noise = [plan.Budget!.PlanNoise(plan.Budget.ToParts(Allocation.LargestShare))],
     };
 
     public MaxVectorLengths MaxVectorLengths => new(Inputs.Length);
 
     private Variable[] Inputs =>
-        field ??= job.Model.Design.Columns.IsEmpty ? [] : [.. job.Model.Design.Matrix.ImputedVariables];
+        field ??= plan.Model.Design.Columns.IsEmpty ? [] : [.. plan.Model.Design.Matrix.ImputedVariables];
 
     private double Weight => 1 / Math.Sqrt(Inputs.Length);
 
@@ -46,8 +46,8 @@ internal sealed class MissingValueCountStage(TrainingPlan job) : IAnalysis
     {
         if (state.Sums > 0 || state.Find<NoisyCounts>()!.WithMissing == 0 || Inputs.Length == 0)
             return null;
-        var question = job.CreateQuestionAboutInputs(Inputs.Length, () => new MissingQuery(Weight));
-        return job.Ask(state, "prepare", Allocation.ChooseParts(job, state, Inputs.Length), question);
+        var question = plan.CreateQuestionAboutInputs(Inputs.Length, () => new MissingQuery(Weight));
+        return plan.Ask(state, "prepare", Allocation.ChooseParts(plan, state, Inputs.Length), question);
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
@@ -65,7 +65,7 @@ internal sealed class MissingValueCountStage(TrainingPlan job) : IAnalysis
         var counts = state.Find<NoisyCounts>()!;
         var named = shares.Columns.Select(column => $"'{column.Column}'").ToList();
         var columns = named.Count == 0 ? "" : $", above all in {TruncatedList.Of(named)}";
-        var filling = InputScalingStage.AppliesTo(job)
+        var filling = InputScalingStage.AppliesTo(plan)
             ? "The noisy mean of a column stands for its missing values."
             : "They are filled as in the model that the job started from.";
         return result.Warn(EvaluationFaults.ValuesFilledIn,

@@ -20,7 +20,7 @@ namespace FedActors.Learning.DpAuto;
 
 /// <summary>Trains a logistic, softmax or linear regression, which may be the last layer of a linear probe.
 /// </summary>
-internal sealed class NesterovDescent(TrainingPlan job) : GradientDescent(job)
+internal sealed class NesterovDescent(TrainingPlan plan) : GradientDescent(plan)
 {
     private const double Momentum = 0.8;
 
@@ -35,12 +35,12 @@ internal sealed class NesterovDescent(TrainingPlan job) : GradientDescent(job)
     private static readonly Hyperparameters Softmax = new(Clip: 0.47, ScoreNoise: 1.85, LongestStep: 32);
     private static readonly Hyperparameters Linear = new(Clip: 1.25, ScoreNoise: 1.2, LongestStep: 4);
 
-    protected override double Tail => 0.6;
+    protected override double AveragedFraction => 0.6;
 
     // A module's random weights do not suit the scale of its features, so a new probe starts like any regression.
-    protected override bool StartsAtZero => Job.Model.IsProbe && Job.Job.Terms.StartFrom is null;
+    protected override bool StartsAtZero => Plan.Model.IsProbe && Plan.Context.Terms.StartFrom is null;
 
-    private Hyperparameters Settings => Job.Model.Outcome switch
+    private Hyperparameters Settings => Plan.Model.Outcome switch
     {
         OutcomeKind.Real => Linear,
         OutcomeKind.Class => Softmax,
@@ -60,12 +60,12 @@ internal sealed class NesterovDescent(TrainingPlan job) : GradientDescent(job)
     }
 
     protected override IQuestion CreateQuestion(AnalysisState state) =>
-        ChoosePreconditioner(state).CreateQuestion(Job, state, () => LookAhead(state), ChooseClip(state));
+        ChoosePreconditioner(state).CreateQuestion(Plan, state, () => LookAhead(state), ChooseClip(state));
 
     protected override AnalysisState Observe(AnalysisState state, DecryptedSum sum)
     {
         var gradient = state.Find<NoisyCounts>()!.Divide(sum);
-        var last = state.Weights.As(Job.Model.Layout).State[^Weights..];
+        var last = state.Weights.As(Plan.Model.Layout).State[^WeightCount..];
         var damping = state.Find<Damping>()?.Factor ?? 1;
         return state.With(new Damping(Opposes(gradient.Values, gradient.Noise, last) ? damping / 2 : damping));
     }
@@ -74,8 +74,8 @@ internal sealed class NesterovDescent(TrainingPlan job) : GradientDescent(job)
         AnalysisState state, int offset, Span<double> gradient, double noise, Span<double> weights,
         Span<double> memory)
     {
-        var velocity = memory[..Weights];
-        var last = memory[Weights..];
+        var velocity = memory[..WeightCount];
+        var last = memory[WeightCount..];
         if (Opposes(gradient, noise, last))
             velocity.Clear();
         gradient.CopyTo(last);
@@ -100,22 +100,22 @@ internal sealed class NesterovDescent(TrainingPlan job) : GradientDescent(job)
 
     private double ChooseClip(AnalysisState state)
     {
-        if (Job.Model.Outcome != OutcomeKind.Class)
+        if (Plan.Model.Outcome != OutcomeKind.Class)
             return Settings.Clip;
-        return Settings.Clip * Math.Clamp(MeasureSignalToNoise(state) / Math.Sqrt(Weights) / AmpleSignal, 1, 2);
+        return Settings.Clip * Math.Clamp(MeasureSignalToNoise(state) / Math.Sqrt(WeightCount) / AmpleSignal, 1, 2);
     }
 
     // Nesterov's method takes the gradient where the momentum leads.
     private double[] LookAhead(AnalysisState state)
     {
-        var model = state.Weights.As(Job.Model.Layout);
-        var ahead = new double[Weights];
-        TensorPrimitives.MultiplyAdd(model.State.Slice(Weights, Weights), Momentum, model.Parameters, ahead);
+        var model = state.Weights.As(Plan.Model.Layout);
+        var ahead = new double[WeightCount];
+        TensorPrimitives.MultiplyAdd(model.State.Slice(WeightCount, WeightCount), Momentum, model.Parameters, ahead);
         return ahead;
     }
 
     private LinearPreconditioner ChoosePreconditioner(AnalysisState state) => new(
-        Job.Model.AsTableModel(), state.Find<InputLocationScales>()!.Inputs, state.Find<TargetScale>()?.Spread ?? 1);
+        Plan.Model.AsTableModel(), state.Find<InputLocationScales>()!.Inputs, state.Find<TargetScale>()?.Spread ?? 1);
 
     /// <param name="Clip">The longest preconditioned gradient of a patient.</param>
     /// <param name="ScoreNoise">The deviation that all steps together add to a typical score, at most.</param>

@@ -14,13 +14,13 @@ internal sealed class NetworkAdam(TrainingPlan plan) : AdamDescent(plan)
     protected override bool NeedsWholeModel => false;
 
     protected override IQuestion CreateQuestion(AnalysisState state) =>
-        ModelQuestion.CreateNetworkStep(Job, () => Job.ReadNetworkWeights(state.Weights), Clip, unit: 1);
+        ModelQuestion.CreateNetworkStep(Plan, () => Plan.ReadNetworkWeights(state.Weights), Clip, unit: 1);
 
     protected override AnalysisState Observe(AnalysisState state, DecryptedSum sum)
     {
-        var totalLoss = AuxiliaryTotals.Decode(Job.StepLength - 1, Job.Noise!, range: 1, sum.Decoded);
+        var totalLoss = AuxiliaryTotals.Decode(Plan.StepLength - 1, Plan.Noise!, range: 1, sum.Decoded);
         var meanLoss = totalLoss / state.Find<NoisyCounts>()!.CountIn(sum);
-        return state with { Loss = GradientAndLoss.ReadLoss(Job.Model, meanLoss) };
+        return state with { Loss = GradientAndLoss.ReadLoss(Plan.Model, meanLoss) };
     }
 
     // PyTorch stores a layer's outputs in the first dimension.

@@ -18,9 +18,9 @@ internal sealed class PerceptronAdam(TrainingPlan plan) : AdamDescent(plan)
     protected override IQuestion CreateQuestion(AnalysisState state)
     {
         var preconditioner = new PerceptronPreconditioner(Layout, state);
-        return Job.CreateQuestion(
-            state, Weights,
-            () => preconditioner.CreateQuery(new RowModel(Job.Model, Job.ReadWeights(state.Weights)), Clip));
+        return Plan.CreateQuestion(
+            state, WeightCount,
+            () => preconditioner.CreateQuery(new RowModel(Plan.Model, Plan.ReadWeights(state.Weights)), Clip));
     }
 
     protected override void MapBack(AnalysisState state, Span<double> change) =>

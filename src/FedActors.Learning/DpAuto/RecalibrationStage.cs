@@ -20,7 +20,7 @@ using FedActors.Tables.PrivateQueries;
 namespace FedActors.Learning.DpAuto;
 
 /// <summary>Corrects the scale of a logistic or linear regression, if the patients are enough for that.</summary>
-internal sealed class RecalibrationStage(TrainingPlan job) : IAnalysis
+internal sealed class RecalibrationStage(TrainingPlan plan) : IAnalysis
 {
     private const double Share = 0.05;
 
@@ -36,7 +36,7 @@ internal sealed class RecalibrationStage(TrainingPlan job) : IAnalysis
 
     public MaxVectorLengths MaxVectorLengths => new(Cells);
 
-    private bool IsNumber => job.Model.Outcome == OutcomeKind.Real;
+    private bool IsNumber => plan.Model.Outcome == OutcomeKind.Real;
 
     private double Width => IsNumber ? 0.5 : 1;
 
@@ -44,19 +44,19 @@ internal sealed class RecalibrationStage(TrainingPlan job) : IAnalysis
     public static bool Suits(ModelPlan model) => model.IsLinear && model.Outcome != OutcomeKind.Class;
 
     /// <summary>The parts of the budget that the histogram will take; 0 if there will be none.</summary>
-    public static int CountParts(TrainingPlan job, AnalysisState state)
+    public static int CountParts(TrainingPlan plan, AnalysisState state)
     {
-        var parts = job.Budget!.ToParts(Share);
+        var parts = plan.Budget!.ToParts(Share);
         var counts = state.Find<NoisyCounts>()!;
-        var isUseful = Suits(job.Model) && counts.Patients >= MinPatients * counts.MeasureNoise(parts);
+        var isUseful = Suits(plan.Model) && counts.Patients >= MinPatients * counts.MeasureNoise(parts);
         return isUseful ? parts : 0;
     }
 
     public Step? NextStep(AnalysisState state)
     {
-        if (state.Sums > 0 || CountParts(job, state) is not (> 0 and var parts))
+        if (state.Sums > 0 || CountParts(plan, state) is not (> 0 and var parts))
             return null;
-        var step = job.Ask(state, "calibrate", parts, job.CreateQuestion(state, Cells, CreateQuery));
+        var step = plan.Ask(state, "calibrate", parts, plan.CreateQuestion(state, Cells, CreateQuery));
         return step with { EarlyEnd = new EarlyEnd("recalibration steps", Completed: 0, Planned: 1) };
 
         IPatientQuery CreateQuery() => new ScoreHistogram([.. ReadScore(state)], Width, state.Find<TargetScale>());
@@ -71,7 +71,7 @@ internal sealed class RecalibrationStage(TrainingPlan job) : IAnalysis
         var weights = ReadScore(state);
         TensorPrimitives.Multiply(weights, line.Slope * target.Spread, weights);
         weights[^1] += target.Centre + target.Spread * line.Shift;
-        return state with { Weights = GlobalModel.Of(weights, element: job.Model.Element) };
+        return state with { Weights = GlobalModel.Of(weights, element: plan.Model.Element) };
     }
 
     public AnalysisState EndEarly(AnalysisState state) => state.With(new Unpaid());
@@ -81,7 +81,7 @@ internal sealed class RecalibrationStage(TrainingPlan job) : IAnalysis
         const string Purpose = "to correct the spread of the predictions (the calibration slope)";
         if (state.Find<Unpaid>() is not null)
             return result.Explain($"The job ended before the step {Purpose}.");
-        return result.Explain(CountParts(job, state) > 0
+        return result.Explain(CountParts(plan, state) > 0
             ? "One histogram with noise has recalibrated the predictions."
             : $"The patients were too few {Purpose}.");
     }
@@ -93,7 +93,7 @@ internal sealed class RecalibrationStage(TrainingPlan job) : IAnalysis
     private double[] ReadScore(AnalysisState state)
     {
         var target = ReadTarget(state);
-        var weights = job.ReadWeights(state.Weights);
+        var weights = plan.ReadWeights(state.Weights);
         weights[^1] -= target.Centre;
         TensorPrimitives.Divide(weights, target.Spread, weights);
         return weights;

@@ -13,18 +13,18 @@ internal sealed class DpSgdRounds(TrainingPlan plan, Func<AnalysisState, Trainin
 {
     protected override long MaxUpdateLength => HasLayout ? Plan.StepLength : base.MaxUpdateLength;
 
-    public override NextGlobalModel CreateServerUpdate(TrainingPlan resolved, int round)
+    public override ServerUpdate CreateServerUpdate(TrainingPlan resolved, int round)
     {
-        var optimizer = resolved.CreateStrategy(round);
+        var optimizer = resolved.CreateServerOptimizer(round);
         if (resolved.Privacy.IsDistributed)
             optimizer = new NoisyGradientStep(resolved, optimizer);
-        return new NextGlobalModel(optimizer, resolved.Model.Layout) { NoisyLength = resolved.Noise!.Dimension };
+        return new ServerUpdate(optimizer, resolved.Model.Layout) { NoisyLength = resolved.Noise!.Dimension };
     }
 
     protected override TrainingStep CreateStep(TrainingPlan resolved, AnalysisState state, int round) =>
         new DpSgdStep(resolved, round, state.Weights)
         {
-            Sets = HeldOutTestDecision.ChooseTraining(Plan, state),
+            Sets = HeldOutEvaluationDecision.ChooseTraining(Plan, state),
             EarlyEnd = EarlyEnd.AfterTraining(round - 1, Plan.Rounds),
         };
 

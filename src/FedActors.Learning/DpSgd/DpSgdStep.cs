@@ -28,7 +28,7 @@ internal sealed record DpSgdStep : TrainingStep
     public override ValueTask<StepOutcome> AnswerAsync(
         StepInput input, Memory<byte> encoded, CancellationToken cancellationToken)
     {
-        var noisySum = new NoisySum(Noise!, input.Code.Parties, input.Noise!.Random);
+        var noisySum = new NoisySum(Noise!, input.Encoding.Parties, input.Noise!.Random);
         if (Plan.Privacy.IsDistributed)
             return ReleaseGradientSumAsync(input, noisySum, encoded, cancellationToken);
         return TakeLocalStepsAsync(input, noisySum, encoded, cancellationToken);
@@ -58,7 +58,7 @@ internal sealed record DpSgdStep : TrainingStep
     {
         var question = CreateGradientQuestion(Weights.Read(0, Weights.Length));
         var gradients = await input.Data.SplitByPatientAsync(question, cancellationToken);
-        await noisySum.ReleaseAsync(gradients, input.Code, input.Noise!.NominalPatients, encoded, cancellationToken);
+        await noisySum.ReleaseAsync(gradients, input.Encoding, input.Noise!.NominalPatients, encoded, cancellationToken);
         return new StepOutcome { PatientFailure = noisySum.FirstFailure };
     }
 
@@ -68,19 +68,19 @@ internal sealed record DpSgdStep : TrainingStep
     {
         var patients = input.Noise!.NominalPatients;
         var update = new double[Weights.Length];
-        var training = new PrivateTraining(Plan, noisySum, input.Noise.Random);
+        var training = new DpSgdClientUpdate(Plan, noisySum, input.Noise.Random);
         var start = Weights.Read(0, Weights.Length);
         var totals = await training.TrainAsync(GetGradientsAsync, patients, start, update, cancellationToken);
 
         // Only the noisy values and the public weight leave the hospital.
-        var encoding = input.Code;
+        var encoding = input.Encoding;
         var details = new UpdateDetails(encoding.LimitWeight(patients));
         var encoder = new UpdateEncoder(Layout, encoding, Weights);
         var updateBytes = MemoryMarshal.AsBytes(update.AsSpan());
         var outOfRange = encoder.Encode(ElementType.Float64, updateBytes, details, encoded.Span);
         AuxiliaryTotals.Encode(totals, details.Weight, encoding, encoded.Span);
         var firstOutOfRange = Layout.ListTensorNames(outOfRange).FirstOrDefault();
-        return new StepOutcome { PatientFailure = noisySum.FirstFailure, TensorBeyond = firstOutOfRange };
+        return new StepOutcome { PatientFailure = noisySum.FirstFailure, OutOfRangeTensor = firstOutOfRange };
 
         ValueTask<IPatientVectors> GetGradientsAsync(ReadOnlyMemory<double> weights, CancellationToken token) =>
             input.Data.SplitByPatientAsync(CreateGradientQuestion(weights), token);

@@ -22,7 +22,7 @@ using FedActors.Tables.PrivateQueries;
 namespace FedActors.Learning.DpSgd;
 
 /// <summary>Corrects the intercepts of a risk model. The ranking of the patients does not change.</summary>
-internal sealed class MeanRiskCorrectionStage(TrainingPlan job) : IAnalysis
+internal sealed class MeanRiskCorrectionStage(TrainingPlan plan) : IAnalysis
 {
     // With these weights, a patient's vector has a length of at most 1.
     private const double ResidualWeight = 0.707;
@@ -32,17 +32,17 @@ internal sealed class MeanRiskCorrectionStage(TrainingPlan job) : IAnalysis
     private const double PriorDeviation = 0.4;
     private const double MaxShift = 0.75;
 
-    public AnalysisLimits Limits => field ??= job.Budget!.Disclose(
+    public AnalysisLimits Limits => field ??= plan.Budget!.DescribeLimits(
         "the differences of observed and predicted risks, with differential privacy", Parts.Length,
         Parts.DefaultIfEmpty().Max());
 
     public MaxVectorLengths MaxVectorLengths => new(Parts.Length == 0 ? 0 : Length);
 
-    private int[] Parts => job.Budget!.MeanRiskParts;
+    private int[] Parts => plan.Budget!.MeanRiskParts;
 
-    private bool IsBinary => job.Model.Outcome == OutcomeKind.Binary;
+    private bool IsBinary => plan.Model.Outcome == OutcomeKind.Binary;
 
-    private int Classes => IsBinary ? 2 : job.Model.Classes.Length;
+    private int Classes => IsBinary ? 2 : plan.Model.Classes.Length;
 
     private int Length => Classes + Classes * (Classes - 1) / 2;
 
@@ -50,18 +50,18 @@ internal sealed class MeanRiskCorrectionStage(TrainingPlan job) : IAnalysis
     {
         if (state.Sums >= Parts.Length)
             return null;
-        var completed = EstimatedFeatures.Complete(job, state).AsTableModel();
+        var completed = EstimatedFeatures.Complete(plan, state).AsTableModel();
         var question =
             ModelQuestion.CreateForPredictions(completed, state.Weights, Length, model => new RiskErrors(model));
-        var step = job.Ask(state, "calibrate", Parts[state.Sums], question);
+        var step = plan.Ask(state, "calibrate", Parts[state.Sums], question);
         return step with { EarlyEnd = new EarlyEnd("corrections of the mean risk", state.Sums, Parts.Length) };
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         var shifts = EstimateInterceptShifts(sum);
-        var model = state.Weights.As(job.Model.Layout);
-        var (first, count) = job.Model.FindIntercepts()!.Value.GetOffsetAndLength(model.Length);
+        var model = state.Weights.As(plan.Model.Layout);
+        var (first, count) = plan.Model.FindIntercepts()!.Value.GetOffsetAndLength(model.Length);
         var intercepts = model.Read(first, count);
         for (var k = 0; k < intercepts.Length; k++)
             intercepts[k] += IsBinary ? shifts[1] - shifts[0] : shifts[k];
@@ -89,13 +89,13 @@ internal sealed class MeanRiskCorrectionStage(TrainingPlan job) : IAnalysis
 
     private string? FindObstacle(AnalysisState state)
     {
-        if (job.Model.Outcome is not (OutcomeKind.Binary or OutcomeKind.Class))
+        if (plan.Model.Outcome is not (OutcomeKind.Binary or OutcomeKind.Class))
             return null;
         if (Classes > TrainingBudget.MaxCorrectedClasses)
             return $"the model has more than {TrainingBudget.MaxCorrectedClasses} classes";
         if (state.Find<Shortened>() is { Sums: 0 })
             return "the job ended early";
-        return job.Model.FindIntercepts() is null ? "the network's last layer has no bias that trains" : null;
+        return plan.Model.FindIntercepts() is null ? "the network's last layer has no bias that trains" : null;
     }
 
     // A rare risk grows exponentially with its intercept, so Newton's step would overshoot. Two classes move by half of

@@ -12,26 +12,26 @@ namespace FedActors.Learning.DpSgd;
 /// Converts a noisy sum to an update and passes it to another strategy. So momentum and adaptive optimisers see only
 /// released numbers.
 /// </summary>
-internal sealed class NoisyGradientStep(TrainingPlan job, IAggregationStrategy inner) : IAggregationStrategy
+internal sealed class NoisyGradientStep(TrainingPlan plan, IServerOptimizer inner) : IServerOptimizer
 {
     /// <inheritdoc />
-    public double[] FirstState(int parameters) => inner.FirstState(parameters);
+    public double[] CreateInitialState(int parameters) => inner.CreateInitialState(parameters);
 
     /// <inheritdoc />
     public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
     {
-        StrategyChecks.CheckLengths(parameters, state: [], sum, stateLength: 0);
+        OptimizerChecks.CheckLengths(parameters, state: [], sum, stateLength: 0);
         var update = new double[parameters.Length];
-        TensorPrimitives.Multiply(sum.Mean.Span, job.Privacy.Clip / job.Privacy.SamplingRate, update);
-        var decay = job.Steps.L2 / job.Patients;
-        foreach (var tensor in job.Model.Layout.Tensors.Where(tensor => tensor.IsRegularized))
+        TensorPrimitives.Multiply(sum.Mean.Span, plan.Privacy.Clip / plan.Privacy.SamplingRate, update);
+        var decay = plan.LocalSgd.L2 / plan.Patients;
+        foreach (var tensor in plan.Model.Layout.Tensors.Where(tensor => tensor.IsRegularized))
         {
             var start = Math.Clamp(tensor.Offset - sum.Offset, 0, update.Length);
             var end = Math.Clamp(tensor.Offset + tensor.Length - sum.Offset, 0, update.Length);
             var into = update.AsSpan(start..end);
             TensorPrimitives.MultiplyAdd(parameters[start..end], decay, into, into);
         }
-        TensorPrimitives.Multiply(update, -job.Steps.LearningRate, update);
+        TensorPrimitives.Multiply(update, -plan.LocalSgd.LearningRate, update);
         return inner.Next(parameters, state, sum with { Mean = update });
     }
 }

@@ -27,19 +27,19 @@ internal sealed class CustomMetricsStage(TrainingPlan asSigned, Func<AnalysisSta
     public MaxVectorLengths MaxVectorLengths => new(new CustomMetricsQuestion(asSigned, GlobalModel.None).Length);
 
     /// <summary>The sums of each declared metric; none unless the hospitals have tested patients.</summary>
-    public static ImmutableArray<MetricSums> Read(TrainingPlan job, AnalysisState state)
+    public static ImmutableArray<MetricSums> Read(TrainingPlan plan, AnalysisState state)
     {
         if (state.Find<CustomMetricTotals>() is not { Failures: 0 } totals)
             return [];
-        return MetricSums.Read(job.OwnMetricSums, totals.Counts).RemoveAll(sums => sums.Tested == 0);
+        return MetricSums.Read(plan.CustomMetricSums, totals.Counts).RemoveAll(sums => sums.Tested == 0);
     }
 
     public Step? NextStep(AnalysisState state)
     {
-        var job = jobIn(state);
-        if (state.Sums > 0 || ModelEvaluationStage.FindObstacle(job, state) is not null)
+        var plan = jobIn(state);
+        if (state.Sums > 0 || ModelEvaluationStage.FindObstacle(plan, state) is not null)
             return null;
-        return job.CreateSumStep("evaluate", new CustomMetricsQuestion(job, state.Weights));
+        return plan.CreateSumStep("evaluate", new CustomMetricsQuestion(plan, state.Weights));
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum) =>
@@ -47,18 +47,18 @@ internal sealed class CustomMetricsStage(TrainingPlan asSigned, Func<AnalysisSta
 
     public JobResult Finish(AnalysisState state, JobResult result)
     {
-        var job = jobIn(state);
+        var plan = jobIn(state);
         var totals = state.Find<CustomMetricTotals>();
         var obstacle = PredictionEvaluationStage.DescribeFailures(totals?.Failures, ModelEvaluationStage.FailureCause);
         if (totals is null || obstacle is not null)
             return result.Warn(AnalysisFaults.NotEvaluated,
                 "The hospitals did not compute the job's own metrics for the "
-                + $"final model. {obstacle ?? ModelEvaluationStage.FindObstacle(job, state)}");
-        var allSums = MetricSums.Read(job.OwnMetricSums, totals.Counts);
-        if (job.Model.IsNetwork)
-            return PublishMask(allSums, job.MinEvaluatedPatients, result);
+                + $"final model. {obstacle ?? ModelEvaluationStage.FindObstacle(plan, state)}");
+        var allSums = MetricSums.Read(plan.CustomMetricSums, totals.Counts);
+        if (plan.Model.IsNetwork)
+            return PublishMask(allSums, plan.MinEvaluatedPatients, result);
         foreach (var sums in allSums)
-            result = Publish(sums, job.MinEvaluatedPatients, result);
+            result = Publish(sums, plan.MinEvaluatedPatients, result);
         if (result.Metrics is not { Own.IsEmpty: false })
             return result;
         return result.Explain("The script computed the declared metrics. Each is a mean over the held-out "
@@ -105,17 +105,17 @@ internal sealed class CustomMetricsStage(TrainingPlan asSigned, Func<AnalysisSta
     private sealed record CustomMetricTotals(double Failures, double[] Counts);
 
     // The sums of each metric, then 1 if the hospital could not apply the model.
-    private sealed record CustomMetricsQuestion(TrainingPlan Job, GlobalModel Weights) : ITableQuestion
+    private sealed record CustomMetricsQuestion(TrainingPlan Plan, GlobalModel Weights) : ITableQuestion
     {
-        public int Length => MetricSums.Length * Job.OwnMetricSums.Length + 1;
+        public int Length => MetricSums.Length * Plan.CustomMetricSums.Length + 1;
 
         public async ValueTask AnswerAsync(
             JobPatients patients, Memory<double> answer, CancellationToken cancellationToken)
         {
             // A job that only tests a finished model holds nobody out, and tests everybody.
-            if ((Job.OnlyEvaluates ? patients.Train : patients.Test).KeepUsable(Job.Model.Design).Count == 0)
+            if ((Plan.OnlyEvaluates ? patients.Train : patients.Test).KeepUsable(Plan.Model.Design).Count == 0)
                 return;
-            var predictions = await FinalPredictions.GetAsync(patients, Job, Weights, cancellationToken);
+            var predictions = await FinalPredictions.GetAsync(patients, Plan, Weights, cancellationToken);
             answer.Span[Length - 1] = predictions is null ? 1 : 0;
             MetricSums.Write(predictions?.CustomMetricSums ?? [], answer.Span);
         }

@@ -21,30 +21,30 @@ internal static class FinalPredictions
     private static readonly ConditionalWeakTable<JobPatients, Predicted> Known = [];
 
     /// <param name="usesHeldOut">Whether only held-out patients count. Else no hospital has any.</param>
-    public static Predictor CreatePredictor(TrainingPlan job, GlobalModel weights, bool usesHeldOut)
+    public static Predictor CreatePredictor(TrainingPlan plan, GlobalModel weights, bool usesHeldOut)
     {
         return (patients, cancellationToken) =>
         {
             var tested = usesHeldOut ? patients.Test : patients.Train;
-            if (tested.KeepUsable(job.Model.Design).Count == 0)
+            if (tested.KeepUsable(plan.Model.Design).Count == 0)
                 return new ValueTask<Predictions?>(new Predictions(default, Outcomes.None(0)));
-            return GetAsync(patients, job, weights, cancellationToken);
+            return GetAsync(patients, plan, weights, cancellationToken);
         };
     }
 
     /// <summary>Null if the model has diverged. The job then ends with a warning, and keeps its model.</summary>
     public static async ValueTask<Predictions?> GetAsync(
-        JobPatients patients, TrainingPlan job, GlobalModel weights, CancellationToken cancellationToken)
+        JobPatients patients, TrainingPlan plan, GlobalModel weights, CancellationToken cancellationToken)
     {
         Known.TryGetValue(patients, out var known);
-        if (known?.Job == job.Hash && known.Weights == weights.Hash)
+        if (known?.Job == plan.Hash && known.Weights == weights.Hash)
             return known.Rows;
-        var rows = await PredictAsync(patients.Trainer, job, weights, cancellationToken);
-        if (rows is not null && job.Model.IsBuiltIn)
-            rows = rows with { TableRows = ListTested(patients, job).Rows };
-        Known.AddOrUpdate(patients, new Predicted(job.Hash, weights.Hash, rows));
+        var rows = await PredictAsync(patients.Trainer, plan, weights, cancellationToken);
+        if (rows is not null && plan.Model.IsBuiltIn)
+            rows = rows with { TableRows = ListTested(patients, plan).Rows };
+        Known.AddOrUpdate(patients, new Predicted(plan.Hash, weights.Hash, rows));
         if (rows is not null)
-            ((ModelPatients)patients).OnEvaluated?.Invoke(job, weights, rows);
+            ((ModelPatients)patients).OnEvaluated?.Invoke(plan, weights, rows);
         return rows;
     }
 
@@ -58,20 +58,20 @@ internal static class FinalPredictions
     }
 
     // The same rows as a TabularTrainer predicts. In a simulation, it has only their numbers.
-    private static PatientRecords ListTested(JobPatients patients, TrainingPlan job)
+    private static PatientRecords ListTested(JobPatients patients, TrainingPlan plan)
     {
-        var heldOut = patients.Test.KeepUsable(job.Model.Design, onlyLearnable: true);
-        return heldOut.Count > 0 ? heldOut : patients.Train.KeepUsable(job.Model.Design, onlyLearnable: true);
+        var heldOut = patients.Test.KeepUsable(plan.Model.Design, onlyLearnable: true);
+        return heldOut.Count > 0 ? heldOut : patients.Train.KeepUsable(plan.Model.Design, onlyLearnable: true);
     }
 
     private static async ValueTask<Predictions?> PredictAsync(
-        ITrainer trainer, TrainingPlan job, GlobalModel weights, CancellationToken cancellationToken)
+        ITrainer trainer, TrainingPlan plan, GlobalModel weights, CancellationToken cancellationToken)
     {
         try
         {
-            if ((await trainer.PrepareAsync(job, cancellationToken)).Fault is { } fault)
+            if ((await trainer.PrepareAsync(plan, cancellationToken)).Fault is { } fault)
                 throw new FaultException(fault);
-            var rows = await trainer.PredictAsync(weights.As(job.Model.Layout).ParameterBytes(), cancellationToken);
+            var rows = await trainer.PredictAsync(weights.As(plan.Model.Layout).ParameterBytes(), cancellationToken);
             return Array.TrueForAll(rows.Values.ToArray(), double.IsFinite) ? rows : null;
         }
         catch (FaultException e) when (e is not HospitalFailedException)

@@ -9,33 +9,33 @@ namespace FedActors.Learning.Evaluation;
 
 /// <summary>The first sum of a training with differential privacy counts its held-out patients. If they are too few for
 /// a test, they train with the others.</summary>
-internal sealed class HeldOutCountStage(TrainingPlan job) : IAnalysis
+internal sealed class HeldOutCountStage(TrainingPlan plan) : IAnalysis
 {
-    public AnalysisLimits Limits => field ??= job.Budget!.Disclose(NoisyCountStage.Sum, rounds: 1, Parts);
+    public AnalysisLimits Limits => field ??= plan.Budget!.DescribeLimits(NoisyCountStage.Sum, rounds: 1, Parts);
 
     public MaxVectorLengths MaxVectorLengths => new(Parts == 0 ? 0 : Outcomes);
 
-    private int Parts => job.Budget!.HeldOutCountParts;
+    private int Parts => plan.Budget!.HeldOutCountParts;
 
-    private int Outcomes => NoisyOutcome.CountOutcomes(job.Goal.Target);
+    private int Outcomes => NoisyOutcome.CountOutcomes(plan.Goal.Target);
 
     public Step? NextStep(AnalysisState state)
     {
         if (state.Sums >= Limits.MaxRounds)
             return null;
-        var question = job.CreateQuestion(state, Outcomes, () => new OutcomeCount());
-        return job.Ask(state, "count", Parts, question, PatientSets.HeldOut);
+        var question = plan.CreateQuestion(state, Outcomes, () => new OutcomeCount());
+        return plan.Ask(state, "count", Parts, question, PatientSets.HeldOut);
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         state = state.With(new HeldOutCounts([.. sum.Totals], sum.Noise, sum.Noise * Math.Sqrt(Parts)));
-        return state.With(new HeldOutTestDecision(NoisyEvaluationStage.HasEnough(job, state)));
+        return state.With(new HeldOutEvaluationDecision(NoisyEvaluationStage.HasEnough(plan, state)));
     }
 
     public JobResult Finish(AnalysisState state, JobResult result)
     {
-        if (job.Evaluation.HeldOut == 0 || HeldOutTestDecision.ChooseTraining(job, state) == PatientSets.Training)
+        if (plan.Evaluation.HeldOut == 0 || HeldOutEvaluationDecision.ChooseTraining(plan, state) == PatientSets.Training)
             return result;
         result = result.WithHeldOutShare(0);
         return result.Explain("No test could follow, so nobody was held out. All patients trained.");

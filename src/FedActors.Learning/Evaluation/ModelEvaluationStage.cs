@@ -22,7 +22,7 @@ internal sealed class ModelEvaluationStage(TrainingPlan asSigned, Func<AnalysisS
     public IAnalysis Compose()
     {
         var against = asSigned.Evaluation.Metrics.IsEmpty ? "" : " against the target";
-        var evaluation = new PredictionEvaluationStage(asSigned.Job, CreateModel, FindObstacleToPredictions)
+        var evaluation = new PredictionEvaluationStage(asSigned.Context, CreateModel, FindObstacleToPredictions)
         {
             MaxVectorLengths =
                 asSigned.Evaluation.ByHospitals
@@ -37,27 +37,27 @@ internal sealed class ModelEvaluationStage(TrainingPlan asSigned, Func<AnalysisS
 
     /// <summary>The test by class and subgroup. It follows all tests of the whole.</summary>
     public SubgroupEvaluationStage ComposeSubgroups() =>
-        new(asSigned.Job, asSigned.Subgroups, asSigned.Goal.Target, CreateModel)
+        new(asSigned.Context, asSigned.Subgroups, asSigned.Goal.Target, CreateModel)
         {
             CountPatients = state => jobIn(state).PersonCount,
-            CustomMetrics = asSigned.OwnMetricSums,
+            CustomMetrics = asSigned.CustomMetricSums,
             GetCustomSums = state => CustomMetricsStage.Read(asSigned, state),
         };
 
     /// <summary>Why the hospitals cannot test the final model in any way; null if they can.</summary>
-    public static string? FindObstacle(TrainingPlan job)
+    public static string? FindObstacle(TrainingPlan plan)
     {
-        if (!job.Evaluation.ByHospitals)
+        if (!plan.Evaluation.ByHospitals)
             return "The job has evaluation.by-hospitals = off.";
-        return job.ListMetrics().IsEmpty ? "The job has no target, and declares nothing in evaluation.metrics." : null;
+        return plan.ListMetrics().IsEmpty ? "The job has no target, and declares nothing in evaluation.metrics." : null;
     }
 
     /// <inheritdoc cref="FindObstacle(TrainingPlan)"/>
-    public static string? FindObstacle(TrainingPlan job, AnalysisState state)
+    public static string? FindObstacle(TrainingPlan plan, AnalysisState state)
     {
         if (state.Find<PreparedInputs>() is not { HasSmallTest: true })
-            return FindObstacle(job);
-        return $"They have fewer than {job.Job.MinimumCount} test patients. Hold out more patients, or none.";
+            return FindObstacle(plan);
+        return $"They have fewer than {plan.Context.MinimumCount} test patients. Hold out more patients, or none.";
     }
 
     private JobResult WarnOfModel(AnalysisState state, JobResult result)
@@ -72,31 +72,31 @@ internal sealed class ModelEvaluationStage(TrainingPlan asSigned, Func<AnalysisS
 
     private string? FindObstacleToPredictions(AnalysisState state, EvaluationSums? sums)
     {
-        var job = jobIn(state);
+        var plan = jobIn(state);
         var cohort = state.Find<TrainingCohort>()!;
         if ((
-            FindObstacle(job, state)
+            FindObstacle(plan, state)
                 ?? PredictionEvaluationStage.DescribeFailures(sums?.Failures, FailureCause)) is { } text)
             return text;
-        if (job.Model.IsScript && (cohort.HeldOut == 0 || sums?.Patients == 0))
+        if (plan.Model.IsScript && (cohort.HeldOut == 0 || sums?.Patients == 0))
             return "No script sent predictions for held-out patients.";
         var patients = sums?.Patients ?? (cohort.HeldOut > 0 ? cohort.HeldOut : cohort.Used);
-        var min = job.MinEvaluatedPatients;
+        var min = plan.MinEvaluatedPatients;
         return patients < min ? Invariant($"They have fewer than {min:#,0} test patients.") : null;
     }
 
     private EvaluatedModel CreateModel(AnalysisState state)
     {
-        var job = jobIn(state);
+        var plan = jobIn(state);
         var cohort = state.Find<TrainingCohort>()!;
         var isHeldOut = cohort.HeldOut > 0;
-        var goal = job.Goal with
+        var goal = plan.Goal with
         {
             Outcome = cohort.Outcome,
             Threshold = cohort.Threshold,
-            Baseline = state.Find<BaselineSums>()?.Estimate(job.Times, 0, new SmallCounts(job.Job.MinimumCount)),
+            Baseline = state.Find<BaselineSums>()?.Estimate(plan.Times, 0, new SmallCounts(plan.Context.MinimumCount)),
         };
-        return new EvaluatedModel(FinalPredictions.CreatePredictor(job, state.Weights, isHeldOut), goal)
+        return new EvaluatedModel(FinalPredictions.CreatePredictor(plan, state.Weights, isHeldOut), goal)
         {
             IsHeldOut = isHeldOut,
         };

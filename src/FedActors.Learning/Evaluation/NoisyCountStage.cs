@@ -14,7 +14,7 @@ namespace FedActors.Learning.Evaluation;
 
 /// <summary>Counts the training patients with differential privacy. dp-auto derives its step size from the count.
 /// <see cref="HeldOutCountStage"/> must run first.</summary>
-internal sealed class NoisyCountStage(TrainingPlan job) : IAnalysis
+internal sealed class NoisyCountStage(TrainingPlan plan) : IAnalysis
 {
     internal const string Sum = "counts of patients, with differential privacy";
 
@@ -28,30 +28,30 @@ internal sealed class NoisyCountStage(TrainingPlan job) : IAnalysis
     // A patient's rows share a weight of 1. Each is complete, lacks a value, or is skipped because of a file.
     private const int CompleteAt = 0, MissingAt = 1, LostFilesAt = 2;
 
-    public AnalysisLimits Limits => field ??= job.Budget!.Disclose(Sum, rounds: 1, Parts);
+    public AnalysisLimits Limits => field ??= plan.Budget!.DescribeLimits(Sum, rounds: 1, Parts);
 
     // Only dp-auto reports missing values.
-    private bool CountsMissing => job.IsDpAuto && !job.Model.Design.Columns.IsEmpty;
+    private bool CountsMissing => plan.IsDpAuto && !plan.Model.Design.Columns.IsEmpty;
 
-    private ImmutableArray<string> Files => job.Model.Design.Files;
+    private ImmutableArray<string> Files => plan.Model.Design.Files;
 
     private int[] Cells => field ??= [.. ListCells()];
 
-    private int Parts => job.Budget!.CountParts;
+    private int Parts => plan.Budget!.CountParts;
 
     public IEnumerable<Fault> FindFaults(int hospitals) =>
-        job.IsDecided && (job.Model.IsNetwork || !job.Model.Design.Columns.IsEmpty)
-            ? ModelQuestion.DeclareColumns(job.AsTableModel()).FindFaults()
+        plan.IsDecided && (plan.Model.IsNetwork || !plan.Model.Design.Columns.IsEmpty)
+            ? ModelQuestion.DeclareColumns(plan.AsTableModel()).FindFaults()
             : [];
 
     public Step? NextStep(AnalysisState state) =>
-        state.Sums < Limits.MaxRounds ? job.Ask(state, "count", Parts, CreateQuestion()) : null;
+        state.Sums < Limits.MaxRounds ? plan.Ask(state, "count", Parts, CreateQuestion()) : null;
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         var unbiased = Cells.Sum(cell => sum.Totals[cell]);
-        if (job.Model.IsNetwork)
-            RequireFewLostRows(sum, DroppedPatients.Read(state, HeldOutTestDecision.ChooseTraining(job, state)));
+        if (plan.Model.IsNetwork)
+            RequireFewLostRows(sum, DroppedPatients.Read(state, HeldOutEvaluationDecision.ChooseTraining(plan, state)));
         var training = sum.Totals[CompleteAt] + GetIfSignificant(MissingAt) + GetIfSignificant(LostFilesAt);
         return state.With(new NoisyCounts(training, sum.Noise, sum.Noise * Math.Sqrt(Parts), sum.Decoded.TotalWeight)
         {
@@ -69,9 +69,9 @@ internal sealed class NoisyCountStage(TrainingPlan job) : IAnalysis
     {
         if (state.Find<NoisyCounts>() is not { } counts)
             return result;
-        var min = Math.Max(job.Job.MinimumCount, MinSignalToNoise * counts.Noise);
-        var holdsOut = job.Evaluation.HeldOut > 0
-            && HeldOutTestDecision.ChooseTraining(job, state) == PatientSets.Training;
+        var min = Math.Max(plan.Context.MinimumCount, MinSignalToNoise * counts.Noise);
+        var holdsOut = plan.Evaluation.HeldOut > 0
+            && HeldOutEvaluationDecision.ChooseTraining(plan, state) == PatientSets.Training;
         var heldOut = holdsOut ? RoundOrSuppress(state.Find<HeldOutCounts>()?.Total ?? double.NaN) : 0;
         var patients = new PatientCounts(
             Total: PublishedCount.Hidden, RoundOrSuppress(counts.Unbiased), PublishedCount.Unrounded(heldOut),
@@ -120,7 +120,7 @@ internal sealed class NoisyCountStage(TrainingPlan job) : IAnalysis
     private ModelQuestion CreateQuestion()
     {
         var query = new CountQuery(CountsMissing, Files.Length);
-        var question = job.CreateQuestionAboutInputs(Files.IsEmpty ? 2 : 3, () => query);
+        var question = plan.CreateQuestionAboutInputs(Files.IsEmpty ? 2 : 3, () => query);
         var columns = question.Columns with
         {
             Rules = question.Columns.Rules.RemoveAll(rule => rule.Keeps.Columns.Any(Files.Contains)),

@@ -16,57 +16,57 @@ namespace FedActors.Learning.Evaluation;
 /// <summary>The last sums of a training with differential privacy test the final model. They read only the held-out
 /// patients, so they have the whole budget. If these patients are too few even so, there are no such sums.
 /// <see cref="HeldOutCountStage"/> must come first.</summary>
-internal sealed class NoisyEvaluationStage(TrainingPlan job)
+internal sealed class NoisyEvaluationStage(TrainingPlan plan)
 {
     private const string NotEvaluated = "The final model is not tested by the hospitals.";
     private const double MostOfThem = 0.9;
 
-    private TrainingBudget Budget => job.Budget!;
+    private TrainingBudget Budget => plan.Budget!;
 
     /// <summary>Whether the counted held-out patients are enough for a test.</summary>
-    internal static bool HasEnough(TrainingPlan job, AnalysisState state)
+    internal static bool HasEnough(TrainingPlan plan, AnalysisState state)
     {
-        var test = Plan(job, state);
-        return test.Patients >= CountNeeded(job, test);
+        var test = Plan(plan, state);
+        return test.Patients >= CountNeeded(plan, test);
     }
 
     public IAnalysis Compose()
     {
-        var hasTest = job.IsDecided && job.MayEvaluateWithNoise;
+        var hasTest = plan.IsDecided && plan.MayEvaluateWithNoise;
         var sums = new RepeatedSum(DescribeLimits, Ask)
         {
-            MaxVectorLengths = new(hasTest ? NoisyTest.MeasureMaxLengths(job.Goal, job.Subgroups) : 0),
+            MaxVectorLengths = new(hasTest ? PrivateEvaluation.MeasureMaxLengths(plan.Goal, plan.Subgroups) : 0),
         };
         return new AnalysisSequence(sums, new PublicationStage(new AnalysisLimits(MaxRounds: 0), Publish));
     }
 
-    private static NoisyTest Plan(TrainingPlan job, AnalysisState state)
+    private static PrivateEvaluation Plan(TrainingPlan plan, AnalysisState state)
     {
         var counts = state.Find<HeldOutCounts>()!;
-        var noise = counts.NoiseOfPart / Math.Sqrt(job.Budget!.EvaluationSums * job.Budget.PartsPerEvaluation);
-        var (low, high) = job.FindTargetRange() ?? (-1, 1);
-        var outcome = new NoisyOutcome(counts.Patients, noise) { Threshold = job.Evaluation.Threshold };
+        var noise = counts.NoiseOfPart / Math.Sqrt(plan.Budget!.EvaluationSums * plan.Budget.PartsPerEvaluation);
+        var (low, high) = plan.FindTargetRange() ?? (-1, 1);
+        var outcome = new NoisyOutcome(counts.Patients, noise) { Threshold = plan.Evaluation.Threshold };
         outcome = outcome.Within(low, high);
-        if (state.Find<TargetScale>()?.ForEvaluation(job.Model) is { } scale)
+        if (state.Find<TargetScale>()?.ForEvaluation(plan.Model) is { } scale)
             outcome =
                 outcome with { Centre = scale.Centre, LargestError = NoisyNumberEvaluation.Spreads * scale.Spread };
-        return new NoisyTest(job.Goal, outcome, job.Subgroups);
+        return new PrivateEvaluation(plan.Goal, outcome, plan.Subgroups);
     }
 
-    private static double CountNeeded(TrainingPlan job, NoisyTest test) =>
-        Math.Max(test.Needed, job.Evaluation.MinimumPatients);
+    private static double CountNeeded(TrainingPlan plan, PrivateEvaluation test) =>
+        Math.Max(test.Needed, plan.Evaluation.MinimumPatients);
 
-    private AnalysisLimits DescribeLimits() => Budget.Disclose(
+    private AnalysisLimits DescribeLimits() => Budget.DescribeLimits(
         "counts and errors of the test patients, with differential privacy", Budget.EvaluationSums,
         Budget.PartsPerEvaluation);
 
     private SumStep? Ask(AnalysisState state)
     {
-        if (!HeldOutTestDecision.Read(state))
+        if (!HeldOutEvaluationDecision.Read(state))
             return null;
-        var test = Plan(job, state);
-        var question = ModelQuestion.CreateEvaluation(EstimatedFeatures.Complete(job, state), state.Weights, test);
-        var step = job.Ask(state, "evaluate", Budget.PartsPerEvaluation, question, PatientSets.HeldOut);
+        var test = Plan(plan, state);
+        var question = ModelQuestion.CreateEvaluation(EstimatedFeatures.Complete(plan, state), state.Weights, test);
+        var step = plan.Ask(state, "evaluate", Budget.PartsPerEvaluation, question, PatientSets.HeldOut);
         return step with { EarlyEnd = new EarlyEnd("evaluation sums", state.Sums, Budget.EvaluationSums) };
     }
 
@@ -74,7 +74,7 @@ internal sealed class NoisyEvaluationStage(TrainingPlan job)
     {
         if (RepeatedSum.Read(state) is not { } found)
             return ExplainMissingEvaluation(state, result);
-        var test = Plan(job, state);
+        var test = Plan(plan, state);
         result = test.Publish(found.Values, found.Noise, result).Explain("The held-out patients did not train, so the "
             + "test had a budget of its own. No patient has spent more than the job's epsilon (parallel composition).");
         result = WarnOfUnevaluated(result, state.Find<HeldOutCounts>()!, test.MeasureNoiseOfCount(found.Noise));
@@ -86,11 +86,11 @@ internal sealed class NoisyEvaluationStage(TrainingPlan job)
 
     private JobResult ExplainMissingEvaluation(AnalysisState state, JobResult result)
     {
-        var hasRisks = job.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Class;
+        var hasRisks = plan.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Class;
         var ofRisks = hasRisks && Budget.MeanRiskParts.Length == 0
             ? " Clipping often makes the risks too low, and nothing has checked or corrected them."
             : "";
-        if (job.Privacy is not { Epsilon: not null, EvaluationShare: 0 })
+        if (plan.Privacy is not { Epsilon: not null, EvaluationShare: 0 })
             return result.Warn(AnalysisFaults.NotEvaluated, $"{NotEvaluated} {FindObstacle(state)}{ofRisks}");
         var text = $"{NotEvaluated} The job has privacy.evaluation-share = 0.{ofRisks}";
         return ofRisks.Length == 0 ? result.Explain(text) : result.Warn(AnalysisFaults.NotEvaluated, text);
@@ -98,16 +98,16 @@ internal sealed class NoisyEvaluationStage(TrainingPlan job)
 
     private string FindObstacle(AnalysisState state)
     {
-        if (job.FindObstacleToNoisyEvaluation() is { } obstacle)
+        if (plan.FindObstacleToNoisyEvaluation() is { } obstacle)
             return obstacle;
-        if (HeldOutTestDecision.Read(state))
+        if (HeldOutEvaluationDecision.Read(state))
             return "The job ended before the evaluation was complete.";
-        var test = Plan(job, state);
+        var test = Plan(plan, state);
         var counts = state.Find<HeldOutCounts>()!;
-        var noise = job.Model.Outcome == OutcomeKind.Binary ? counts.Noise : counts.NoiseOfTotal;
-        var withoutSubgroups = job.Evaluation.Subgroups.IsEmpty ? "" : " A test without subgroups needs fewer.";
+        var noise = plan.Model.Outcome == OutcomeKind.Binary ? counts.Noise : counts.NoiseOfTotal;
+        var withoutSubgroups = plan.Evaluation.Subgroups.IsEmpty ? "" : " A test without subgroups needs fewer.";
         return Invariant(
-            $"With this noise, a test needs about {CountNeeded(job, test):#,0} {test.NameOfPatients}. The noisy ")
+            $"With this noise, a test needs about {CountNeeded(plan, test):#,0} {test.NameOfPatients}. The noisy ")
             + Invariant($"count is {Math.Max(0, test.Patients):#,0}, give or take {2 * noise:#,0}. No sum was spent ")
             + $"on a test. Raise privacy.epsilon, or test the model with a planned validate job.{withoutSubgroups}";
     }

@@ -49,11 +49,11 @@ internal sealed class PatientTableQuestion : ITableQuestion
 
     /// <summary>The most <see cref="Length"/>. If sums remove inputs, later ones with more values enter the table.
     /// </summary>
-    public static long MeasureMaxLengths(TrainingPlan job)
+    public static long MeasureMaxLengths(TrainingPlan plan)
     {
-        var later = job.Model.IsScript ? [] : job.Model.Design.Columns.Skip(MaxInputs);
+        var later = plan.Model.IsScript ? [] : plan.Model.Design.Columns.Skip(MaxInputs);
         var ofLater = later.Sum(input => input.Values.Length + 1L + MomentSums.Length);
-        return new PatientTableQuestion(job).Length + ofLater;
+        return new PatientTableQuestion(plan).Length + ofLater;
     }
 
     public SumVector CreateTally() => SumVector.Create(FilledAt + Filled.Length, reals: 2);

@@ -13,7 +13,7 @@ namespace FedActors.Learning.Evaluation;
 
 /// <summary>One exact sum gives the table of the patients who trained a model.</summary>
 /// <param name="jobIn">The job with its inputs decided.</param>
-internal sealed class PatientTableStage(TrainingPlan job, Func<AnalysisState, TrainingPlan> jobIn) : IAnalysis
+internal sealed class PatientTableStage(TrainingPlan plan, Func<AnalysisState, TrainingPlan> jobIn) : IAnalysis
 {
     private readonly ConditionalWeakTable<TrainingPlan, PatientTableQuestion> _questions = [];
 
@@ -22,7 +22,7 @@ internal sealed class PatientTableStage(TrainingPlan job, Func<AnalysisState, Tr
         Sums = [CohortCountStage.Sums, MomentSums.Sums, "counts of hospitals that filled in values"],
     };
 
-    public MaxVectorLengths MaxVectorLengths => new(PatientTableQuestion.MeasureMaxLengths(job));
+    public MaxVectorLengths MaxVectorLengths => new(PatientTableQuestion.MeasureMaxLengths(plan));
 
     public Step? NextStep(AnalysisState state) =>
         state.Sums > 0 ? null : jobIn(state).CreateSumStep("patients", Ask(state));

@@ -66,7 +66,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     /// <summary>Everything that a user of the model should read: the warning and the caveat.</summary>
     public IEnumerable<string> Notes => new[] { Warning, Caveat }.OfType<string>();
 
-    public ModelMetadata Facts => Model.ToMetadata();
+    public ModelMetadata Metadata => Model.ToMetadata();
 
     public ModelDesign Design => Model.Design;
 

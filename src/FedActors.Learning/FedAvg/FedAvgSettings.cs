@@ -57,7 +57,7 @@ internal record FedAvgSettings : LocalSgdSettings
     [Caption("Weight decay")]
     public double? WeightDecay { get; init; }
 
-    public sealed override int? Batch => BatchSize;
+    public sealed override int? MiniBatchSize => BatchSize;
 
     /// <summary>The algorithm with its defaults for a PyTorch network without differential privacy.</summary>
     public FedAvgSettings WithNetworkDefaults() => this with { Rounds = DefaultNetworkRounds, BatchSize = DefaultBatchSize };
@@ -74,7 +74,7 @@ internal record FedAvgSettings : LocalSgdSettings
     public double ComputeRate(double roundsDone) => LearningRate * Decay(Schedule, roundsDone / Rounds);
 
     /// <summary>The algorithm with a learning rate for this network, unless the job gives one.</summary>
-    public FedAvgSettings SuitNetwork(ModelPlan model) =>
+    public FedAvgSettings WithNetworkLearningRate(ModelPlan model) =>
         LearningRate > 0 ? this : this with { LearningRate = ChooseRate(model, Optimizer) };
 
     /// <summary>The share of the learning rate that remains. Cosine: Loshchilov, Hutter, ICLR 2017.</summary>
@@ -102,5 +102,5 @@ internal sealed record FedProxSettings : FedAvgSettings
     [Caption("Proximal weight")]
     public double ProximalMu { get; init; } = 0.01;
 
-    public override double Pull => ProximalMu;
+    public override double ProximalWeight => ProximalMu;
 }

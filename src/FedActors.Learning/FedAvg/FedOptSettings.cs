@@ -31,7 +31,7 @@ internal sealed record FedAvgMSettings() : FedOptSettings(defaultRate: 1)
     [Caption("Momentum")]
     public double Momentum { get; init; } = 0.9;
 
-    public override IAggregationStrategy CreateStrategy() => new ServerMomentum(ServerRate, Momentum);
+    public override IServerOptimizer CreateServerOptimizer() => new ServerMomentum(ServerRate, Momentum);
 }
 
 /// <summary>The server's rate alone sets the length of an adaptive step, so its default is small.</summary>
@@ -48,7 +48,7 @@ internal abstract record AdaptiveFedOptSettings() : FedOptSettings(defaultRate: 
 [Caption("federated averaging with Adagrad")]
 internal sealed record FedAdagradSettings : AdaptiveFedOptSettings
 {
-    public override IAggregationStrategy CreateStrategy() =>
+    public override IServerOptimizer CreateServerOptimizer() =>
         new FederatedAdaptive(SecondMoment.Adagrad, ServerRate, beta1: 0, beta2: 0, Tau);
 }
 
@@ -65,7 +65,7 @@ internal record FedAdamSettings : AdaptiveFedOptSettings
     [Caption("Decay of the squared update")]
     public double Beta2 { get; init; } = 0.99;
 
-    public override IAggregationStrategy CreateStrategy() =>
+    public override IServerOptimizer CreateServerOptimizer() =>
         new FederatedAdaptive(SecondMoment.Adam, ServerRate, Beta1, Beta2, Tau);
 }
 
@@ -74,6 +74,6 @@ internal record FedAdamSettings : AdaptiveFedOptSettings
 [Caption("federated averaging with Yogi")]
 internal sealed record FedYogiSettings : FedAdamSettings
 {
-    public override IAggregationStrategy CreateStrategy() =>
+    public override IServerOptimizer CreateServerOptimizer() =>
         new FederatedAdaptive(SecondMoment.Yogi, ServerRate, Beta1, Beta2, Tau);
 }

@@ -35,13 +35,13 @@ internal enum SecondMoment
 /// <param name="beta2">In [0, 1).</param>
 /// <param name="tau">Degree of adaptivity, above 0.</param>
 internal sealed class FederatedAdaptive(SecondMoment moment, double rate, double beta1, double beta2, double tau)
-    : IAggregationStrategy
+    : IServerOptimizer
 {
     /// <summary>The second moment before the first round; null for tau².</summary>
     public double? InitialSecondMoment { get; init; }
 
     /// <inheritdoc />
-    public double[] FirstState(int parameters)
+    public double[] CreateInitialState(int parameters)
     {
         var state = new double[parameters * (HasMomentum ? 2 : 1)];
         state.AsSpan(state.Length - parameters).Fill(InitialSecondMoment ?? tau * tau);
@@ -52,7 +52,7 @@ internal sealed class FederatedAdaptive(SecondMoment moment, double rate, double
     public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
     {
         var d = parameters.Length;
-        StrategyChecks.CheckLengths(parameters, state, sum, d * (HasMomentum ? 2 : 1));
+        OptimizerChecks.CheckLengths(parameters, state, sum, d * (HasMomentum ? 2 : 1));
         var update = sum.Mean.Span;
         var second = state[^d..];
         var next = new double[d];
@@ -64,7 +64,7 @@ internal sealed class FederatedAdaptive(SecondMoment moment, double rate, double
             second[i] = Second(second[i], update[i] * update[i]);
             next[i] = parameters[i] + rate * m / (Math.Sqrt(second[i]) + tau);
         }
-        return StrategyChecks.Finite(next);
+        return OptimizerChecks.Finite(next);
     }
 
     private bool HasMomentum => beta1 > 0;

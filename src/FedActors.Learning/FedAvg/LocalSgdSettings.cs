@@ -30,20 +30,20 @@ public abstract record LocalSgdSettings() : TrainingAlgorithm(Rounds: 60)
     public sealed override double Penalty => L2;
 
     /// <summary>The patients in a step; null for all.</summary>
-    public virtual int? Batch => null;
+    public virtual int? MiniBatchSize => null;
 
     /// <summary>The weight of the proximal term, which pulls each step back to the round's model.</summary>
-    public virtual double Pull => 0;
+    public virtual double ProximalWeight => 0;
 
     /// <summary>The server optimiser. Each hospital applies it to the mean update.</summary>
-    public virtual IAggregationStrategy CreateStrategy() => new MeanUpdate();
+    public virtual IServerOptimizer CreateServerOptimizer() => new MeanUpdate();
 
     /// <inheritdoc/>
     /// <remarks>Shared noise needs a secure sum after each step. The steps in all stay the same.</remarks>
     public sealed override TrainingAlgorithm WithDefaults(PrivacyMode mode) =>
         mode == PrivacyMode.PatientDistributed ? this with { Rounds = Rounds * LocalSteps, LocalSteps = 1 } : this;
 
-    public sealed override TrainingAlgorithm Suit(ModelPlan model, double? squaredLength = null)
+    public sealed override TrainingAlgorithm WithModelDefaults(ModelPlan model, double? squaredLength = null)
     {
         if (LearningRate > 0)
             return this;

@@ -29,13 +29,13 @@ internal static class LocalStep
     /// <param name="gradient">As long as the parameters; overwritten.</param>
     /// <param name="shares">For logistic regression: <see cref="PatientTable.BinaryFeatureProportions"/>. Else
     /// empty.</param>
-    /// <param name="speedUp">From <see cref="SpeedUp"/>, or 1.</param>
+    /// <param name="biasRateFactor">From <see cref="ComputeBiasRateFactor"/>, or 1.</param>
     public static void Take(
-        LocalSgdSettings plan, long totalPatients, ModelLayout layout, ReadOnlySpan<double> start,
+        LocalSgdSettings settings, long totalPatients, ModelLayout layout, ReadOnlySpan<double> start,
         Span<double> parameters, Span<double> gradient,
-        ReadOnlySpan<(int Feature, double Share)> shares = default, double speedUp = 1)
+        ReadOnlySpan<(int Feature, double Share)> shares = default, double biasRateFactor = 1)
     {
-        var decay = plan.L2 / totalPatients;
+        var decay = settings.L2 / totalPatients;
         foreach (var tensor in layout.Tensors)
         {
             if (!tensor.IsRegularized)
@@ -43,17 +43,17 @@ internal static class LocalStep
             var into = gradient.Slice(tensor.Offset, tensor.Length);
             TensorPrimitives.MultiplyAdd(parameters.Slice(tensor.Offset, tensor.Length), decay, into, into);
         }
-        if (plan.Pull > 0)
+        if (settings.ProximalWeight > 0)
         {
-            TensorPrimitives.MultiplyAdd(parameters, plan.Pull, gradient, gradient);
-            TensorPrimitives.MultiplyAdd(start, -plan.Pull, gradient, gradient);
+            TensorPrimitives.MultiplyAdd(parameters, settings.ProximalWeight, gradient, gradient);
+            TensorPrimitives.MultiplyAdd(start, -settings.ProximalWeight, gradient, gradient);
         }
-        var ofBias = gradient[^1];
+        var biasGradient = gradient[^1];
         if (!shares.IsEmpty)
-            Centre(gradient, shares, plan.LearningRate, decay + plan.Pull);
-        if (speedUp > 1)
-            gradient[^1] += (speedUp - 1) * ofBias;
-        TensorPrimitives.MultiplyAdd(gradient, -plan.LearningRate, parameters, parameters);
+            Centre(gradient, shares, settings.LearningRate, decay + settings.ProximalWeight);
+        if (biasRateFactor > 1)
+            gradient[^1] += (biasRateFactor - 1) * biasGradient;
+        TensorPrimitives.MultiplyAdd(gradient, -settings.LearningRate, parameters, parameters);
     }
 
     /// <summary>
@@ -64,11 +64,11 @@ internal static class LocalStep
     /// <param name="start">The round's model: the weights, then the bias.</param>
     /// <param name="shares">As in <see cref="Take"/>.</param>
     /// <param name="positive">The share of the outcome at all hospitals; null if it is not known.</param>
-    public static double SpeedUp(
-        LocalSgdSettings plan, ReadOnlySpan<double> start, ReadOnlySpan<(int Feature, double Share)> shares,
+    public static double ComputeBiasRateFactor(
+        LocalSgdSettings settings, ReadOnlySpan<double> start, ReadOnlySpan<(int Feature, double Share)> shares,
         double? positive)
     {
-        if (plan is FedProxSettings or FedOptSettings or { Batch: not null } || positive is not (> 0 and < 1 and var p))
+        if (settings is FedProxSettings or FedOptSettings or { MiniBatchSize: not null } || positive is not (> 0 and < 1 and var p))
             return 1;
         // The average patient's score starts at 0, where the curvature is large. So the steps grow only as it moves.
         var score = start[^1];
@@ -79,7 +79,7 @@ internal static class LocalStep
         var square = score * score;
         var curvature = Math.Max(p * (1 - p), 1 / (4 + square * (1 + square * (1.0 / 12 + square / 360))));
         // A step goes at most 1/32 of the way to the minimum, because one hospital can have far more cases.
-        return Math.Max(1, 1 / (32 * Math.Max(0.5, plan.LearningRate) * curvature));
+        return Math.Max(1, 1 / (32 * Math.Max(0.5, settings.LearningRate) * curvature));
     }
 
     /// <summary>
@@ -87,7 +87,7 @@ internal static class LocalStep
     /// A rate that would need more parts is a mistake in the job. The step then stays whole, and the result warns.
     /// </summary>
     /// <param name="curvature">The largest curvature of the hospital's loss.</param>
-    public static int Parts(double rate, double curvature) =>
+    public static int CountSubsteps(double rate, double curvature) =>
         Math.Ceiling(rate * curvature / 1.8) is > 1 and <= 64 and var parts ? (int)parts : 1;
 
     private static void Centre(
@@ -98,10 +98,10 @@ internal static class LocalStep
         foreach (var (_, share) in shares)
             curvature += share * (1 - share) / 4 + penalty * share * share;
         var gain = Math.Min(4, 1 / (rate * curvature));
-        var ofBias = gradient[^1];
+        var biasGradient = gradient[^1];
         foreach (var (feature, share) in gain >= 1 ? shares : [])
         {
-            gradient[feature] = gain * (gradient[feature] - share * ofBias);
+            gradient[feature] = gain * (gradient[feature] - share * biasGradient);
             gradient[^1] -= share * gradient[feature];
         }
     }

@@ -9,20 +9,20 @@ using FedActors.Learning.Plans;
 namespace FedActors.Learning.FedAvg;
 
 /// <summary>Federated averaging.</summary>
-internal sealed class MeanUpdate : IAggregationStrategy
+internal sealed class MeanUpdate : IServerOptimizer
 {
     /// <inheritdoc />
     public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
     {
         var next = parameters.ToArray();
         Move(next, state, sum);
-        return StrategyChecks.Finite(next);
+        return OptimizerChecks.Finite(next);
     }
 
     /// <inheritdoc />
     public void Move(Span<double> parameters, Span<double> state, AggregatedUpdate sum)
     {
-        StrategyChecks.CheckLengths(parameters, state, sum, stateLength: 0);
+        OptimizerChecks.CheckLengths(parameters, state, sum, stateLength: 0);
         TensorPrimitives.Add(parameters, sum.Mean.Span, parameters);
     }
 }

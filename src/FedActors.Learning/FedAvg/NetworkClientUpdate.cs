@@ -26,7 +26,7 @@ internal sealed class NetworkClientUpdate(FedAvgSettings settings, NetworkModel 
         var rows = await network.OpenAsync(NetworkPass.Gradient, records, cancellationToken);
         var plannedRows = settings.CountRows(records.Rows.Length);
         var optimizerName = EnumText.Of(settings.Optimizer ?? OptimizerKind.Adam);
-        var optimizer = new OptimizerOptions(optimizerName, settings.WeightDecay ?? 0, settings.Pull);
+        var optimizer = new OptimizerOptions(optimizerName, settings.WeightDecay ?? 0, settings.ProximalWeight);
         var batches = ListBatchesAsync(rows, plannedRows, cancellationToken);
         var usedRows = await rows.Runner.TrainAsync(optimizer, weights, batches, cancellationToken);
 

@@ -12,18 +12,18 @@ namespace FedActors.Learning.FedAvg;
 /// <summary>Federated averaging with server momentum. Each hospital applies it to the mean update.</summary>
 /// <param name="rate">The server learning rate, above 0.</param>
 /// <param name="momentum">In [0, 1).</param>
-internal sealed class ServerMomentum(double rate, double momentum) : IAggregationStrategy
+internal sealed class ServerMomentum(double rate, double momentum) : IServerOptimizer
 {
     /// <inheritdoc />
-    public double[] FirstState(int parameters) => new double[parameters];
+    public double[] CreateInitialState(int parameters) => new double[parameters];
 
     /// <inheritdoc />
     public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
     {
-        StrategyChecks.CheckLengths(parameters, state, sum, parameters.Length);
+        OptimizerChecks.CheckLengths(parameters, state, sum, parameters.Length);
         TensorPrimitives.MultiplyAdd(state, momentum, sum.Mean.Span, state);
         var next = new double[parameters.Length];
         TensorPrimitives.MultiplyAdd(state, rate, parameters, next);
-        return StrategyChecks.Finite(next);
+        return OptimizerChecks.Finite(next);
     }
 }

@@ -71,7 +71,7 @@ internal sealed record FedSgdSettings() : TrainingAlgorithm(Rounds: 500)
     /// <summary>The optimiser step of one round. It expects the negative gradient as the mean update.</summary>
     /// <param name="round">From 1.</param>
     /// <inheritdoc cref="ChooseShare" path="/param"/>
-    public IAggregationStrategy CreateStrategy(ModelPlan model, long allRows, int round)
+    public IServerOptimizer CreateServerOptimizer(ModelPlan model, long allRows, int round)
     {
         var rate = ChooseRate(model, allRows) * FedAvgSettings.Decay(Schedule, (round - 1.0) / Rounds);
         var decay = WeightDecay ?? 0;

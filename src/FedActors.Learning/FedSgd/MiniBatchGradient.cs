@@ -16,7 +16,7 @@ internal sealed class MiniBatchGradient(FedSgdSettings settings, NetworkModel ne
     {
         var weights = NetworkModel.ReadWeights(task.Model);
         var gradient = new float[weights.Length];
-        var batchSize = settings.CountRows(records.Rows.Length, task.Job.Patients);
+        var batchSize = settings.CountRows(records.Rows.Length, task.Plan.Patients);
         var (loss, usedRows) =
             await network.SumSampleAsync(batchSize, task.Seed, weights, records, gradient, cancellationToken);
         TensorPrimitives.Divide(gradient, -Math.Max(1, usedRows), MemoryMarshal.Cast<byte, float>(update.Span));

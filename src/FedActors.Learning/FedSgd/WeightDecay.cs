@@ -7,11 +7,11 @@ namespace FedActors.Learning.FedSgd;
 /// <param name="shrinkage">The share by which the weights shrink before the step, as in AdamW (Loshchilov and Hutter,
 /// ICLR 2019).</param>
 /// <param name="penalty">The multiple of the weights that is added to the gradient, as in SGD.</param>
-internal sealed class WeightDecay(IAggregationStrategy strategy, double shrinkage, double penalty)
-    : IAggregationStrategy
+internal sealed class WeightDecay(IServerOptimizer optimizer, double shrinkage, double penalty)
+    : IServerOptimizer
 {
     /// <inheritdoc />
-    public double[] FirstState(int parameters) => strategy.FirstState(parameters);
+    public double[] CreateInitialState(int parameters) => optimizer.CreateInitialState(parameters);
 
     /// <inheritdoc />
     public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
@@ -20,6 +20,6 @@ internal sealed class WeightDecay(IAggregationStrategy strategy, double shrinkag
         var shrunk = new double[parameters.Length];
         TensorPrimitives.MultiplyAdd(parameters, -penalty, sum.Mean.Span, update);
         TensorPrimitives.Multiply(parameters, 1 - shrinkage, shrunk);
-        return strategy.Next(shrunk, state, sum with { Mean = update });
+        return optimizer.Next(shrunk, state, sum with { Mean = update });
     }
 }

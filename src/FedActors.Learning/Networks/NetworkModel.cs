@@ -78,7 +78,7 @@ public sealed class NetworkModel(INetworkRunner runner, ModelMetadata model)
 
     /// <summary>Tests the weights on usable records. A patient is left out if an output of hers is not finite, unless
     /// that holds for most: then the network has diverged.</summary>
-    public async ValueTask<Predictions> TestAsync(
+    public async ValueTask<Predictions> EvaluateAsync(
         float[] weights, PatientRecords records, CancellationToken cancellationToken)
     {
         if (Network.Mask is not null)

@@ -15,12 +15,12 @@ namespace FedActors.Learning.Newton;
 /// <summary>Fits the last layer of a <see cref="LinearProbe"/> exactly, as if all rows were in one place. It is the fit
 /// of a built-in regression, without the standard errors and tests that nobody needs for features.</summary>
 /// <param name="getJob">The job with its inputs decided.</param>
-internal sealed class ProbeFitStage(TrainingPlan job, Func<AnalysisState, TrainingPlan> getJob) : IAnalysis
+internal sealed class ProbeFitStage(TrainingPlan plan, Func<AnalysisState, TrainingPlan> getJob) : IAnalysis
 {
     // Each hospital tabulates its rows once, although the fit can take hundreds of rounds.
     private readonly ConditionalWeakTable<PatientRecords, PatientTable> _tables = [];
 
-    public AnalysisLimits Limits => field ??= job.Disclose(Method.MaxSums) with
+    public AnalysisLimits Limits => field ??= plan.DescribeLimits(Method.MaxSums) with
     {
         Sums = [FitQuestion.Sums],
         IsExact = true,
@@ -30,24 +30,24 @@ internal sealed class ProbeFitStage(TrainingPlan job, Func<AnalysisState, Traini
     {
         AboutFit = MultiWordEncoding.MeasureMany(Method.PlanStep(new Fit(FitStage.Moments))!.Length),
         InTraining = MultiWordEncoding.Measure(Method.Likelihood.GetSearchVectorLength()),
-        WeightBytes = job.Bytes,
+        WeightBytes = plan.Bytes,
     };
 
-    public IJobModel Model => job;
+    public IJobModel Model => plan;
 
     // The layout and the unscaled target do not depend on the sums that decide the terms.
     private RegressionWeights Weights =>
-        field ??= new(job.Model.AsTableModel().Layout, job.Model.AsTableModel().Design.Target);
+        field ??= new(plan.Model.AsTableModel().Layout, plan.Model.AsTableModel().Design.Target);
 
     // The fit standardises the features itself. It needs no tripwire, because the job's access level is trusted.
     private FitMethod Method => field ??= new(Weights.Likelihood)
     {
-        L2 = job.Training.Penalty,
-        MaxIterations = job.Training.Rounds,
+        L2 = plan.Algorithm.Penalty,
+        MaxIterations = plan.Algorithm.Rounds,
         ChecksForManipulation = false,
     };
 
-    private ModelFitStage Fitting => field ??= new(job.Job, "fit", Method.MaxSums, state =>
+    private ModelFitStage Fitting => field ??= new(plan.Context, "fit", Method.MaxSums, state =>
         new FitInput(Method, (patients, _) => new(Tabulate(getJob(state), patients))));
 
     public Step? NextStep(AnalysisState state)
@@ -72,7 +72,7 @@ internal sealed class ProbeFitStage(TrainingPlan job, Func<AnalysisState, Traini
         var unit = getJob(state).Model.Unit;
         return state with
         {
-            Weights = GlobalModel.Of(weights, element: job.Model.Element),
+            Weights = GlobalModel.Of(weights, element: plan.Model.Element),
             Loss = fit.Search.MeanLoss / (unit * unit),
         };
     }

@@ -24,15 +24,15 @@ internal sealed class TrainedFormula
     private readonly ModelPlan _plan;
     private readonly ConditionalWeakTable<PatientTable, PatientTable> _tables = [];
 
-    private TrainedFormula(TrainingPlan job)
+    private TrainedFormula(TrainingPlan plan)
     {
-        _plan = job.Model;
+        _plan = plan.Model;
         Weights = new RegressionWeights(_plan.Layout, _plan.Design.Target);
         var formula = AddResponse(_plan.Design);
         Model = new FormulaModel(formula, Weights.Family.Bind(formula, new FamilyKeys()))
         {
             Errors = StandardErrors.Automatic,
-            L2 = job.Training.Penalty,
+            L2 = plan.Algorithm.Penalty,
         };
 
         Design = Model.Spec.CreateDesign(formula, _plan.Design.Matrix.ListLevels);
@@ -43,10 +43,10 @@ internal sealed class TrainedFormula
         {
             Scaled = new ColumnScales(
                 [.. scalings.Select(feature => feature.Centre)], [.. scalings.Select(feature => feature.Scale)]),
-            MaxIterations = job.Training.Rounds,
+            MaxIterations = plan.Algorithm.Rounds,
 
             // Honest gradient steps can diverge, and they have revealed more than any point could.
-            ChecksForManipulation = job.IsExactFit,
+            ChecksForManipulation = plan.IsExactFit,
         };
     }
 
@@ -56,7 +56,7 @@ internal sealed class TrainedFormula
     public RegressionWeights Weights { get; }
 
     /// <param name="decided">With its inputs decided.</param>
-    public static TrainedFormula Of(TrainingPlan decided) => Known.GetValue(decided, job => new TrainedFormula(job));
+    public static TrainedFormula Of(TrainingPlan decided) => Known.GetValue(decided, plan => new TrainedFormula(plan));
 
     /// <summary>The rows of the fit at one hospital.</summary>
     public PatientTable Tabulate(JobPatients patients) =>

@@ -34,17 +34,17 @@ internal sealed class TrainedRegression : IAnalysis
     /// <param name="patientsPerCoefficient">For the <see cref="EventsPerVariableRule"/>; null if it does not
     /// apply.</param>
     public TrainedRegression(
-        TrainingPlan job, Func<AnalysisState, TrainingPlan> getJob, int? patientsPerCoefficient = null)
+        TrainingPlan plan, Func<AnalysisState, TrainingPlan> getJob, int? patientsPerCoefficient = null)
     {
-        _job = job;
+        _job = plan;
         _getJob = getJob;
         var maxSums = SumsOfCheck;
-        if (job.IsExactFit)
-            maxSums = (PlanMethod(job.WithWidestDesign().Model) with { MaxIterations = job.Training.Rounds }).MaxSums;
+        if (plan.IsExactFit)
+            maxSums = (PlanMethod(plan.WithWidestDesign().Model) with { MaxIterations = plan.Algorithm.Rounds }).MaxSums;
 
         // Gradient steps have given their advice already.
         _fitting = new ModelFitStage(
-            job.Job, "fit", maxSums, state => GetFormula(state).CreateInput(IsExact && state.Sums == 0));
+            plan.Context, "fit", maxSums, state => GetFormula(state).CreateInput(IsExact && state.Sums == 0));
         Limits = DescribeLimits() with { PatientsPerCoefficient = patientsPerCoefficient };
     }
 
@@ -152,10 +152,10 @@ internal sealed class TrainedRegression : IAnalysis
     internal IEnumerable<IAnalysis> ListChecks()
     {
         const string Advice = "fit the model with analysis = regression, and add strata(hospital) to its formula";
-        yield return new InterceptCheckStage(_job.Job, ReadFit, () => Advice) { MaxVectorLengths = default };
+        yield return new InterceptCheckStage(_job.Context, ReadFit, () => Advice) { MaxVectorLengths = default };
         if (_job.Times.IsEmpty)
             yield break;
-        var baseline = new BaselineHazardStage(_job.Job, _job.Times, ReadCoxFit);
+        var baseline = new BaselineHazardStage(_job.Context, _job.Times, ReadCoxFit);
         yield return baseline;
         yield return new PublicationStage(new AnalysisLimits(0), (state, result) =>
         {
@@ -221,7 +221,7 @@ internal sealed class TrainedRegression : IAnalysis
         var fit = _fitting.Limits;
         if (!IsExact)
             return fit with { IsExact = false };
-        return _job.Disclose(fit.MaxRounds) with { Sums = fit.Sums, IsExact = true };
+        return _job.DescribeLimits(fit.MaxRounds) with { Sums = fit.Sums, IsExact = true };
     }
 
     private Fit CreateFitFromWeights(AnalysisState state)
@@ -241,7 +241,7 @@ internal sealed class TrainedRegression : IAnalysis
 
     private FitRemedies ListRemedies(MinimiserState search) => new(
         Separation: "Leave the input out, join rare values, or set training.l2 above 0.",
-        Unfinished: search.Sums >= _job.Training.Rounds
+        Unfinished: search.Sums >= _job.Algorithm.Rounds
             ? "Raise training.rounds."
             : "Look for separation and for extreme values of the inputs, or raise training.l2.",
         EntryTimes: EntryTimesAdvice,
@@ -256,7 +256,7 @@ internal sealed class TrainedRegression : IAnalysis
                 + $"from {minimiserState.Sums} exact sums over "
                 + "all hospitals. Every row has the same weight.";
         else
-            yield return $"The model was trained with {_job.Training.Name}.";
+            yield return $"The model was trained with {_job.Algorithm.Name}.";
         if (completedJob.Privacy is { DerivesClip: true, HasNoise: true })
             yield return "A patient with several rows has the same weight as a patient with one row.";
         foreach (var sentence in formula.Model.Spec.Describe(formula.Design))

@@ -14,8 +14,8 @@ internal sealed record EstimatedFeatures(ImmutableArray<Feature> Features)
     private static readonly ConditionalWeakTable<EstimatedFeatures, TrainingPlan> Completed = [];
 
     /// <summary>The job with the features that its sums have found so far.</summary>
-    public static TrainingPlan Complete(TrainingPlan job, AnalysisState state) =>
-        state.Find<EstimatedFeatures>() is { } fills ? Completed.GetValue(fills, found => found.AddTo(job)) : job;
+    public static TrainingPlan Complete(TrainingPlan plan, AnalysisState state) =>
+        state.Find<EstimatedFeatures>() is { } fills ? Completed.GetValue(fills, found => found.AddTo(plan)) : plan;
 
-    private TrainingPlan AddTo(TrainingPlan job) => job.With(job.Model.Design with { Features = Features });
+    private TrainingPlan AddTo(TrainingPlan plan) => plan.With(plan.Model.Design with { Features = Features });
 }

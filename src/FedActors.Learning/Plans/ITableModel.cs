@@ -11,12 +11,12 @@ namespace FedActors.Learning.Plans;
 /// the rows and the script for them. The job may train the weights, or only evaluate them.</summary>
 public interface ITableModel : IJobModel
 {
-    JobContext Job { get; }
+    JobContext Context { get; }
 
     /// <summary>Identifies the job, whatever its sums have decided.</summary>
     Digest Hash { get; }
 
-    ModelMetadata Facts { get; }
+    ModelMetadata Metadata { get; }
 
     /// <summary>Whether the job evaluates a finished model on all its patients.</summary>
     bool OnlyEvaluates { get; }
@@ -26,8 +26,8 @@ public interface ITableModel : IJobModel
     ImmutableArray<string> WithheldColumns { get; }
 
     /// <summary>The metrics that the script may report.</summary>
-    ImmutableArray<Metric> OwnMetrics { get; }
+    ImmutableArray<Metric> CustomMetrics { get; }
 
-    /// <summary>The <see cref="OwnMetrics"/>, then the metrics of the target.</summary>
+    /// <summary>The <see cref="CustomMetrics"/>, then the metrics of the target.</summary>
     ImmutableArray<Metric> ListMetrics();
 }

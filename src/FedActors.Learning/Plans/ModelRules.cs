@@ -21,16 +21,16 @@ internal static class ModelRules
     public const int MaxUpdateLength = 100_000_000;
 
     /// <summary>Empty if the job keeps all rules.</summary>
-    public static IEnumerable<Fault> FindFaults(TrainingPlan job)
+    public static IEnumerable<Fault> FindFaults(TrainingPlan plan)
     {
         // The other rules need a layout, and an outcome that the model can learn.
-        if ((CheckOutcome(job.Model) ?? CheckStatistics(job.Model.Statistics) ?? CheckSize(job.Model))
+        if ((CheckOutcome(plan.Model) ?? CheckStatistics(plan.Model.Statistics) ?? CheckSize(plan.Model))
             is { } blockingFault)
             return [blockingFault];
-        return CheckColumns(job.Model.Design)
-            .Concat(CheckScript(job.Model, job.Job.Terms))
-            .Concat(CheckDeclaredMetrics(job))
-            .Concat(CheckEvaluation(job));
+        return CheckColumns(plan.Model.Design)
+            .Concat(CheckScript(plan.Model, plan.Context.Terms))
+            .Concat(CheckDeclaredMetrics(plan))
+            .Concat(CheckEvaluation(plan));
     }
 
     /// <summary>The metrics that a job declares, and the Dice of a network's mask.</summary>
@@ -43,7 +43,7 @@ internal static class ModelRules
         if (!outcomes.Contains(model.Outcome))
         {
             var learnable = string.Join(", ", outcomes.Select(outcome => EnumText.Of(outcome)));
-            return SettingFault.Describe(TrainerFaults.OutcomeNotOfModel, "model.kind",
+            return SettingFault.Describe(ModelFaults.OutcomeNotOfModel, "model.kind",
                 $"{EnumText.Of(model.Kind)} cannot learn a {EnumText.Of(model.Outcome)} target, only {learnable}.",
                 "Choose another model, or another target.");
         }
@@ -148,11 +148,11 @@ internal static class ModelRules
         }
     }
 
-    private static IEnumerable<Fault> CheckDeclaredMetrics(TrainingPlan job)
+    private static IEnumerable<Fault> CheckDeclaredMetrics(TrainingPlan plan)
     {
         const string Key = "evaluation.metrics";
-        var metrics = job.Evaluation.Metrics;
-        if (!metrics.SequenceEqual(ListCustomMetrics(job.Model, [])) && !job.Model.IsScript)
+        var metrics = plan.Evaluation.Metrics;
+        if (!metrics.SequenceEqual(ListCustomMetrics(plan.Model, [])) && !plan.Model.IsScript)
             yield return SettingFault.Describe(InputFaults.NotAllowedTogether, Key,
                 "Only a script computes its own metrics.", "Remove them, or set model.kind = script.");
 
@@ -165,31 +165,31 @@ internal static class ModelRules
                 "Write, for example: dice { minimum = 0, maximum = 1, better = higher }.");
     }
 
-    private static IEnumerable<Fault> CheckEvaluation(TrainingPlan job)
+    private static IEnumerable<Fault> CheckEvaluation(TrainingPlan plan)
     {
-        var requestedMetric = job.Evaluation.Metric;
-        if (requestedMetric != Metric.Auto.Name && requestedMetric != job.Metric.Name)
-            yield return CreateUnknownMetricFault(job);
-        if (!job.Times.IsEmpty && job.Model.Kind != ModelKind.Cox)
+        var requestedMetric = plan.Evaluation.Metric;
+        if (requestedMetric != Metric.Auto.Name && requestedMetric != plan.Metric.Name)
+            yield return CreateUnknownMetricFault(plan);
+        if (!plan.Times.IsEmpty && plan.Model.Kind != ModelKind.Cox)
             yield return SettingFault.Describe(InputFaults.NotAllowedTogether, "times",
-                $"Only cox predicts a risk until a time. The model is {EnumText.Of(job.Model.Kind)}.",
+                $"Only cox predicts a risk until a time. The model is {EnumText.Of(plan.Model.Kind)}.",
                 "Remove the key, or set model.kind = cox.");
-        var isEvaluated = job.Evaluation.ByHospitals && !job.ListMetrics().IsEmpty;
-        if (!isEvaluated && !job.Evaluation.Subgroups.IsEmpty && !job.OnlyEvaluates)
+        var isEvaluated = plan.Evaluation.ByHospitals && !plan.ListMetrics().IsEmpty;
+        if (!isEvaluated && !plan.Evaluation.Subgroups.IsEmpty && !plan.OnlyEvaluates)
             yield return SettingFault.Describe(InputFaults.NotAllowedTogether, "evaluation.subgroups",
                 "The hospitals do not test this model, so there are no figures for subgroups.",
                 "Remove the key. Or set evaluation.by-hospitals = on, and name a target or declare a metric.");
     }
 
-    private static Fault CreateUnknownMetricFault(TrainingPlan job)
+    private static Fault CreateUnknownMetricFault(TrainingPlan plan)
     {
-        var model = job.Model.Outcome == OutcomeKind.Nothing
+        var model = plan.Model.Outcome == OutcomeKind.Nothing
             ? "A model without a target"
-            : $"A model with a {EnumText.Of(job.Model.Outcome)} target";
-        var names = string.Join(", ", job.ListMetrics().Select(metric => metric.Name));
+            : $"A model with a {EnumText.Of(plan.Model.Outcome)} target";
+        var names = string.Join(", ", plan.ListMetrics().Select(metric => metric.Name));
         var fix = names.Length > 0 ? $"Choose one of: {names}." : "Name a target, or declare it in evaluation.metrics.";
         return SettingFault.Describe(
-            TrainerFaults.MetricNotOfModel, "evaluation.metric",
-            $"{model} has no metric {job.Evaluation.Metric}.", fix);
+            ModelFaults.MetricNotOfModel, "evaluation.metric",
+            $"{model} has no metric {plan.Evaluation.Metric}.", fix);
     }
 }

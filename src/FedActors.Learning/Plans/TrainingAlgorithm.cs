@@ -77,7 +77,7 @@ public abstract record TrainingAlgorithm(
 
     /// <summary>The algorithm with the settings that it leaves to the model's inputs.</summary>
     /// <param name="squaredLength">Of a row's inputs. Null: each input adds 1.</param>
-    public virtual TrainingAlgorithm Suit(ModelPlan model, double? squaredLength = null) => this;
+    public virtual TrainingAlgorithm WithModelDefaults(ModelPlan model, double? squaredLength = null) => this;
 
     private sealed record NoTraining() : TrainingAlgorithm(Rounds: 0);
 }

@@ -26,22 +26,22 @@ public sealed class TrainingBudget
 
     private readonly JobContext _job;
 
-    public TrainingBudget(TrainingPlan job)
+    public TrainingBudget(TrainingPlan plan)
     {
-        _job = job.Job;
-        var privacy = job.Privacy;
-        var rounds = Math.Max(1, job.Training.Rounds);
-        var evaluationShare = job.MayEvaluateWithNoise ? privacy.EvaluationShare : 0;
-        var canCorrect = job.Model.FindIntercepts() is not null && job.Model.Classes.Length <= MaxCorrectedClasses;
+        _job = plan.Context;
+        var privacy = plan.Privacy;
+        var rounds = Math.Max(1, plan.Algorithm.Rounds);
+        var evaluationShare = plan.MayEvaluateWithNoise ? privacy.EvaluationShare : 0;
+        var canCorrect = plan.Model.FindIntercepts() is not null && plan.Model.Classes.Length <= MaxCorrectedClasses;
         // Two kinds of job release only their training steps: jobs that set the noise multiplier, and jobs that allow
         // no evaluation at the hospitals.
-        var allowsEvaluation = job.Evaluation.ByHospitals || privacy.EvaluationShare > 0;
+        var allowsEvaluation = plan.Evaluation.ByHospitals || privacy.EvaluationShare > 0;
         var allowsExtraSums = allowsEvaluation && privacy.Epsilon is not null;
-        var correctsRisks = canCorrect && (job.IsDpAuto || allowsExtraSums);
-        var needsCount = job.IsDpAuto || job.Model.IsNetwork || evaluationShare > 0 || correctsRisks;
+        var correctsRisks = canCorrect && (plan.IsDpAuto || allowsExtraSums);
+        var needsCount = plan.IsDpAuto || plan.Model.IsNetwork || evaluationShare > 0 || correctsRisks;
 
         PartsPerRound = needsCount && privacy.SamplingRate == 1 ? (MinParts + rounds - 1) / rounds : 1;
-        if (job.IsDpAuto)
+        if (plan.IsDpAuto)
             PartsPerRound = Math.Max(PartsPerRound, PartsPerStep);
         TrainingParts = rounds * PartsPerRound;
         CountParts = needsCount ? ToParts(ShareOfCount) : 0;
@@ -54,14 +54,14 @@ public sealed class TrainingBudget
         EvaluationSums = evaluationParts / Math.Max(1, PartsPerEvaluation);
 
         // If patients stay held out, dp-auto gives the parts of their count to its steps.
-        if (job.IsDpAuto)
-            PartsPerRound = (int)Math.Ceiling((double)(TrainingParts + HeldOutCountParts) / job.MinRounds);
-        var preparationParts = job.IsDpAuto ? ToParts(MaxShare) : CountParts;
+        if (plan.IsDpAuto)
+            PartsPerRound = (int)Math.Ceiling((double)(TrainingParts + HeldOutCountParts) / plan.MinRounds);
+        var preparationParts = plan.IsDpAuto ? ToParts(MaxShare) : CountParts;
         Whole = new NoiseBudget(privacy)
         {
             Parts = HeldOutCountParts + CountParts + TrainingParts + MeanRiskParts.Sum(),
             MostCostlySum = MeanRiskParts.Concat([PartsPerRound, preparationParts, PartsPerEvaluation]).Max(),
-            SumsPerPart = (job.Training as LocalSgdSettings)?.LocalSteps ?? 1,
+            SumsPerPart = (plan.Algorithm as LocalSgdSettings)?.LocalSteps ?? 1,
         };
     }
 
@@ -97,7 +97,7 @@ public sealed class TrainingBudget
 
     /// <summary>What officers must know of some sums. A job has none of them if they get no parts.</summary>
     /// <param name="parts">The parts of the most expensive sum.</param>
-    public AnalysisLimits Disclose(string sum, int rounds, int parts) => parts == 0
+    public AnalysisLimits DescribeLimits(string sum, int rounds, int parts) => parts == 0
         ? new AnalysisLimits(MaxRounds: 0)
         : new AnalysisLimits(rounds) { Sums = [sum], Noise = [PlanNoise(parts)] };
 

@@ -28,20 +28,20 @@ namespace FedActors.Learning.Plans;
 
 /// <summary>A job's model, training algorithm and evaluation plan. Each node derives this record from the job's
 /// settings; it is never sent. The job's first sums can complete the model's design and the patient counts.</summary>
-/// <param name="Job">With the clip that the analysis has derived.</param>
+/// <param name="Context">With the clip that the analysis has derived.</param>
 public sealed record TrainingPlan(
-    JobContext Job, ModelPlan Model, TrainingAlgorithm Training, EvaluationPlan Evaluation) : ITableModel
+    JobContext Context, ModelPlan Model, TrainingAlgorithm Algorithm, EvaluationPlan Evaluation) : ITableModel
 {
     // All hospitals of a process ask for these values in every round. A field would survive a copy by 'with'.
     private static readonly ConditionalWeakTable<TrainingPlan, StepNoise> Noises = [];
     private static readonly ConditionalWeakTable<TrainingPlan, TrainingBudget> Budgets = [];
     private static readonly ConditionalWeakTable<TrainingPlan, string> Descriptions = [];
     private static readonly ConditionalWeakTable<JobContext, CompiledJob> Compiled = [];
-    private static readonly ConditionalWeakTable<TrainingPlan, TrainingPlan> TableJobs = [];
+    private static readonly ConditionalWeakTable<TrainingPlan, TrainingPlan> TablePlans = [];
 
     /// <summary>The training rows at all hospitals together; 0 until a sum has counted them. With differential privacy,
     /// this is the public number of patients.</summary>
-    public long Patients { get; init; } = Job.Patients;
+    public long Patients { get; init; } = Context.Patients;
 
     /// <summary>The number of training patients, if some have several rows; else 0.</summary>
     public long DistinctPatients { get; init; }
@@ -52,29 +52,29 @@ public sealed record TrainingPlan(
     /// <summary>The times until which a Cox model predicts risks.</summary>
     public ImmutableArray<double> Times { get; init; } = [];
 
-    public PrivacyPlan Privacy => Job.Privacy;
+    public PrivacyPlan Privacy => Context.Privacy;
 
-    public SecureAggregationPlan SecureAggregation => Job.Settings.SecureAggregation;
+    public SecureAggregationPlan SecureAggregation => Context.Settings.SecureAggregation;
 
-    public bool HasNoise => Job.HasNoise;
+    public bool HasNoise => Context.HasNoise;
 
     /// <summary>Whether the algorithm is <c>dp-auto</c>.</summary>
-    public bool IsDpAuto => Training is DpAutoSettings;
+    public bool IsDpAuto => Algorithm is DpAutoSettings;
 
     /// <summary>The algorithm of a job that takes local gradient steps.</summary>
     /// <exception cref="InvalidCastException">The job has another algorithm.</exception>
-    public LocalSgdSettings Steps => (LocalSgdSettings)Training;
+    public LocalSgdSettings LocalSgd => (LocalSgdSettings)Algorithm;
 
     /// <summary>Whether the job tests its final model with differential privacy, if enough patients are held
     /// out.</summary>
     public bool MayEvaluateWithNoise => Privacy.EvaluationShare > 0 && FindObstacleToNoisyEvaluation() is null;
 
     /// <summary>How the job divides its privacy budget; null without differential privacy.</summary>
-    public TrainingBudget? Budget => HasNoise ? Budgets.GetValue(this, job => new TrainingBudget(job)) : null;
+    public TrainingBudget? Budget => HasNoise ? Budgets.GetValue(this, plan => new TrainingBudget(plan)) : null;
 
     /// <summary>The noise of the rounds of training; null if the job has none. A step of dp-auto can have more.
     /// </summary>
-    public StepNoise? Noise => HasNoise ? Noises.GetValue(this, job => job.PlanNoise()) : null;
+    public StepNoise? Noise => HasNoise ? Noises.GetValue(this, plan => plan.PlanNoise()) : null;
 
     /// <summary>The numbers that a patient adds to a step with differential privacy: her gradient, and perhaps her
     /// loss.</summary>
@@ -84,13 +84,13 @@ public sealed record TrainingPlan(
     public bool HasNoisyLoss => HasNoise && Model.IsGeneralNetwork;
 
     /// <summary>Identifies the job, whatever its sums have decided.</summary>
-    public Digest Hash => Compiled.GetValue(Job, job => job.Compile()).Hash;
+    public Digest Hash => Compiled.GetValue(Context, job => job.Compile()).Hash;
 
     /// <summary>Whether the job evaluates a finished model without training it.</summary>
-    public bool OnlyEvaluates => Training == TrainingAlgorithm.None;
+    public bool OnlyEvaluates => Algorithm == TrainingAlgorithm.None;
 
     /// <summary>Whether exact sums fit the model, instead of rounds of local training.</summary>
-    public bool IsExactFit => Training is NewtonSettings;
+    public bool IsExactFit => Algorithm is NewtonSettings;
 
     /// <summary>Whether the job trains by gradient steps or by a script, without differential privacy. A few such
     /// updates can reveal every row, whatever the size and settings of the model.</summary>
@@ -99,7 +99,7 @@ public sealed record TrainingPlan(
     /// <summary>Whether each hospital takes several steps of its own in a round, without differential privacy.
     /// </summary>
     public bool TakesLocalSteps =>
-        TrainsWithoutNoise && Training is LocalSgdSettings steps && (!Model.IsBuiltIn || steps.LocalSteps > 1);
+        TrainsWithoutNoise && Algorithm is LocalSgdSettings steps && (!Model.IsBuiltIn || steps.LocalSteps > 1);
 
     /// <summary>Whether the patients who would evaluate intermediate models include a group below the minimum
     /// count.</summary>
@@ -123,7 +123,7 @@ public sealed record TrainingPlan(
     public bool HospitalsEvaluate => Evaluation.ByHospitals && !HasNoise && !HasSmallEvaluationGroup;
 
     /// <summary>The least number of patients behind a published metric.</summary>
-    public int MinEvaluatedPatients => Math.Max(Job.MinimumCount, Evaluation.MinimumPatients);
+    public int MinEvaluatedPatients => Math.Max(Context.MinimumCount, Evaluation.MinimumPatients);
 
     /// <summary>The metric that the job names, or else its first one. <see cref="Metric.Auto"/> if it has none.
     /// </summary>
@@ -142,19 +142,19 @@ public sealed record TrainingPlan(
     public EvaluationGoal Goal => new(Model.Design.Target with { Kind = Model.Outcome, Classes = Model.Classes })
     {
         Specificity = Evaluation.Specificity,
-        ReadsFiles = !Model.IsBuiltIn && Reached.Columns.Any(name => Job.Columns.Find(name)?.Type == ColumnType.File),
+        ReadsFiles = !Model.IsBuiltIn && AccessedData.Columns.Any(name => Context.Columns.Find(name)?.Type == ColumnType.File),
         MaskClasses = Model.Network?.Mask?.NameClasses() ?? [],
     };
 
     /// <summary>The columns and variables that the job reads. A script also gets all files.</summary>
-    public AnalysisLimits Reached
+    public AnalysisLimits AccessedData
     {
         get
         {
-            var reached = AccessedColumns.Disclose(Job, Model.Design.ListColumns());
+            var reached = AccessedColumns.DescribeLimits(Context, Model.Design.ListColumns());
             if (!Model.IsScript)
                 return reached;
-            var scriptColumns = Job.Dictionary
+            var scriptColumns = Context.Dictionary
                 .Where(column => column.Type == ColumnType.File || Model.Design.Listed.TakesAllColumns);
             var columns =
                 reached.Columns.Union(scriptColumns.Select(column => column.Name), StringComparer.OrdinalIgnoreCase);
@@ -169,8 +169,8 @@ public sealed record TrainingPlan(
         get
         {
             var target = Model.Design.Target;
-            var outcome = Job.Columns.WithSourceColumns(target.Columns);
-            return new(Evaluation.Subgroups, OnlyEvaluates ? "subgroups" : "evaluation.subgroups", Job, outcome);
+            var outcome = Context.Columns.WithSourceColumns(target.Columns);
+            return new(Evaluation.Subgroups, OnlyEvaluates ? "subgroups" : "evaluation.subgroups", Context, outcome);
         }
     }
 
@@ -181,22 +181,22 @@ public sealed record TrainingPlan(
         {
             if (Evaluation.Subgroups.IsEmpty)
                 return [];
-            var reached = Reached.Columns.Select(name => new DeclaredColumn(name, ColumnType.Number));
+            var reached = AccessedData.Columns.Select(name => new DeclaredColumn(name, ColumnType.Number));
             var accessedColumns = new DataDictionary(reached);
             return Subgroups.Columns.RemoveAll(column => accessedColumns.Find(column) is not null);
         }
     }
 
     /// <inheritdoc/>
-    public ModelMetadata Facts => Model.ToMetadata();
+    public ModelMetadata Metadata => Model.ToMetadata();
 
     /// <inheritdoc/>
-    public ImmutableArray<Metric> OwnMetrics => Evaluation.Metrics;
+    public ImmutableArray<Metric> CustomMetrics => Evaluation.Metrics;
 
-    /// <summary>The empty sums from which the <see cref="OwnMetrics"/> follow without differential privacy.</summary>
-    public ImmutableArray<MetricSums> OwnMetricSums => Model.Network?.Mask is { } mask
+    /// <summary>The empty sums from which the <see cref="CustomMetrics"/> follow without differential privacy.</summary>
+    public ImmutableArray<MetricSums> CustomMetricSums => Model.Network?.Mask is { } mask
         ? MaskMetrics.CreateSums(mask.NameClasses())
-        : [.. OwnMetrics.Select(metric => new MetricSums(metric, Tested: 0))];
+        : [.. CustomMetrics.Select(metric => new MetricSums(metric, Tested: 0))];
 
     /// <inheritdoc/>
     public bool IsDecided => Model.IsDecided;
@@ -205,32 +205,32 @@ public sealed record TrainingPlan(
     public long Bytes => IsDecided || Model.IsNetwork ? (long)Model.Layout.Length * Model.Element.Size() : 0;
 
     /// <inheritdoc/>
-    public int Rounds => Training.Rounds;
+    public int Rounds => Algorithm.Rounds;
 
     /// <summary>The rounds of training in any case. dp-auto takes more if the noise is small.</summary>
     public int MinRounds => IsDpAuto ? Math.Min(DpAutoSettings.MinSteps, Rounds) : Rounds;
 
     /// <inheritdoc/>
-    public bool NeedsNominalPatients => HasNoise && Job.Settings.Patients == 0;
+    public bool NeedsNominalPatients => HasNoise && Context.Settings.Patients == 0;
 
     /// <inheritdoc/>
-    public string Description => Descriptions.GetValue(this, job => job.Describe().ToJsonString());
+    public string Description => Descriptions.GetValue(this, plan => plan.Describe().ToJsonString());
 
     /// <summary>Whether the model is evaluated after this round; 0 stands for the initial model. The initial and final
     /// models are evaluated here only if the job selects its best model.</summary>
     public bool IsEvaluatedAfter(int round)
     {
-        if (!HospitalsEvaluate || Model.Outcome == OutcomeKind.Nothing && OwnMetrics.IsEmpty)
+        if (!HospitalsEvaluate || Model.Outcome == OutcomeKind.Nothing && CustomMetrics.IsEmpty)
             return false;
         // An evaluation needs all hospitals, which a job with partial participation is meant to avoid.
-        if (Job.Participation.Fraction < 1)
+        if (Context.Participation.Fraction < 1)
             return false;
         return round == 0 || round == Rounds ? Evaluation.Selects : round % Evaluation.Every == 0;
     }
 
     /// <summary>The server optimiser for a round of training, from 1.</summary>
-    public IAggregationStrategy CreateStrategy(int round) =>
-        Training is FedSgdSettings plan ? plan.CreateStrategy(Model, Math.Max(1, Patients), round) : Steps.CreateStrategy();
+    public IServerOptimizer CreateServerOptimizer(int round) =>
+        Algorithm is FedSgdSettings settings ? settings.CreateServerOptimizer(Model, Math.Max(1, Patients), round) : LocalSgd.CreateServerOptimizer();
 
     /// <summary>The metrics that the job declares, then those of its target.</summary>
     public ImmutableArray<Metric> ListMetrics() =>
@@ -240,14 +240,14 @@ public sealed record TrainingPlan(
     public TrainingPlan With(ModelDesign design)
     {
         var model = Model.With(design);
-        if (model.IsNetwork && !HasNoise && Training is FedAvgSettings plan)
-            return this with { Model = model, Training = plan.SuitNetwork(model) };
-        return this with { Model = model, Training = Training.Suit(model) };
+        if (model.IsNetwork && !HasNoise && Algorithm is FedAvgSettings settings)
+            return this with { Model = model, Algorithm = settings.WithNetworkLearningRate(model) };
+        return this with { Model = model, Algorithm = Algorithm.WithModelDefaults(model) };
     }
 
     /// <summary>The job with <see cref="ModelPlan.AsTableModel"/> as its model.</summary>
     public TrainingPlan AsTableModel() =>
-        Model.IsProbe ? TableJobs.GetValue(this, job => job with { Model = job.Model.AsTableModel() }) : this;
+        Model.IsProbe ? TablePlans.GetValue(this, plan => plan with { Model = plan.Model.AsTableModel() }) : this;
 
     /// <summary>Returns the job with the largest design that it could end up with: a missing-value indicator for every
     /// input.</summary>
@@ -262,7 +262,7 @@ public sealed record TrainingPlan(
     /// <summary>A copy of the weights of a state. Before the training, these are the job's first weights.</summary>
     public double[] ReadWeights(GlobalModel stored) =>
         stored.IsEmpty
-            ? [.. Model.Layout.CreateInitialParameters(Job.Terms.Seed)]
+            ? [.. Model.Layout.CreateInitialParameters(Context.Terms.Seed)]
             : stored.As(Model.Layout).Read(0, Model.Layout.Length);
 
     /// <summary>A copy of a network's weights, in the type that its runner takes.</summary>
@@ -285,7 +285,7 @@ public sealed record TrainingPlan(
     public (double Low, double High)? FindTargetRange()
     {
         var target = Model.Design.Target;
-        if (Job.Columns.Find(target.Column) is not { } declared)
+        if (Context.Columns.Find(target.Column) is not { } declared)
             return null;
         if (Expression.FromColumn(declared).Range is not { IsBounded: true, Low: var low, High: var high })
             return null;
@@ -299,17 +299,17 @@ public sealed record TrainingPlan(
     {
         var goal = Goal with { Outcome = MeanAndSd.Measure(rows.Truth), Threshold = threshold };
         return Evaluator.Create(goal).Report(
-            rows, new JobResult(Job.Name, Job.Settings.Analysis, []) { MinimumCount = 1 });
+            rows, new JobResult(Context.Name, Context.Settings.Analysis, []) { MinimumCount = 1 });
     }
 
     /// <summary>A step in which the hospitals answer a question about this model.</summary>
     public SumStep CreateSumStep(string name, IQuestion question) =>
-        new(name, Job, question) { Patients = PersonCount };
+        new(name, Context, question) { Patients = PersonCount };
 
     /// <summary>What officers must know of the model and its training.</summary>
-    public AnalysisLimits Disclose(int maxRounds) => new(maxRounds)
+    public AnalysisLimits DescribeLimits(int maxRounds) => new(maxRounds)
     {
-        Method = OnlyEvaluates ? null : Training.Name,
+        Method = OnlyEvaluates ? null : Algorithm.Name,
         Work = OnlyEvaluates ? [] : [DescribeWork()],
         Noise = Noise is { } noise ? [noise] : [],
         RunsNetwork = Model.IsNetwork,
@@ -356,7 +356,7 @@ public sealed record TrainingPlan(
     }
 
     // Does not print all properties, because the layout of an untrusted job can be too large.
-    public override string ToString() => $"{Job}";
+    public override string ToString() => $"{Context}";
 
     // Returns null if the earlier weights do not fit this job, an empty string if they fit as they are, and otherwise
     // the JSON of the earlier model, whose design this job adopts.
@@ -385,11 +385,11 @@ public sealed record TrainingPlan(
         var budget = Budget!;
         var weights = Math.Max(1, StepLength);
         if (IsDpAuto)
-            return StepNoise.ForGradients(Job, budget.Whole, weights, budget.PartsPerRound, MinRounds);
+            return StepNoise.ForGradients(Context, budget.Whole, weights, budget.PartsPerRound, MinRounds);
         return new StepNoise(budget.Whole, weights, SecureAggregation.WeightCap)
         {
             Parts = budget.PartsPerRound,
-            Rounds = Training.Rounds,
+            Rounds = Algorithm.Rounds,
             RingBits = Privacy.IsDistributed ? SecureAggregation.RingBits : null,
         };
     }

@@ -6,7 +6,7 @@ namespace FedActors.Learning.Plans;
 /// <summary>What a trainer needs to know of a round.</summary>
 /// <param name="Model">The parameters, in numbers of the layout's type.</param>
 /// <param name="Seed">Seeds what the trainer draws, so that the same round gives the same update.</param>
-public sealed record TrainingTask(TrainingPlan Job, int Round, ReadOnlyMemory<byte> Model, ulong Seed)
+public sealed record TrainingTask(TrainingPlan Plan, int Round, ReadOnlyMemory<byte> Model, ulong Seed)
 {
     /// <summary>
     /// Identifies the model, so that a trainer need not read a large one twice; null if it is not known.

@@ -18,16 +18,16 @@ public static class ClientDrift
 
     /// <summary>For a simulation: warns if a model that was trained by gradient steps without differential privacy is
     /// clearly worse than the pooled one, by the job's chosen metric or by its first.</summary>
-    public static JobResult WarnOfGap(JobResult result, TrainingPlan job, EvaluatedMetrics federated, Metrics pooled)
+    public static JobResult WarnOfGap(JobResult result, TrainingPlan plan, EvaluatedMetrics federated, Metrics pooled)
     {
-        if (!job.TrainsWithoutNoise)
+        if (!plan.TrainsWithoutNoise)
             return result;
-        var metric = job.ListMetrics().Take(1).Prepend(job.Metric)
+        var metric = plan.ListMetrics().Take(1).Prepend(plan.Metric)
             .FirstOrDefault(metric => IsClearlyWorse(metric, federated, pooled.GetValue(metric)));
         if (metric is null)
             return result;
-        var advice = job.TakesLocalSteps
-            ? $"The likely cause is client drift, in which local steps pull the model apart. {Advise(job)}"
+        var advice = plan.TakesLocalSteps
+            ? $"The likely cause is client drift, in which local steps pull the model apart. {Advise(plan)}"
             : "Try more rounds, or another learning rate.";
         return result.Warn(TrainingFaults.WorseThanPooled,
             $"The federated model is clearly worse than the pooled one ({MetricInfo.Of(metric).Name}: "
@@ -37,11 +37,11 @@ public static class ClientDrift
 
     /// <summary>Extends each warning that the outcome differs between hospitals, if the job takes local steps.
     /// </summary>
-    internal static JobResult ExplainDifferences(JobResult result, TrainingPlan job)
+    internal static JobResult ExplainDifferences(JobResult result, TrainingPlan plan)
     {
-        if (!job.TakesLocalSteps)
+        if (!plan.TakesLocalSteps)
             return result;
-        var outcome = job.Model.Network?.Mask is { } mask ? [mask.Column] : job.Model.Design.Target.Columns;
+        var outcome = plan.Model.Network?.Mask is { } mask ? [mask.Column] : plan.Model.Design.Target.Columns;
         return result with { Warnings = [.. result.Warnings.Select(Explain)] };
 
         JobResult.Warning Explain(JobResult.Warning warning)
@@ -52,17 +52,17 @@ public static class ClientDrift
             return warning with
             {
                 Text = $"{warning.Text} Even if the data are right, this job's local steps can then cause client "
-                    + $"drift, which makes the model worse than a pooled one. {Advise(job)}",
+                    + $"drift, which makes the model worse than a pooled one. {Advise(plan)}",
             };
         }
     }
 
     /// <summary>The remedy for a job that takes local steps.</summary>
-    internal static string Advise(TrainingPlan job)
+    internal static string Advise(TrainingPlan plan)
     {
-        if (job.Model.IsScript)
+        if (plan.Model.IsScript)
             return "Let the script take fewer steps in each round, and run more rounds.";
-        if (job.Model.IsBuiltIn)
+        if (plan.Model.IsBuiltIn)
             return "Set training.local-steps = 1, and run more rounds.";
         return "Replace all training settings with algorithm = fedsgd, if the hospitals can afford the traffic of 500 "
             + "rounds.";

@@ -40,30 +40,30 @@ internal static class ConvergenceCheck
 
     /// <summary>The warnings, most serious first. Empty if training goes well, or if it uses differential privacy.
     /// </summary>
-    /// <param name="job">With its inputs decided.</param>
+    /// <param name="plan">With its inputs decided.</param>
     /// <param name="allRounds">The job's committed rounds, from the first on.</param>
-    public static IEnumerable<Fault> ListWarnings(TrainingPlan job, IReadOnlyList<RoundRecord> allRounds)
+    public static IEnumerable<Fault> ListWarnings(TrainingPlan plan, IReadOnlyList<RoundRecord> allRounds)
     {
-        if (job.IsExactFit || job.HasNoise)
+        if (plan.IsExactFit || plan.HasNoise)
             return [];
         var rounds = RoundRecord.ListIterations(allRounds);
-        var isExcused = job.Model.IsScript && HasKeptItsQuality(job.Metric, allRounds);
-        var divergence = CheckFailures(job, rounds) ?? CheckLosses(job, rounds, isExcused);
+        var isExcused = plan.Model.IsScript && HasKeptItsQuality(plan.Metric, allRounds);
+        var divergence = CheckFailures(plan, rounds) ?? CheckLosses(plan, rounds, isExcused);
         // If a model of FedActors diverges, a larger range would make it worse.
-        var clipping = divergence is null || job.Model.IsScript ? CheckClippedUpdates(job, rounds) : null;
-        var missingWeight = CheckCap(job, rounds) ?? CheckSkippedRows(job, rounds);
+        var clipping = divergence is null || plan.Model.IsScript ? CheckClippedUpdates(plan, rounds) : null;
+        var missingWeight = CheckCap(plan, rounds) ?? CheckSkippedRows(plan, rounds);
         Fault?[] warnings =
-            [divergence, clipping, CheckStatistics(job, rounds), missingWeight, CheckRounding(job, rounds)];
+            [divergence, clipping, CheckStatistics(plan, rounds), missingWeight, CheckRounding(plan, rounds)];
         return warnings.OfType<Fault>();
     }
 
-    private static Fault? CheckFailures(TrainingPlan job, IReadOnlyList<RoundRecord> rounds)
+    private static Fault? CheckFailures(TrainingPlan plan, IReadOnlyList<RoundRecord> rounds)
     {
         var failures = rounds.Sum(round => round.Failed);
         if (failures == 0)
             return null;
         return DescribeDivergence(
-            job, Invariant(
+            plan, Invariant(
                 $"The training of a hospital diverged {failures:#,0} times: weights or loss were not finite."));
     }
 
@@ -76,27 +76,27 @@ internal static class ConvergenceCheck
         return gain >= -Tolerance * Math.Abs(first);
     }
 
-    private static Fault? CheckLosses(TrainingPlan job, IReadOnlyList<RoundRecord> rounds, bool isExcused)
+    private static Fault? CheckLosses(TrainingPlan plan, IReadOnlyList<RoundRecord> rounds, bool isExcused)
     {
-        if (job.Model.IsNetwork && rounds is [{ Loss: double.PositiveInfinity }, ..])
+        if (plan.Model.IsNetwork && rounds is [{ Loss: double.PositiveInfinity }, ..])
             return new Fault(TrainingFaults.TrainingRanAway,
                 Invariant(
                     $"The loss was beyond {DecodedSum.MaxLoss:0e0} from the start, so the training cannot be checked."),
                 "job.target", "A network learns such large numbers poorly. Give the target a larger unit.");
         if (rounds.Any(round => double.IsInfinity(round.Loss)))
-            return DescribeDivergence(job,
+            return DescribeDivergence(plan,
                 Invariant($"The training loss of a hospital was beyond {DecodedSum.MaxLoss:0e0}."));
         var losses = rounds.Select(round => round.Loss).Where(double.IsFinite).ToArray();
         if (losses.Length < MinRounds)
             return null;
         var noise = 0.0;
-        if (job.Training is FedSgdSettings)
+        if (plan.Algorithm is FedSgdSettings)
         {
             var start = losses[0];
             (losses, noise) = AverageStretches(losses);
             // An early explosion would make the rest of the training look like progress.
             if (losses.Max() > ExplosionFactor * Math.Max(Math.Abs(start), Math.Abs(losses.Min())))
-                return DescribeDivergence(job,
+                return DescribeDivergence(plan,
                     Invariant($"The training loss rose from {start:0.0000} to {losses.Max():0.0000}."));
         }
         var first = losses[0];
@@ -110,7 +110,7 @@ internal static class ConvergenceCheck
             return null;
         if (isExcused && last < ExplosionFactor * Math.Abs(first))
             return null;
-        return DescribeDivergence(job, Invariant($"The training loss rose from {from:0.0000} to {last:0.0000}."));
+        return DescribeDivergence(plan, Invariant($"The training loss rose from {from:0.0000} to {last:0.0000}."));
     }
 
     // Also gives the difference between two means that chance can explain. It follows from the typical change between
@@ -125,15 +125,15 @@ internal static class ConvergenceCheck
         return (means, CriticalValue * deviation / Math.Sqrt(length));
     }
 
-    private static Fault? CheckClippedUpdates(TrainingPlan job, IReadOnlyList<RoundRecord> rounds)
+    private static Fault? CheckClippedUpdates(TrainingPlan plan, IReadOnlyList<RoundRecord> rounds)
     {
         var clippedRounds = rounds.Count(round => round.Shortened > 0);
         if (clippedRounds == 0)
             return null;
         var what = Invariant($"In {clippedRounds:#,0} of {rounds.Count:#,0} rounds an update was longer than ")
             + "job.secure-aggregation.range and was shortened. "
-            + $"Beyond the range: {FormatOutOfRangeTensors(job, rounds, areStatistics: false)}.";
-        if (job.Model.IsScript)
+            + $"Beyond the range: {FormatOutOfRangeTensors(plan, rounds, areStatistics: false)}.";
+        if (plan.Model.IsScript)
             return new Fault(JobFaults.UpdatesShortened, what, "job.secure-aggregation.range",
                 "If such a tensor holds running statistics, add it to job.model.statistics. Else check the scale of "
                     + "the script's inputs, or raise job.secure-aggregation.range.");
@@ -143,9 +143,9 @@ internal static class ConvergenceCheck
             $"{DivergenceAdvice.Checks} 3. Only if both are right, raise job.secure-aggregation.range.");
     }
 
-    private static Fault? CheckStatistics(TrainingPlan job, IReadOnlyList<RoundRecord> rounds)
+    private static Fault? CheckStatistics(TrainingPlan plan, IReadOnlyList<RoundRecord> rounds)
     {
-        var names = FormatOutOfRangeTensors(job, rounds, areStatistics: true);
+        var names = FormatOutOfRangeTensors(plan, rounds, areStatistics: true);
         if (names.Length == 0)
             return null;
         return new Fault(TrainingFaults.StatisticsBeyondRange,
@@ -154,15 +154,15 @@ internal static class ConvergenceCheck
             "The model's predictions can be wrong. Scale the inputs of the network, for example to a deviation of 1.");
     }
 
-    private static Fault? CheckCap(TrainingPlan job, IReadOnlyList<RoundRecord> rounds)
+    private static Fault? CheckCap(TrainingPlan plan, IReadOnlyList<RoundRecord> rounds)
     {
-        if (job.Job.Participation.Fraction < 1)
+        if (plan.Context.Participation.Fraction < 1)
             return null;
-        var cap = job.SecureAggregation.WeightCap;
+        var cap = plan.SecureAggregation.WeightCap;
         var countedWeight = rounds.Where(round => round.Dropped.IsEmpty).Max(round => (long?)round.TotalWeight);
-        return cap >= DefaultCap && countedWeight > cap && countedWeight < 0.99 * job.Patients
+        return cap >= DefaultCap && countedWeight > cap && countedWeight < 0.99 * plan.Patients
             ? new Fault(TrainingFaults.WeightCapped,
-                Invariant($"No round counted all of the job's {job.Patients:#,0} patients. Probably a ")
+                Invariant($"No round counted all of the job's {plan.Patients:#,0} patients. Probably a ")
                     + Invariant(
                         $"hospital has more than {cap:#,0} patients, and counts for only this many. The model then ")
                     + "differs from that of pooled data.", "job.secure-aggregation.weight-cap",
@@ -170,27 +170,27 @@ internal static class ConvergenceCheck
             : null;
     }
 
-    private static Fault? CheckSkippedRows(TrainingPlan job, IReadOnlyList<RoundRecord> rounds)
+    private static Fault? CheckSkippedRows(TrainingPlan plan, IReadOnlyList<RoundRecord> rounds)
     {
-        if (!job.Model.IsNetwork || job.Job.Patients > 0 || job.Job.Participation.Fraction < 1)
+        if (!plan.Model.IsNetwork || plan.Context.Patients > 0 || plan.Context.Participation.Fraction < 1)
             return null;
         var complete = rounds.Where(round => round is { Dropped.IsEmpty: true, Failed: 0 });
-        if (complete.Min(round => (long?)round.TotalWeight) is not { } countedWeight || countedWeight >= job.Patients)
+        if (complete.Min(round => (long?)round.TotalWeight) is not { } countedWeight || countedWeight >= plan.Patients)
             return null;
-        var orCap = countedWeight >= job.SecureAggregation.WeightCap ? ", or the weight cap has cut them" : "";
+        var orCap = countedWeight >= plan.SecureAggregation.WeightCap ? ", or the weight cap has cut them" : "";
         return new Fault(AnalysisFaults.RowsLeftOut,
             Invariant(
-                $"A round left out up to {Math.Ceiling(100 - 100.0 * countedWeight / job.Patients):0} % of the rows, ")
+                $"A round left out up to {Math.Ceiling(100 - 100.0 * countedWeight / plan.Patients):0} % of the rows, ")
             + $"because their loss or gradient was not finite{orCap}.", "job.model",
             "Check that neither the network nor the loss divides by 0, as for an empty image or mask.");
     }
 
     // The scale suits the job's rows. A script may name far fewer patients as its weight.
-    private static Fault? CheckRounding(TrainingPlan job, IReadOnlyList<RoundRecord> rounds)
+    private static Fault? CheckRounding(TrainingPlan plan, IReadOnlyList<RoundRecord> rounds)
     {
-        if (job.Model.IsBuiltIn)
+        if (plan.Model.IsBuiltIn)
             return null;
-        var step = rounds.Select(round => ComputeRoundingStep(job, round)).DefaultIfEmpty().Max();
+        var step = rounds.Select(round => ComputeRoundingStep(plan, round)).DefaultIfEmpty().Max();
         if (step <= MaxRoundingStep)
             return null;
         return new Fault(TrainingFaults.UpdatesRounded,
@@ -200,31 +200,31 @@ internal static class ConvergenceCheck
     }
 
     // The step of a hospital with the round's average weight.
-    private static double ComputeRoundingStep(TrainingPlan job, RoundRecord round)
+    private static double ComputeRoundingStep(TrainingPlan plan, RoundRecord round)
     {
         var cohort = round.Included.Length + round.Dropped.Length;
-        var encoding = TrainingEncoding.Choose(job, cohort);
+        var encoding = TrainingEncoding.Choose(plan, cohort);
         return round.Included.Length / (encoding.Scale * round.TotalWeight);
     }
 
     // Empty if no tensor of this kind exceeded its range.
     private static string FormatOutOfRangeTensors(
-        TrainingPlan job, IReadOnlyList<RoundRecord> rounds, bool areStatistics)
+        TrainingPlan plan, IReadOnlyList<RoundRecord> rounds, bool areStatistics)
     {
-        var outOfRangeTensors = rounds.SelectMany(round => round.TensorsBeyond).ToHashSet();
-        var names = job.Model.Layout.Tensors
+        var outOfRangeTensors = rounds.SelectMany(round => round.OutOfRangeTensors).ToHashSet();
+        var names = plan.Model.Layout.Tensors
             .Where(tensor => tensor.IsStatistic == areStatistics && outOfRangeTensors.Contains(tensor.Name))
             .Select(tensor => $"'{UntrustedText.Safe(tensor.Name)}'").ToList();
         return string.Join(", ", names.Take(MaxNamed)) + (names.Count > MaxNamed ? " and others" : "");
     }
 
-    private static Fault DescribeDivergence(TrainingPlan job, string what)
+    private static Fault DescribeDivergence(TrainingPlan plan, string what)
     {
-        if (job.Model.IsScript)
+        if (plan.Model.IsScript)
             return new Fault(TrainingFaults.TrainingRanAway, what, "job.model.run", DivergenceAdvice.ChecksOfScripts);
         var advice = DivergenceAdvice.Checks;
-        if (job is { Model.IsNetwork: true, TakesLocalSteps: true })
-            advice += $" 3. If the hospitals differ, the cause can be client drift. {ClientDrift.Advise(job)}";
+        if (plan is { Model.IsNetwork: true, TakesLocalSteps: true })
+            advice += $" 3. If the hospitals differ, the cause can be client drift. {ClientDrift.Advise(plan)}";
         return new Fault(TrainingFaults.TrainingRanAway, $"Training ran away. {what}", "job.training", advice);
     }
 

@@ -22,7 +22,7 @@ internal sealed record LocalUpdateStep : TrainingStep
     public override async ValueTask<StepOutcome> AnswerAsync(
         StepInput input, Memory<byte> encoded, CancellationToken cancellationToken)
     {
-        var encoding = input.Code;
+        var encoding = input.Encoding;
         using var update = new UpdateBuffer(Layout, encoding, encoded);
         var result = Plan.Model.IsBuiltIn
             ? await TrainOrSendZerosAsync(input, update.Bytes, cancellationToken)
@@ -78,7 +78,7 @@ internal sealed record LocalUpdateStep : TrainingStep
     private ValueTask<TrainingResult> TrainAsync(
         StepInput input, Memory<byte> update, CancellationToken cancellationToken)
     {
-        var seed = RoundSeed.Of(Plan.Job.Terms.Seed, input.Hospital, Iteration);
+        var seed = RoundSeed.Of(Plan.Context.Terms.Seed, input.Hospital, Iteration);
         var task = new TrainingTask(Plan, Iteration, Weights.ParameterBytes(), seed)
         {
             ModelHash = Weights.Hash,

@@ -36,12 +36,12 @@ public sealed record SampleSizeCheck(long Patients, int Weights, double NoiseLen
 
     /// <summary>Null unless the job clips patients and knows its model.</summary>
     /// <param name="hospitals">Those invited to a round.</param>
-    public static SampleSizeCheck? TryCreate(TrainingPlan job, int hospitals)
+    public static SampleSizeCheck? TryCreate(TrainingPlan plan, int hospitals)
     {
-        if (!job.HasNoise || !job.IsDecided)
+        if (!plan.HasNoise || !plan.IsDecided)
             return null;
-        var weights = job.Model.Layout.Length;
-        return new SampleSizeCheck(job.Patients, weights, Math.Sqrt(weights) * job.Budget!.ComputeMinNoise(hospitals));
+        var weights = plan.Model.Layout.Length;
+        return new SampleSizeCheck(plan.Patients, weights, Math.Sqrt(weights) * plan.Budget!.ComputeMinNoise(hospitals));
     }
 
     /// <summary>The verdict in plain words.</summary>

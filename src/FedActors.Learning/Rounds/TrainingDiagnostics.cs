@@ -25,7 +25,7 @@ internal static class TrainingDiagnostics
             return result;
 
         var summary =
-            new TrainingSummary(job.Training.Name, iterations.Length, job.Training.Penalty, job.Job.Terms.Seed);
+            new TrainingSummary(job.Algorithm.Name, iterations.Length, job.Algorithm.Penalty, job.Context.Terms.Seed);
         var included = RoundSummary.CountRounds(iterations);
         var rows = result.Hospitals.Select(name => new ParticipationRow(name, included.GetValueOrDefault(name)));
         var tests = rounds.ListEvaluations();
@@ -36,8 +36,8 @@ internal static class TrainingDiagnostics
 
         if (DescribePath(job) is { } path)
             result = result with { Methods = [path, .. result.Methods] };
-        if (job.Training is FedSgdSettings plan)
-            result = result.Explain(plan.Describe(job.Model, job.Patients));
+        if (job.Algorithm is FedSgdSettings settings)
+            result = result.Explain(settings.Describe(job.Model, job.Patients));
         if (job.HasNoisyLoss)
             result = result.Explain("The loss curve has noise. Each patient's loss was cut to the range from 0 to "
                 + $"{NumberText.Of(GradientAndLoss.ChooseMaxLoss(job.Model), 3)}.");
@@ -53,35 +53,35 @@ internal static class TrainingDiagnostics
     }
 
     // Says whether a network was trained as a linear probe. A network without frozen weights needs no such sentence.
-    private static string? DescribePath(TrainingPlan job)
+    private static string? DescribePath(TrainingPlan plan)
     {
-        if (job.Model.Network is not { } network)
+        if (plan.Model.Network is not { } network)
             return null;
-        if (job.Model.IsProbe)
-            return DescribeProbe(job);
+        if (plan.Model.IsProbe)
+            return DescribeProbe(plan);
         if (network.Probe is not null)
             return "Only the last layer was trained, but not as a linear probe, because the job chose "
-                + $"{job.Training.Name}.";
+                + $"{plan.Algorithm.Name}.";
         return network.FrozenWeights == 0
             ? null
             : "The network has frozen weights, but it is not a linear probe, so it was trained as a general network.";
     }
 
-    private static string DescribeProbe(TrainingPlan job)
+    private static string DescribeProbe(TrainingPlan plan)
     {
-        var kind = EnumText.Of(job.Model.AsTableModel().Kind);
-        var features = job.Model.Network!.Probe!.Features;
+        var kind = EnumText.Of(plan.Model.AsTableModel().Kind);
+        var features = plan.Model.Network!.Probe!.Features;
         var source = features == 0 ? "" : Invariant($" on {features:#,0} features from the frozen layers");
-        var start = job.Job.Terms.StartFrom is null ? ", and its initial weights were not used" : "";
+        var start = plan.Context.Terms.StartFrom is null ? ", and its initial weights were not used" : "";
         return $"The network is a linear probe. Its last layer was trained as a built-in model ({kind})"
             + $"{source}{start}.";
     }
 
     // The validation patients are fewer than the test patients, so they can lack a class that the final test has.
-    private static JobResult WarnOfUnvalidatedClasses(JobResult result, TrainingPlan job, IEnumerable<Metrics> tests)
+    private static JobResult WarnOfUnvalidatedClasses(JobResult result, TrainingPlan plan, IEnumerable<Metrics> tests)
     {
         var missing = tests.SelectMany(test => test.ListClassesWithoutDice()).Distinct().ToList();
-        if (!job.Evaluation.Selects || missing.Count == 0)
+        if (!plan.Evaluation.Selects || missing.Count == 0)
             return result;
         return result.Warn(EvaluationFaults.ClassWithoutDice,
             $"Too few validation patients have {MaskMetrics.NameClasses(missing)}, so the Dice that compares the "
@@ -102,11 +102,11 @@ internal static class TrainingDiagnostics
     // A round has the loss of the model that it starts from. All points have the same metric: the first declared one
     // that has a value, under its own name, or else the first metric of the target.
     private static ResultCurve TraceTraining(
-        TrainingPlan job, ImmutableArray<RoundRecord> rounds, Dictionary<int, Metrics> tests)
+        TrainingPlan plan, ImmutableArray<RoundRecord> rounds, Dictionary<int, Metrics> tests)
     {
-        var declared = job.Evaluation.Metrics
+        var declared = plan.Evaluation.Metrics
             .FirstOrDefault(metric => tests.Values.Any(test => test.FindCustom(metric) is not null));
-        var shown = declared ?? Metric.ListFor(job.Model.Outcome).FirstOrDefault(Metric.Auto);
+        var shown = declared ?? Metric.ListFor(plan.Model.Outcome).FirstOrDefault(Metric.Auto);
 
         var column = declared?.Name ?? TrainingPoint.FirstMetric;
         var points = new List<TrainingPoint>();

@@ -14,24 +14,24 @@ internal static class TrainingEncoding
 
     /// <param name="hospitals">Those invited to the round.</param>
     /// <exception cref="ArgumentException">The ring has no room for so many hospitals.</exception>
-    public static FixedPointEncoding Choose(TrainingPlan job, int hospitals)
+    public static FixedPointEncoding Choose(TrainingPlan plan, int hospitals)
     {
         // Shared noise uses the grid of the code, and sums are in units of the clip.
-        if (job.Privacy.IsDistributed)
-            return job.Noise!.CreateEncoding(hospitals);
+        if (plan.Privacy.IsDistributed)
+            return plan.Noise!.CreateEncoding(hospitals);
 
-        var rules = job.SecureAggregation;
-        var layout = job.Model.Layout;
-        var ringBits = ChooseRingBits(job, hospitals);
-        var typicalWeight = ringBits == 32 ? FindTypicalWeight(job, hospitals) : null;
+        var rules = plan.SecureAggregation;
+        var layout = plan.Model.Layout;
+        var ringBits = ChooseRingBits(plan, hospitals);
+        var typicalWeight = ringBits == 32 ? FindTypicalWeight(plan, hospitals) : null;
         // Gradients need every bit, and no hospital has more rows than all of them together.
-        if (job is { Training: FedSgdSettings, Patients: > 0 })
-            typicalWeight = (int)Math.Min(job.Patients, rules.WeightCap);
-        var values = job.Noise?.Dimension ?? layout.Length;
-        var counts = job.Model.IsScript && !job.HasNoise ? 1 : 0;               // see ScriptHistory
+        if (plan is { Algorithm: FedSgdSettings, Patients: > 0 })
+            typicalWeight = (int)Math.Min(plan.Patients, rules.WeightCap);
+        var values = plan.Noise?.Dimension ?? layout.Length;
+        var counts = plan.Model.IsScript && !plan.HasNoise ? 1 : 0;               // see ScriptHistory
         var encoding = new FixedPointEncoding(ringBits, hospitals, rules.WeightCap, rules.Range, values, counts,
             RingParameters.MaxFractionBits, typicalWeight);
-        return job.HasNoise
+        return plan.HasNoise
             ? encoding
             : encoding with { Statistics = layout.Statistics, Tensors = layout.Tensors.Length };
     }
@@ -40,19 +40,19 @@ internal static class TrainingEncoding
     /// network also needs them to be fine enough for an update of 1e-6. The hub sees the bits, so the number of
     /// patients or rows must not decide them.</summary>
     /// <param name="hospitals">Those invited to a round.</param>
-    public static int ChooseRingBits(TrainingPlan job, int hospitals)
+    public static int ChooseRingBits(TrainingPlan plan, int hospitals)
     {
-        var rules = job.SecureAggregation;
-        if (job.Noise is { RingBits: not null } noise)
+        var rules = plan.SecureAggregation;
+        if (plan.Noise is { RingBits: not null } noise)
             return noise.ChooseRingBits(hospitals);
         if (rules.RingBits != 0)
             return rules.RingBits;
         var scaleBitsAtCap = FixedPointEncoding.ChooseScaleBits(32, hospitals, rules.WeightCap, rules.Range);
         if (scaleBitsAtCap < FixedPointEncoding.MinScaleBits)
             return 64;
-        if (job.Model.IsBuiltIn)
+        if (plan.Model.IsBuiltIn)
             return 32;
-        if (FindTypicalWeight(job, hospitals) is null)
+        if (FindTypicalWeight(plan, hospitals) is null)
             return 64;
 
         // The scale is a power of two that suits the weight. So each weight gets at least half the steps of a weight 1.
@@ -61,22 +61,22 @@ internal static class TrainingEncoding
     }
 
     /// <summary>Why the ring is too small for so many hospitals; null if it is not.</summary>
-    public static Fault? CheckCapacity(TrainingPlan job, int hospitals)
+    public static Fault? CheckCapacity(TrainingPlan plan, int hospitals)
     {
-        var rules = job.SecureAggregation;
-        var overflow = $"A ring of {ChooseRingBits(job, hospitals)} bits has no room for";
-        if (TryChoose(job, hospitals) is not { ScaleBits: >= FixedPointEncoding.MinScaleBits })
+        var rules = plan.SecureAggregation;
+        var overflow = $"A ring of {ChooseRingBits(plan, hospitals)} bits has no room for";
+        if (TryChoose(plan, hospitals) is not { ScaleBits: >= FixedPointEncoding.MinScaleBits })
             return SettingFault.Describe(InputFaults.NotAllowedTogether, "secure-aggregation.ring-bits",
                 Invariant($"{overflow} {hospitals} hospitals of weight {rules.WeightCap} and range {rules.Range:R}."),
                 "Set ring-bits = 64, or a smaller range or weight-cap.");
         return null;
     }
 
-    private static FixedPointEncoding? TryChoose(TrainingPlan job, int hospitals)
+    private static FixedPointEncoding? TryChoose(TrainingPlan plan, int hospitals)
     {
         try
         {
-            return Choose(job, hospitals);
+            return Choose(plan, hospitals);
         }
         catch (ArgumentException)
         {
@@ -86,11 +86,11 @@ internal static class TrainingEncoding
 
     // The weight of an average hospital, for the small steps of scripts. Null if the job does not tell, and for the
     // models of tables: their steps are long, so they keep the whole range at any weight.
-    private static int? FindTypicalWeight(TrainingPlan job, int hospitals)
+    private static int? FindTypicalWeight(TrainingPlan plan, int hospitals)
     {
-        if (job.Model.IsBuiltIn)
+        if (plan.Model.IsBuiltIn)
             return null;
-        var average = Math.Ceiling(job.Patients * job.Job.Participation.Fraction / hospitals);
-        return average > 0 ? (int)Math.Min(average, job.SecureAggregation.WeightCap) : null;
+        var average = Math.Ceiling(plan.Patients * plan.Context.Participation.Fraction / hospitals);
+        return average > 0 ? (int)Math.Min(average, plan.SecureAggregation.WeightCap) : null;
     }
 }

@@ -24,20 +24,20 @@ public static class TrainingResults
         public string? TestedModel => result.Find<string>("testedModel");
 
         /// <summary>The model that the job has trained; null if it has none.</summary>
-        public ModelMetadata? ModelFacts => result.Model is { } model ? ModelJson.Read(model).ToMetadata() : null;
+        public ModelMetadata? ModelMetadata => result.Model is { } model ? ModelJson.Read(model).ToMetadata() : null;
 
         /// <summary>The last time until which a model of survival predicts risks; null for other results.</summary>
         public double? Horizon => BaselineHazard.Read(result.Model?["baseline"])?.Times[^1];
 
         /// <summary>The hospitals that trained, if others have counted the patients; else null. A hospital can miss the
         /// count, or every step of the training.</summary>
-        public ImmutableArray<string>? FindOtherTrainers()
+        public ImmutableArray<string>? FindTrainingHospitals()
         {
             var training = result.Steps.FirstOrDefault(step => step.Name == TrainingStep.StepName)?.Hospitals;
             return training is { } trainers && !trainers.SequenceEqual(result.Steps[0].Hospitals) ? trainers : null;
         }
 
-        public int CountTrainingHospitals() => result.FindOtherTrainers()?.Length ?? result.CountHospitals();
+        public int CountTrainingHospitals() => result.FindTrainingHospitals()?.Length ?? result.CountHospitals();
 
         public JobResult WithTraining(TrainingSummary training) =>
             result.With("training", training);

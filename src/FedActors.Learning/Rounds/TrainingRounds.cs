@@ -15,21 +15,21 @@ namespace FedActors.Learning.Rounds;
 /// <summary>
 /// The loop of federated learning, as in FedAvg. In each round the hospitals train the global model, secure aggregation
 /// adds their updates, and the server optimiser turns the mean update into the next model. Some rounds are followed by
-/// an evaluation (<see cref="InterimTest"/>), which serves model selection and early stopping.
+/// an evaluation (<see cref="InterimEvaluation"/>), which serves model selection and early stopping.
 /// </summary>
 /// <param name="resolvePlan">Returns the plan with the features that earlier steps have chosen. It returns the same
 /// object for the same choices.</param>
 internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPlan> resolvePlan) : IAnalysis
 {
-    public AnalysisLimits Limits => field ??= plan.Disclose(plan.Rounds + CountTests()) with { Sums = [.. ListSums()] };
+    public AnalysisLimits Limits => field ??= plan.DescribeLimits(plan.Rounds + CountEvaluations()) with { Sums = [.. ListSums()] };
 
     public MaxVectorLengths MaxVectorLengths
     {
         get
         {
             var weights = CountMaxWeights();
-            var vectors = 1 + plan.CreateStrategy(round: 1).FirstState(1).Length;
-            var testLength = CountTests() > 0 ? new InterimTest(plan.WithWidestDesign(), GlobalModel.None).Length : 0;
+            var vectors = 1 + plan.CreateServerOptimizer(round: 1).CreateInitialState(1).Length;
+            var testLength = CountEvaluations() > 0 ? new InterimEvaluation(plan.WithWidestDesign(), GlobalModel.None).Length : 0;
             return new MaxVectorLengths(testLength)
             {
                 InTraining = MaxUpdateLength,
@@ -55,7 +55,7 @@ internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPla
         var resolved = resolvePlan(before);
         var layout = resolved.Model.Layout;
         var start = before.Weights.IsEmpty
-            ? GlobalModel.Of(layout.CreateInitialParameters(resolved.Job.Terms.Seed).AsSpan(), element: layout.Element)
+            ? GlobalModel.Of(layout.CreateInitialParameters(resolved.Context.Terms.Seed).AsSpan(), element: layout.Element)
             : ZeroExcludedFeatures(resolved.Model, before.Weights);
         return before with { Weights = CreateServerUpdate(resolved, round: 1).Start(start) };
     }
@@ -64,9 +64,9 @@ internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPla
     {
         var resolved = resolvePlan(state);
         var trained = CountTrainedRounds(state);
-        if (IsTestDue(state))
+        if (IsEvaluationDue(state))
         {
-            var test = resolved.CreateSumStep("test", new InterimTest(resolved, state.Weights));
+            var test = resolved.CreateSumStep("test", new InterimEvaluation(resolved, state.Weights));
             return trained > 0 ? test with { Model = resolved } : test;
         }
         return IsFinished(state, trained) ? null : CreateStep(resolved, state, round: trained + 1);
@@ -75,8 +75,8 @@ internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPla
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         var resolved = resolvePlan(state);
-        if (IsTestDue(state))
-            return ApplyTestResult(resolved, state, sum);
+        if (IsEvaluationDue(state))
+            return ApplyEvaluation(resolved, state, sum);
         // The model would not change, so the next round would fail in the same way.
         if (sum.Decoded.Failed == sum.Decoded.Parties)
             throw new FaultException(DivergenceAdvice.Fault("Training diverged at all hospitals."));
@@ -85,7 +85,7 @@ internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPla
 
     public JobResult Finish(AnalysisState state, JobResult result)
     {
-        if (state.Find<TestsSoFar>() is { Failed: > 0 } tests)
+        if (state.Find<EvaluationsSoFar>() is { Failed: > 0 } tests)
             result = result.Warn(AnalysisFaults.MetricIncomplete, $"{tests.Failed} of {tests.Count} tests during the "
                 + "training have no metrics: a hospital could not apply the model. "
                 + $"{ModelEvaluationStage.FailureCause}");
@@ -107,8 +107,8 @@ internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPla
     }
 
     /// <summary>Creates the global step of a training round, counted from 1.</summary>
-    public virtual NextGlobalModel CreateServerUpdate(TrainingPlan resolved, int round) =>
-        new(resolved.CreateStrategy(round), resolved.Model.Layout);
+    public virtual ServerUpdate CreateServerUpdate(TrainingPlan resolved, int round) =>
+        new(resolved.CreateServerOptimizer(round), resolved.Model.Layout);
 
     /// <summary>Creates the hospitals' step of a training round, counted from 1.</summary>
     protected virtual TrainingStep CreateStep(TrainingPlan resolved, AnalysisState state, int round) =>
@@ -129,10 +129,10 @@ internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPla
     protected virtual IEnumerable<string> ListSums()
     {
         var weights = DescribeWeights();
-        yield return plan.Training is FedSgdSettings ? $"mini-batch gradients of {weights}" : $"changes of {weights}";
+        yield return plan.Algorithm is FedSgdSettings ? $"mini-batch gradients of {weights}" : $"changes of {weights}";
         yield return "the model's mean error on the training patients";
         var split = plan.Evaluation.Selects ? "validation" : "test";
-        if (CountTests() > 0)
+        if (CountEvaluations() > 0)
             yield return $"counts of {split} patients by outcome and by range of prediction";
     }
 
@@ -162,28 +162,28 @@ internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPla
         return GlobalModel.Of(weights, element: model.Element);
     }
 
-    private static int CountTrainedRounds(AnalysisState state) => state.Sums - (state.Find<TestsSoFar>()?.Count ?? 0);
+    private static int CountTrainedRounds(AnalysisState state) => state.Sums - (state.Find<EvaluationsSoFar>()?.Count ?? 0);
 
-    private int CountTests() => Enumerable.Range(0, plan.Rounds + 1).Count(plan.IsEvaluatedAfter);
+    private int CountEvaluations() => Enumerable.Range(0, plan.Rounds + 1).Count(plan.IsEvaluatedAfter);
 
-    private bool IsTestDue(AnalysisState state)
+    private bool IsEvaluationDue(AnalysisState state)
     {
         var trained = CountTrainedRounds(state);
-        return state.Find<TestsSoFar>()?.LastRound != trained && resolvePlan(state).IsEvaluatedAfter(trained);
+        return state.Find<EvaluationsSoFar>()?.LastRound != trained && resolvePlan(state).IsEvaluatedAfter(trained);
     }
 
-    private AnalysisState ApplyTestResult(TrainingPlan resolved, AnalysisState state, DecryptedSum sum)
+    private AnalysisState ApplyEvaluation(TrainingPlan resolved, AnalysisState state, DecryptedSum sum)
     {
         var round = CountTrainedRounds(state);
         var totals = sum.Totals.AsSpan();
-        var before = state.Find<TestsSoFar>() ?? new TestsSoFar(0, 0, 0);
-        var failed = before.Failed + (InterimTest.HasFailed(totals) ? 1 : 0);
-        state = state.With(new TestsSoFar(before.Count + 1, failed, round));
-        var metrics = new InterimTest(resolved, state.Weights).Read(totals, sum.Decoded.Parties);
+        var before = state.Find<EvaluationsSoFar>() ?? new EvaluationsSoFar(0, 0, 0);
+        var failed = before.Failed + (InterimEvaluation.HasFailed(totals) ? 1 : 0);
+        state = state.With(new EvaluationsSoFar(before.Count + 1, failed, round));
+        var metrics = new InterimEvaluation(resolved, state.Weights).Read(totals, sum.Decoded.Parties);
         if (metrics is not null)
         {
             // If hospitals are absent, too few patients may remain to publish a metric.
-            var smallCounts = new SmallCounts(plan.Job.MinimumCount);
+            var smallCounts = new SmallCounts(plan.Context.MinimumCount);
             if (!smallCounts.IsSmall(metrics.N))
                 state = state with { Figures = [metrics.RoundCounts(smallCounts).ToFigure(resolved.Metric, round)] };
             if (plan.Evaluation.Selects)
@@ -238,5 +238,5 @@ internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPla
 
     /// <param name="LastRound">The training round whose model was tested last.</param>
     [StatePart("tests-so-far")]
-    private sealed record TestsSoFar(int Count, int Failed, int LastRound);
+    private sealed record EvaluationsSoFar(int Count, int Failed, int LastRound);
 }

@@ -38,7 +38,7 @@ internal abstract record TrainingStep : Step
 
     protected ModelLayout Layout => Plan.Model.Layout;
 
-    public override FixedPointEncoding ChooseCode(int hospitals) => TrainingEncoding.Choose(Plan, hospitals);
+    public override FixedPointEncoding ChooseEncoding(int hospitals) => TrainingEncoding.Choose(Plan, hospitals);
 
     public override Fault? FindFault()
     {
@@ -54,6 +54,6 @@ internal abstract record TrainingStep : Step
         return null;
     }
 
-    public override ImmutableArray<string> NameTensorsBeyond(DecodedSum sum) =>
-        Layout.ListTensorNames(sum.TensorsBeyond);
+    public override ImmutableArray<string> ListOutOfRangeTensors(DecodedSum sum) =>
+        Layout.ListTensorNames(sum.OutOfRangeTensors);
 }

@@ -56,7 +56,7 @@ public sealed record ModelPatients(PatientRecords Train, PatientRecords Test, IT
     {
         var query = (PrivateQuestion)question;
         if (query is ModelQuestion { EvaluatedModel: { } weights } evaluation)
-            Defer(() => EvaluateHere(evaluation.Job, weights));
+            Defer(() => EvaluateHere(evaluation.Plan, weights));
         var readable = await ReadFilesAsync(cancellationToken);
         var table = readable.Compute(query.Columns);
         var outputs = await Trainer.ComputeOutputsAsync(table, query, cancellationToken);
@@ -88,13 +88,13 @@ public sealed record ModelPatients(PatientRecords Train, PatientRecords Test, IT
         PatientRecords Move(PatientRecords records) => records with { Table = table };
     }
 
-    private void EvaluateHere(TrainingPlan job, GlobalModel weights)
+    private void EvaluateHere(TrainingPlan plan, GlobalModel weights)
     {
-        var design = job.Model.Design;
-        var selected = RowFilter.Parse(job.Job).Apply(job.OnlyEvaluates ? Train : Test);
+        var design = plan.Model.Design;
+        var selected = RowFilter.Parse(plan.Context).Apply(plan.OnlyEvaluates ? Train : Test);
         var table = design.Tabulate(selected.KeepUsable(design, onlyLearnable: true), "the hospital's query");
         if (table.Rows > 0)
-            OnEvaluated?.Invoke(job, weights, ModelCatalog.Create(job.Model).Predict(job.ReadWeights(weights), table));
+            OnEvaluated?.Invoke(plan, weights, ModelCatalog.Create(plan.Model).Predict(plan.ReadWeights(weights), table));
     }
 }
 

@@ -36,11 +36,11 @@ public sealed class NetworkTrainer(INetworkRunner runner, ModelMetadata model, H
     public async ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken cancellationToken)
     {
         // The questions of a linear probe describe only its regression, and need nothing from this trainer.
-        if (job.Facts.Network is not null)
-            _model = job.Facts;
+        if (job.Metadata.Network is not null)
+            _model = job.Metadata;
         await runner.StartAsync(cancellationToken);
         var missing = TableRules.FindMissing(_model.Design.ListColumns(), own.Train.Table);
-        return new Readiness(missing, job.Job.HasNoise ? 1 : own.Train.Rows.Length);
+        return new Readiness(missing, job.Context.HasNoise ? 1 : own.Train.Rows.Length);
     }
 
     /// <inheritdoc/>
@@ -51,9 +51,9 @@ public sealed class NetworkTrainer(INetworkRunner runner, ModelMetadata model, H
         update.Span.Clear();
         if (records.Rows.Length == 0)
             return TrainingResult.WithoutPatients;
-        if (task.Job.Training is FedSgdSettings fedSgd)
+        if (task.Plan.Algorithm is FedSgdSettings fedSgd)
             return await new MiniBatchGradient(fedSgd, Network, task).RunAsync(records, update, cancellationToken);
-        var fedAvg = (FedAvgSettings)task.Job.Training;
+        var fedAvg = (FedAvgSettings)task.Plan.Algorithm;
         return await new NetworkClientUpdate(fedAvg, Network, task).RunAsync(records, update, cancellationToken);
     }
 
@@ -63,14 +63,14 @@ public sealed class NetworkTrainer(INetworkRunner runner, ModelMetadata model, H
         var records = await SelectAsync(all => all.Test, cancellationToken);
         if (records.Count == 0)
             records = await SelectAsync(all => all.Train, cancellationToken);
-        return await Network.TestAsync(NetworkModel.ReadWeights(model), records, cancellationToken);
+        return await Network.EvaluateAsync(NetworkModel.ReadWeights(model), records, cancellationToken);
     }
 
     /// <inheritdoc/>
     public async ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken cancellationToken)
     {
         var records = await SelectAsync(all => all.Validation, cancellationToken);
-        return await Network.TestAsync(NetworkModel.ReadWeights(model), records, cancellationToken);
+        return await Network.EvaluateAsync(NetworkModel.ReadWeights(model), records, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -97,7 +97,7 @@ public sealed class NetworkTrainer(INetworkRunner runner, ModelMetadata model, H
     {
         if (question is not ModelQuestion { Call: { } call } networkQuestion)
             return null;
-        var decided = networkQuestion.Job.Facts;
+        var decided = networkQuestion.Plan.Metadata;
         var records = table.Records;
         var rows = new NetworkRows(
             runner, await runner.StartAsync(cancellationToken), decided, call.Pass, records, table.GetRow)

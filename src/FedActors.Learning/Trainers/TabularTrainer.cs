@@ -64,22 +64,22 @@ public sealed class TabularTrainer : ITrainer
     public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken cancellationToken) =>
         ValueTask.FromResult(Prepare((TrainingPlan)job));
 
-    private Readiness Prepare(TrainingPlan job)
+    private Readiness Prepare(TrainingPlan plan)
     {
         _model = null;
-        _element = job.Model.Element;
-        if (job.HasNoise)
-            return new Readiness(CheckWithoutRows(job), 1);
-        if (PrepareTablesOrFault(job.Model) is { } mismatch)
+        _element = plan.Model.Element;
+        if (plan.HasNoise)
+            return new Readiness(CheckWithoutRows(plan), 1);
+        if (PrepareTablesOrFault(plan.Model) is { } mismatch)
             return new Readiness(mismatch, 0);
-        _model = ModelCatalog.Create(job.Model);
-        return new Readiness(null, _table.Rows) { Notes = [.. ListAdvice(job.Model)] };
+        _model = ModelCatalog.Create(plan.Model);
+        return new Readiness(null, _table.Rows) { Notes = [.. ListAdvice(plan.Model)] };
     }
 
     // With differential privacy, no row may be read before the budget is charged. So the memory check uses the public
     // number of patients.
-    private static Fault? CheckWithoutRows(TrainingPlan job) =>
-        CheckWidth(job.Model.Design, Math.Min(job.Patients, job.SecureAggregation.WeightCap));
+    private static Fault? CheckWithoutRows(TrainingPlan plan) =>
+        CheckWidth(plan.Model.Design, Math.Min(plan.Patients, plan.SecureAggregation.WeightCap));
 
     /// <summary>The training patients of a job without differential privacy. There may be none.</summary>
     /// <exception cref="FaultException">The hospital's columns do not fit the model.</exception>
@@ -184,18 +184,18 @@ public sealed class TabularTrainer : ITrainer
             update.Span.Clear();
             return ValueTask.FromResult(TrainingResult.WithoutPatients);
         }
-        var job = task.Job;
+        var plan = task.Plan;
         var model = Model;
         var scratch = ScratchPool.TryTake(out var pooled) ? pooled : new();
         try
         {
-            var element = job.Model.Element;
+            var element = plan.Model.Element;
             var numbers = element == ElementType.Float64
                 ? MemoryMarshal.Cast<byte, double>(update.Span)
                 : new double[model.Layout.Length];
             var steps = 0;
-            var trained = LocalTraining.RunToLastFinite(
-                job.Steps, job.Patients, model, ReadParameters(task.Model, element), _table, task.Seed, numbers,
+            var trained = TabularClientUpdate.RunToLastFinite(
+                plan.LocalSgd, plan.Patients, model, ReadParameters(task.Model, element), _table, task.Seed, numbers,
                 scratch, OnStep);
             if (element != ElementType.Float64)
                 element.Write(numbers, update.Span);
@@ -204,7 +204,7 @@ public sealed class TabularTrainer : ITrainer
             void OnStep()
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                task.Progress?.Report(new StepProgress(steps++, job.Steps.LocalSteps));
+                task.Progress?.Report(new StepProgress(steps++, plan.LocalSgd.LocalSteps));
             }
         }
         finally

@@ -31,15 +31,15 @@ public sealed class BaselineJob
     /// <param name="federated">With its inputs decided.</param>
     public BaselineJob(TrainingPlan federated)
     {
-        var settings = federated.Job.Settings with
+        var settings = federated.Context.Settings with
         {
             Privacy = new JobSettings().Privacy,
             MinimumCount = 1,
             SecureAggregation = federated.SecureAggregation with { RingBits = 64 },
         };
-        var context = new JobContext(federated.Job.Terms.WithoutStart() with { StartFrom = null }, settings);
+        var context = new JobContext(federated.Context.Terms.WithoutStart() with { StartFrom = null }, settings);
         var evaluation = federated.Evaluation with { ByHospitals = federated.Evaluation.Selects, MinimumPatients = 1 };
-        if (federated.Training is FedSgdSettings)
+        if (federated.Algorithm is FedSgdSettings)
             evaluation = evaluation with { Every = 1 };
         _job = new TrainingPlan(context, federated.Model, ChooseAlgorithm(federated), evaluation);
         _together = ChooseFederatedJob(_job);
@@ -71,8 +71,8 @@ public sealed class BaselineJob
     {
         if (_job.IsExactFit)
             return _exactFit ??= AnalysisRun.Open(_compiled, _ => new TrainedRegression(_job, _ => _job));
-        var job = isFederated ? _together : _job;
-        return AnalysisRun.Open(_compiled, _ => TrainKind.CreateRounds(job with { Patients = rows }));
+        var plan = isFederated ? _together : _job;
+        return AnalysisRun.Open(_compiled, _ => TrainKind.CreateRounds(plan with { Patients = rows }));
     }
 
     /// <summary>Creates the built-in trainer for these patients. It evaluates on all test patients of the
@@ -113,25 +113,25 @@ public sealed class BaselineJob
     private static TrainingAlgorithm ChooseAlgorithm(TrainingPlan federated)
     {
         if (federated.Model.IsNetwork && federated.HasNoise)
-            return new FedAvgSettings().WithNetworkDefaults().SuitNetwork(federated.Model);
-        if (federated.Training is FedSgdSettings plan)
-            return plan.ToLocalTraining(federated.Patients).SuitNetwork(federated.Model);
+            return new FedAvgSettings().WithNetworkDefaults().WithNetworkLearningRate(federated.Model);
+        if (federated.Algorithm is FedSgdSettings settings)
+            return settings.ToLocalTraining(federated.Patients).WithNetworkLearningRate(federated.Model);
         if (!ModelTraits.Of(federated.Model.Kind).HasHessian)
-            return federated.IsDpAuto ? new FedAvgSettings().Suit(federated.Model) : federated.Training;
+            return federated.IsDpAuto ? new FedAvgSettings().WithModelDefaults(federated.Model) : federated.Algorithm;
 
         // dp-auto has no penalty to share. This one is a prior that gives the linear predictor a standard deviation of
         // 2.
-        var penalty = federated.IsDpAuto ? federated.Model.Features.Length / 4.0 : federated.Training.Penalty;
+        var penalty = federated.IsDpAuto ? federated.Model.Features.Length / 4.0 : federated.Algorithm.Penalty;
         return new NewtonSettings { L2 = penalty, Rounds = IsWide(federated) ? RoundsOfWideFit : 10 * NewtonSettings.DefaultRounds };
     }
 
     // A private network is compared with the default training that it would have without differential privacy.
-    private static TrainingPlan ChooseFederatedJob(TrainingPlan job)
+    private static TrainingPlan ChooseFederatedJob(TrainingPlan plan)
     {
-        if (!job.Model.IsNetwork || job.Model.Layout.Length > FedSgdSettings.MaxDefaultParameters)
-            return job;
-        var settings = job.Job.Settings with { SecureAggregation = FedSgdSettings.Encoding };
-        return job with { Job = job.Job with { Settings = settings }, Training = new FedSgdSettings() };
+        if (!plan.Model.IsNetwork || plan.Model.Layout.Length > FedSgdSettings.MaxDefaultParameters)
+            return plan;
+        var settings = plan.Context.Settings with { SecureAggregation = FedSgdSettings.Encoding };
+        return plan with { Context = plan.Context with { Settings = settings }, Algorithm = new FedSgdSettings() };
     }
 
     // With dp-auto's strong penalty, the predictions of L-BFGS settle long before the last digits of its weights.

@@ -14,42 +14,42 @@ namespace FedActors.Learning.Training;
 /// <summary>One secure sum gives the centre, the scale and the imputation value of each feature. A job whose design is
 /// already complete skips it.</summary>
 /// <param name="formula">Without its small groups. Null for a script or a network.</param>
-internal sealed class FeatureScalingStage(TrainingPlan job, CohortCountStage cohort, Formula? formula) : IAnalysis
+internal sealed class FeatureScalingStage(TrainingPlan plan, CohortCountStage cohort, Formula? formula) : IAnalysis
 {
     private readonly ConditionalWeakTable<PreparedInputs, FeatureMoments> _momentsCache = [];
 
-    public AnalysisLimits Limits { get; } = job.IsDecided ? new(0) : new(MaxRounds: 1) { Sums = [MomentSums.Sums] };
+    public AnalysisLimits Limits { get; } = plan.IsDecided ? new(0) : new(MaxRounds: 1) { Sums = [MomentSums.Sums] };
 
     public MaxVectorLengths MaxVectorLengths =>
-        job.IsDecided ? default : new(new FeatureMoments(job.Model.Design).Length);
+        plan.IsDecided ? default : new(new FeatureMoments(plan.Model.Design).Length);
 
     public AnalysisState Start(AnalysisState before)
     {
         var counts = cohort.Read(before);
-        var smallCounts = new SmallCounts(job.Job.MinimumCount);
+        var smallCounts = new SmallCounts(plan.Context.MinimumCount);
         return before.With(new PreparedInputs(
             (long)counts.Used, (long)counts.Rows, smallCounts.IsSmall(counts.HeldOut),
             smallCounts.IsSmall(counts.Validation))
         {
-            Design = job.IsDecided && formula is not null ? job.Model.Design.LeaveOutSmallGroups(formula) : null,
+            Design = plan.IsDecided && formula is not null ? plan.Model.Design.LeaveOutSmallGroups(formula) : null,
             RareGroup = counts.ListSmallGroups(SmallCounts.EnoughForRobustErrors).FirstOrDefault().Grouping?.Name,
         });
     }
 
     public Step? NextStep(AnalysisState state)
     {
-        if (job.IsDecided || state.Sums > 0)
+        if (plan.IsDecided || state.Sums > 0)
             return null;
         var moments = GetMoments(state);
         var question =
             TableQuestion.AskForCounts(moments.Length, patients => moments.Sum(cohort.Selection.Apply(patients)));
-        return job.CreateSumStep("prepare", question);
+        return plan.CreateSumStep("prepare", question);
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         var notes = new List<ChangeNote>();
-        var design = GetMoments(state).CompleteDesign([.. sum.Totals], job.Job, notes);
+        var design = GetMoments(state).CompleteDesign([.. sum.Totals], plan.Context, notes);
         if (design.Matrix.HasNoTerms && design.Files.IsEmpty)
             notes.Add(new ChangeNote("No input is left, so the model predicts the same for all patients.", []));
         return state.With(state.Find<PreparedInputs>()! with { Design = design, Notes = [.. notes] });
@@ -63,5 +63,5 @@ internal sealed class FeatureScalingStage(TrainingPlan job, CohortCountStage coh
         _ => new FeatureMoments(ChooseTerms(state)));
 
     private ModelDesign ChooseTerms(AnalysisState state) =>
-        formula is null ? job.Model.Design : job.Model.Design.Restrict(formula, cohort.Read(state).ListLevels);
+        formula is null ? plan.Model.Design : plan.Model.Design.Restrict(formula, cohort.Read(state).ListLevels);
 }

@@ -14,11 +14,11 @@ namespace FedActors.Learning.Training;
 /// <summary>The first secure sums of a training without differential privacy. As in a regression, they count the
 /// patients, remove small groups from the formula, and check the data. Later stages get the completed job from
 /// <see cref="GetCompletedJob"/>.</summary>
-internal sealed class InputPreparationStage(TrainingPlan job)
+internal sealed class InputPreparationStage(TrainingPlan plan)
 {
     private readonly ConditionalWeakTable<PreparedInputs, TrainingPlan> _completed = [];
 
-    private ModelDesign RequestedDesign => job.Model.Design;
+    private ModelDesign RequestedDesign => plan.Model.Design;
 
     /// <summary>Returns the job with its completed design. The result is cached for each set of prepared
     /// inputs.</summary>
@@ -29,25 +29,25 @@ internal sealed class InputPreparationStage(TrainingPlan job)
     public IAnalysis CreateAnalysis(bool checksData = true) => new SmallGroupReplanning(changes =>
     {
         var formula = BindTerms()?.Change(changes);
-        var cohort = new CohortCountStage(job.Job, SelectRows(formula), ListCheckedColumns(), job.IsExactFit)
+        var cohort = new CohortCountStage(plan.Context, SelectRows(formula), ListCheckedColumns(), plan.IsExactFit)
         {
             ImputesValues = RequestedDesign.FillsMissing,
-            AdditionalColumns = job.Model.IsScript
+            AdditionalColumns = plan.Model.IsScript
                 ? RequestedDesign.Target.Columns
                 : [.. RequestedDesign.ListColumns()],
         };
-        var scaling = new FeatureScalingStage(job, cohort, formula);
-        return new CountedJob(cohort, checksData ? [new DataCheckStage(job.Job, cohort), scaling] : [scaling]);
+        var scaling = new FeatureScalingStage(plan, cohort, formula);
+        return new CountedJob(cohort, checksData ? [new DataCheckStage(plan.Context, cohort), scaling] : [scaling]);
     });
 
     // Returns the terms to check for small groups. Null for a script, which has no terms, and for a network, whose
     // inputs are fixed. The terms of an earlier model include its missing-value indicators.
     private Formula? BindTerms()
     {
-        var dictionary = job.Job.Columns;
-        if (!job.Model.IsBuiltIn)
+        var dictionary = plan.Context.Columns;
+        if (!plan.Model.IsBuiltIn)
             return null;
-        if (!job.IsDecided)
+        if (!plan.IsDecided)
             return RequestedDesign.Bind(dictionary);
         // The groups of a number follow from its range, which a model need not keep.
         var columns = RequestedDesign.Columns.Select(
@@ -58,24 +58,24 @@ internal sealed class InputPreparationStage(TrainingPlan job)
     private Selection SelectRows(Formula? formula)
     {
         var target = RequestedDesign.Target;
-        var dictionary = job.Job.Columns;
+        var dictionary = plan.Context.Columns;
         // No limit is needed: the design has limited the groups of a formula, and plain inputs have only declared
         // levels.
         var selection = target.SelectRows(new Selection { MaxCells = int.MaxValue }, dictionary);
-        selection.Images = job.Model.Network?.ListWatchedImages() ?? [];
+        selection.Images = plan.Model.Network?.ListWatchedImages() ?? [];
         foreach (var name in target.Time.Length > 0 ? [target.Event] : target.Columns)
         {
             var outcome = new Variable(Expression.FromColumn(dictionary.Find(name)!));
             selection.Count(new Grouping("target", outcome) { Role = GroupRole.Outcome });
         }
         // A script may understand any value.
-        if (!job.Model.IsScript && !target.Columns.IsEmpty)
+        if (!plan.Model.IsScript && !target.Columns.IsEmpty)
         {
             var fault = InputValues.DescribeUnlearnable(target.Kind!.Value, target.Name, "");
             selection.AddValueRule(
                 target.TestLearnable().ToCondition(isLearnable => isLearnable == 0), "target", fault.What, fault.Fix);
         }
-        if (job.IsDecided || job.Model.IsNetwork)
+        if (plan.IsDecided || plan.Model.IsNetwork)
             RequestedDesign.Matrix.SelectRows(selection);
         else if (!RequestedDesign.FillsMissing)
             selection.Require(formula!.Key, formula.Inputs);
@@ -87,17 +87,17 @@ internal sealed class InputPreparationStage(TrainingPlan job)
     // The warnings about a model's data name its columns in the order of a regression: filter, outcome, inputs.
     private ImmutableArray<string> ListCheckedColumns()
     {
-        if (job.Model.IsScript)
-            return job.Reached.Columns;
+        if (plan.Model.IsScript)
+            return plan.AccessedData.Columns;
         string?[] outcome = [RequestedDesign.Target.Start, RequestedDesign.Target.Time, RequestedDesign.Target.Name];
         var names = outcome.OfType<string>().Where(name => name.Length > 0).Concat(RequestedDesign.ListColumns());
-        return AccessedColumns.Disclose(job.Job, names).Columns;
+        return AccessedColumns.DescribeLimits(plan.Context, names).Columns;
     }
 
-    private TrainingPlan Complete(PreparedInputs prepared) => job.With(prepared.Design ?? RequestedDesign) with
+    private TrainingPlan Complete(PreparedInputs prepared) => plan.With(prepared.Design ?? RequestedDesign) with
     {
-        Patients = job.Patients > 0 ? job.Patients : prepared.Rows,
+        Patients = plan.Patients > 0 ? plan.Patients : prepared.Rows,
         DistinctPatients = prepared.Patients < prepared.Rows ? prepared.Patients : 0,
-        HasSmallEvaluationGroup = job.Evaluation.Selects ? prepared.HasSmallValidation : prepared.HasSmallTest,
+        HasSmallEvaluationGroup = plan.Evaluation.Selects ? prepared.HasSmallValidation : prepared.HasSmallTest,
     };
 }

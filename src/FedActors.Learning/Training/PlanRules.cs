@@ -19,55 +19,55 @@ namespace FedActors.Learning.Training;
 internal static class PlanRules
 {
     /// <summary>The settings that do not fit together. The answer depends on the job alone.</summary>
-    public static IEnumerable<Fault> FindFaults(TrainingPlan job)
+    public static IEnumerable<Fault> FindFaults(TrainingPlan plan)
     {
         // The other rules need a sound model.
-        if (ModelRules.FindFaults(job).ToList() is [_, ..] ofModel)
+        if (ModelRules.FindFaults(plan).ToList() is [_, ..] ofModel)
             return ofModel;
-        var ofNoise = job.HasNoise ? CheckNoise(job) : [];
-        var ofSelection = job.Evaluation.Selects ? CheckSelection(job) : [];
-        var ofDpAuto = job.IsDpAuto && job.HasNoise ? CheckDpAuto(job) : [];
-        return CheckAlgorithm(job).Concat(ofSelection).Concat(ofNoise).Concat(ofDpAuto);
+        var ofNoise = plan.HasNoise ? CheckNoise(plan) : [];
+        var ofSelection = plan.Evaluation.Selects ? CheckSelection(plan) : [];
+        var ofDpAuto = plan.IsDpAuto && plan.HasNoise ? CheckDpAuto(plan) : [];
+        return CheckAlgorithm(plan).Concat(ofSelection).Concat(ofNoise).Concat(ofDpAuto);
     }
 
-    private static IEnumerable<Fault> CheckAlgorithm(TrainingPlan job)
+    private static IEnumerable<Fault> CheckAlgorithm(TrainingPlan plan)
     {
         const string Key = "training.algorithm";
-        if (job.IsExactFit && !job.Model.IsProbe && !ModelTraits.Of(job.Model.Kind).HasHessian)
+        if (plan.IsExactFit && !plan.Model.IsProbe && !ModelTraits.Of(plan.Model.Kind).HasHessian)
             yield return Conflict(Key,
-                $"newton needs second derivatives, which {EnumText.Of(job.Model.Kind)} does not support.",
+                $"newton needs second derivatives, which {EnumText.Of(plan.Model.Kind)} does not support.",
                 "Use fedavg, or choose another model.");
-        if (job is { Model.Kind: ModelKind.Cox, IsExactFit: false, HasNoise: false })
-            yield return Conflict(Key, $"A Cox model is always fitted exactly, and {job.Training.Name} cannot do that.",
+        if (plan is { Model.Kind: ModelKind.Cox, IsExactFit: false, HasNoise: false })
+            yield return Conflict(Key, $"A Cox model is always fitted exactly, and {plan.Algorithm.Name} cannot do that.",
                 "Set training.algorithm = newton, and remove the keys of gradient steps.");
         // A network's file always has weights.
-        var hasStartWeights = job.Job.Terms.Weights is not null && !job.Model.IsNetwork;
-        if (job.IsExactFit && (job.Job.Terms.StartFrom is not null || hasStartWeights))
+        var hasStartWeights = plan.Context.Terms.Weights is not null && !plan.Model.IsNetwork;
+        if (plan.IsExactFit && (plan.Context.Terms.StartFrom is not null || hasStartWeights))
             yield return Conflict("start-from", "newton finds the exact fit, and starts from no earlier model.",
                 "Remove it, or set training.algorithm = fedavg.");
-        if (job.IsExactFit && job.SecureAggregation.RingBits == 32)
+        if (plan.IsExactFit && plan.SecureAggregation.RingBits == 32)
             yield return Conflict("secure-aggregation.ring-bits", "newton needs more precision than 32 bits.",
                 "Set ring-bits = 64, or remove the key.");
-        if (job.Model.IsScript && job.Training is FedProxSettings)
+        if (plan.Model.IsScript && plan.Algorithm is FedProxSettings)
             yield return Conflict(Key, "fedprox changes the steps of the training. A script takes its steps itself.",
                 "Use fedavg, fedavgm, fedadam, fedyogi or fedadagrad. Or pull the weights back in the script.");
-        if (job.Training is FedSgdSettings && (!job.Model.IsNetwork || job.HasNoise))
+        if (plan.Algorithm is FedSgdSettings && (!plan.Model.IsNetwork || plan.HasNoise))
             yield return Conflict(Key, "fedsgd trains only PyTorch networks, and only without differential privacy.",
                 "Remove the key. With differential privacy, the default also sends one gradient in each round.");
-        if (job.Training is FedSgdSettings && job.SecureAggregation.RingBits != FedSgdSettings.Encoding.RingBits)
+        if (plan.Algorithm is FedSgdSettings && plan.SecureAggregation.RingBits != FedSgdSettings.Encoding.RingBits)
             yield return Conflict("secure-aggregation.ring-bits", "The gradients of fedsgd need 64 bits.",
                 "Remove the key, or set training.algorithm = fedavg.");
-        if (job.Training is DpAutoSettings or DpSgdSettings && !job.HasNoise)
+        if (plan.Algorithm is DpAutoSettings or DpSgdSettings && !plan.HasNoise)
             yield return Conflict(
-                Key, $"{job.Training.Name} adds differential privacy, which this job does not ask for.",
+                Key, $"{plan.Algorithm.Name} adds differential privacy, which this job does not ask for.",
                 "Set privacy.epsilon. To train without differential privacy, set training.algorithm = fedavg.");
     }
 
     // No setting may turn the algorithm into another one.
-    private static IEnumerable<Fault> CheckDpAuto(TrainingPlan job)
+    private static IEnumerable<Fault> CheckDpAuto(TrainingPlan plan)
     {
         const string UseDpSgd = "set training.algorithm = dp-sgd";
-        var privacy = job.Privacy;
+        var privacy = plan.Privacy;
         if (privacy.NoiseMultiplier is not null)
             yield return Conflict("privacy.noise-multiplier", "dp-auto divides an epsilon among its sums.",
                 $"Give privacy.epsilon instead, or {UseDpSgd}.");
@@ -76,44 +76,44 @@ internal static class PlanRules
         if (privacy.SamplingRate != 1)
             yield return Conflict(
                 "privacy.sampling-rate", "dp-auto takes all patients in each step.", $"Remove the key, or {UseDpSgd}.");
-        if (job.SecureAggregation.RingBits == 32)
+        if (plan.SecureAggregation.RingBits == 32)
             yield return Conflict("secure-aggregation.ring-bits",
                 "dp-auto uses 32 bits only where they add less than 3% of noise.",
                 "Remove the key, so that dp-auto can choose.");
     }
 
-    private static IEnumerable<Fault> CheckSelection(TrainingPlan job)
+    private static IEnumerable<Fault> CheckSelection(TrainingPlan plan)
     {
         const string Purpose = "To keep the best model or to stop early, a job";
-        var key = job.Evaluation.Keep == ModelChoice.Best ? "evaluation.keep" : "evaluation.patience";
-        if (!job.HospitalsEvaluate)
+        var key = plan.Evaluation.Keep == ModelChoice.Best ? "evaluation.keep" : "evaluation.patience";
+        if (!plan.HospitalsEvaluate)
             yield return Conflict(key, $"{Purpose} needs evaluations by the hospitals. They are off in this job.",
                 "Set evaluation.by-hospitals = on and remove any privacy settings, or set keep = last and "
                     + "patience = off.");
-        if (job.Evaluation.Validation == 0)
+        if (plan.Evaluation.Validation == 0)
             yield return Conflict("evaluation.validation", $"{Purpose} needs validation patients.",
                 "Remove the key, or set evaluation.keep = last and patience = off.");
-        if (job.Job.Participation.Fraction < 1)
+        if (plan.Context.Participation.Fraction < 1)
             yield return Conflict("participation.fraction",
                 $"{Purpose} must test each model on the same patients. This job invites other hospitals to each round.",
                 "Set it to 1, or set evaluation.keep = last and patience = off.");
-        if (job.ListMetrics().IsEmpty)
+        if (plan.ListMetrics().IsEmpty)
             yield return Conflict("evaluation.metrics", $"{Purpose} needs a metric.",
                 "Declare a metric that the script sends, or name a target.");
     }
 
     // Settings for which there is no proof of privacy.
-    private static IEnumerable<Fault> CheckNoise(TrainingPlan job)
+    private static IEnumerable<Fault> CheckNoise(TrainingPlan plan)
     {
-        foreach (var fault in CheckClipping(job))
+        foreach (var fault in CheckClipping(plan))
             yield return fault;
-        if (job.Privacy is { EvaluationShare: > 0, Epsilon: null })
+        if (plan.Privacy is { EvaluationShare: > 0, Epsilon: null })
             yield return NeedOthers(
-                "evaluation-share", job.FindObstacleToNoisyEvaluation()!, "Remove evaluation-share.");
-        if (job.IsExactFit)
+                "evaluation-share", plan.FindObstacleToNoisyEvaluation()!, "Remove evaluation-share.");
+        if (plan.IsExactFit)
             yield return RefuseMode("Newton sends second derivatives, and nothing clips what one patient adds to them.",
                 "Remove job.training.algorithm, or remove the privacy settings.");
-        if (job.Training is FedAvgSettings { BatchSize: { } size })
+        if (plan.Algorithm is FedAvgSettings { BatchSize: { } size })
             yield return NeedOthers("sampling-rate",
                 $"Differential privacy does not support batches of a fixed size ({size} patients): it needs Poisson "
                     + "samples.",
@@ -121,9 +121,9 @@ internal static class PlanRules
                     + "step.");
     }
 
-    private static IEnumerable<Fault> CheckClipping(TrainingPlan job)
+    private static IEnumerable<Fault> CheckClipping(TrainingPlan plan)
     {
-        var model = job.Model;
+        var model = plan.Model;
         if (model.IsScript)
             yield return RefuseMode("Nothing bounds what one patient adds to the update of a script.",
                 "Train the model as a PyTorch network (docs/research/pytorch.md), or remove the privacy settings.");

@@ -28,40 +28,40 @@ public readonly record struct DropoutForecast(double Share, int Hospitals, doubl
 /// <summary>The cost and the meaning of a job's privacy. It is computed from the job, not measured.</summary>
 /// <param name="NoiseMultiplier">The standard deviation of the whole noise, divided by the clip.</param>
 /// <param name="Enforced">The cost that a ledger is charged.</param>
-/// <param name="Course">The enforced epsilon after some numbers of rounds, including the first and the last.
+/// <param name="EpsilonByRound">The enforced epsilon after some numbers of rounds, including the first and the last.
 /// Empty for dp-auto, and for other analyses.</param>
 /// <param name="SignalToNoise">An upper bound: the length of one step's sum of gradients, divided by the length of its
 /// noise. It assumes that all gradients have the length of the clip and the same direction. Null if the job's size is
 /// unknown.</param>
 /// <param name="Dropouts">The same if 10, 20 and 30 % of the hospitals drop out; empty if the job's size is
 /// unknown.</param>
-/// <param name="Found">The largest share of participants that an attacker can identify with false alarms for 1 % of the
+/// <param name="TruePositiveRate">The largest share of participants that an attacker can identify with false alarms for 1 % of the
 /// others.</param>
 public sealed record PrivacyForecast(
-    double NoiseMultiplier, PrivacyBudget Enforced, ImmutableArray<(long Rounds, double Epsilon)> Course,
-    double? SignalToNoise, ImmutableArray<DropoutForecast> Dropouts, double Found)
+    double NoiseMultiplier, PrivacyBudget Enforced, ImmutableArray<(long Rounds, double Epsilon)> EpsilonByRound,
+    double? SignalToNoise, ImmutableArray<DropoutForecast> Dropouts, double TruePositiveRate)
 {
-    /// <summary>The share of false alarms among non-participants that <see cref="Found"/> assumes.</summary>
-    public const double FalseAlarms = 0.01;
+    /// <summary>The share of false alarms among non-participants that <see cref="TruePositiveRate"/> assumes.</summary>
+    public const double FalsePositiveRate = 0.01;
 
     private static readonly double[] DropoutShares = [0.1, 0.2, 0.3];
 
     /// <summary>Whether the patients suffice; null unless the job trains a known model and clips patients.</summary>
-    public SampleSizeCheck? Supply { get; init; }
+    public SampleSizeCheck? TrainingSampleSize { get; init; }
 
     /// <summary>The same for an analysis that trains no model.</summary>
-    public RequiredSampleSize? Need { get; init; }
+    public RequiredSampleSize? RequiredSampleSize { get; init; }
 
     /// <summary>Null if the patients are unknown.</summary>
-    public SampleSizeVerdict? Sufficiency => Need?.IsMet switch
+    public SampleSizeVerdict? Sufficiency => RequiredSampleSize?.IsMet switch
     {
         true => SampleSizeVerdict.Enough,
         false => SampleSizeVerdict.TooFew,
-        null => Supply?.Verdict,
+        null => TrainingSampleSize?.Verdict,
     };
 
     /// <summary>Whether the patients suffice, in plain words.</summary>
-    public string? Verdict => Supply?.Describe() ?? Need?.Describe();
+    public string? Verdict => TrainingSampleSize?.Describe() ?? RequiredSampleSize?.Describe();
 
     /// <summary>Computes the forecast. Its noise and its rounds are those of most of the job's sums.</summary>
     /// <param name="run">A job with differential privacy.</param>
@@ -71,16 +71,16 @@ public sealed record PrivacyForecast(
         var noise = run.Limits.MainNoise!;
         var enforced = run.ComputePrivacyCost();
         var accountant = RdpAccountant.Integer.Compose(run.Budget!.Terms.Whole);
-        var found = MembershipInferenceBound.Found(accountant, FalseAlarms);
+        var found = MembershipInferenceBound.Found(accountant, FalsePositiveRate);
         // Only a tuned training has equal rounds.
-        var course = run.Model is TrainingPlan { IsDpAuto: false, OnlyEvaluates: false } ? TraceCourse(noise) : [];
+        var course = run.Model is TrainingPlan { IsDpAuto: false, OnlyEvaluates: false } ? ListEpsilonByRound(noise) : [];
         var forecast = new PrivacyForecast(noise.Multiplier, enforced, course, null, [], found);
         if (run.Model is TrainingPlan { OnlyEvaluates: false } training)
         {
             var counted = size is { } given ? training with { Patients = given.Patients } : training;
             var hospitals =
-                size?.Hospitals ?? Math.Max(run.Job.Participation.CountMin(), noise.Privacy.MinimumSurvivors);
-            forecast = forecast with { Supply = SampleSizeCheck.TryCreate(counted, hospitals) };
+                size?.Hospitals ?? Math.Max(run.Context.Participation.CountMin(), noise.Privacy.MinimumSurvivors);
+            forecast = forecast with { TrainingSampleSize = SampleSizeCheck.TryCreate(counted, hospitals) };
         }
         if (size is not { } known)
             return forecast;
@@ -92,13 +92,13 @@ public sealed record PrivacyForecast(
     }
 
     /// <summary>One sentence for an ethics board.</summary>
-    public string Meaning =>
+    public string DescribeProtection =>
         "An attacker who sees all releases, and wrongly suspects 1 in 100 of those who took no part, finds at most "
-        + Invariant($"{Found * 100:0.0} in 100 of the ")
+        + Invariant($"{TruePositiveRate * 100:0.0} in 100 of the ")
         + "patients who did; blind guessing finds 1.";
 
     // Each point includes the job's other sums. The last one includes the reserve.
-    private static ImmutableArray<(long Rounds, double Epsilon)> TraceCourse(StepNoise noise)
+    private static ImmutableArray<(long Rounds, double Epsilon)> ListEpsilonByRound(StepNoise noise)
     {
         var budget = noise.Budget;
         var others = budget.Parts - noise.Rounds * noise.Parts;

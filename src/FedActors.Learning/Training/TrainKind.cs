@@ -58,8 +58,8 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     {
         var algorithm = (TrainingAlgorithm?)named
             ?? TrainingAlgorithm.ChooseDefault(before.Model, job.Privacy, givenKeys.Overlaps(["rounds", "epochs"]));
-        if (before.Model.Kind == ModelKind.Torch && !job.Privacy.HasNoise && algorithm is FedAvgSettings plan)
-            return plan.WithNetworkDefaults();
+        if (before.Model.Kind == ModelKind.Torch && !job.Privacy.HasNoise && algorithm is FedAvgSettings settings)
+            return settings.WithNetworkDefaults();
         if (before.Model.Network?.Probe is { } probe && algorithm is NewtonSettings)
             return new NewtonSettings { L2 = probe.ChoosePenalty() };
         return algorithm.WithDefaults(job.Privacy.Mode);
@@ -74,52 +74,52 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     protected override IAnalysis Create(TrainSettings settings, JobContext job) =>
         new AnalysisSequence(ListParts(Bind(settings, job), settings.PatientsPerCoefficient));
 
-    private static IEnumerable<IAnalysis> ListParts(TrainingPlan job, int patientsPerCoefficient)
+    private static IEnumerable<IAnalysis> ListParts(TrainingPlan plan, int patientsPerCoefficient)
     {
-        yield return new PublicationStage(job.Reached, (_, result) => result);
-        var subgroups = job.Subgroups;
+        yield return new PublicationStage(plan.AccessedData, (_, result) => result);
+        var subgroups = plan.Subgroups;
         yield return new PublicationStage(
-            subgroups.Limits, (_, result) => subgroups.AddLabels(result).WithHeldOutShare(job.Evaluation.HeldOut));
+            subgroups.Limits, (_, result) => subgroups.AddLabels(result).WithHeldOutShare(plan.Evaluation.HeldOut));
         // Exact sums would reveal more than the epsilon of a job with differential privacy says.
-        yield return job.HasNoise
-            ? new AnalysisSequence(ListPartsWithNoise(job))
-            : new AnalysisSequence(ListExactParts(job, patientsPerCoefficient));
+        yield return plan.HasNoise
+            ? new AnalysisSequence(ListPartsWithNoise(plan))
+            : new AnalysisSequence(ListExactParts(plan, patientsPerCoefficient));
     }
 
-    private static IEnumerable<IAnalysis> ListPartsWithNoise(TrainingPlan job)
+    private static IEnumerable<IAnalysis> ListPartsWithNoise(TrainingPlan plan)
     {
         yield return new PublicationStage(
-            new AnalysisLimits(0), (_, result) => CohortCountStage.AddFilter(job.Job, result).WithModel(job));
-        yield return new HeldOutCountStage(job);
-        yield return new NoisyCountStage(job);
-        yield return job.IsDpAuto ? new AnalysisSequence(DpAutoTraining.ListParts(job)) : CreateRounds(job);
-        yield return new MeanRiskCorrectionStage(job);
-        if (!job.IsDpAuto && ModelTraits.Of(job.Model.Kind).HasHessian)
-            yield return new TrainedRegression(job, _ => job);
-        yield return new NoisyEvaluationStage(job).Compose();
+            new AnalysisLimits(0), (_, result) => CohortCountStage.AddFilter(plan.Context, result).WithModel(plan));
+        yield return new HeldOutCountStage(plan);
+        yield return new NoisyCountStage(plan);
+        yield return plan.IsDpAuto ? new AnalysisSequence(DpAutoTraining.ListParts(plan)) : CreateRounds(plan);
+        yield return new MeanRiskCorrectionStage(plan);
+        if (!plan.IsDpAuto && ModelTraits.Of(plan.Model.Kind).HasHessian)
+            yield return new TrainedRegression(plan, _ => plan);
+        yield return new NoisyEvaluationStage(plan).Compose();
     }
 
-    private static IEnumerable<IAnalysis> ListExactParts(TrainingPlan job, int patientsPerCoefficient)
+    private static IEnumerable<IAnalysis> ListExactParts(TrainingPlan plan, int patientsPerCoefficient)
     {
-        var inputs = new InputPreparationStage(job);
+        var inputs = new InputPreparationStage(plan);
         yield return inputs.CreateAnalysis();
         // With its inputs and its target, the model of the result can be applied.
         yield return new PublicationStage(
             new AnalysisLimits(0), (state, result) => result.WithModel(inputs.GetCompletedJob(state)));
-        if (job.Model.IsProbe)
-            yield return new ProbeFitStage(job, inputs.GetCompletedJob);
-        else if (!job.IsExactFit)
-            yield return CreateRounds(job, inputs.GetCompletedJob);
-        if (job.TrainsWithoutNoise || job.Model.IsProbe)
+        if (plan.Model.IsProbe)
+            yield return new ProbeFitStage(plan, inputs.GetCompletedJob);
+        else if (!plan.IsExactFit)
+            yield return CreateRounds(plan, inputs.GetCompletedJob);
+        if (plan.TrainsWithoutNoise || plan.Model.IsProbe)
             yield return new PublicationStage(new AnalysisLimits(0),
-                (_, result) => AnalysisLimits.WarnOfRows(ClientDrift.ExplainDifferences(result, job)));
-        var tests = ListExactEvaluations(job, inputs.GetCompletedJob);
-        if (ModelTraits.Of(job.Model.Kind).HasHessian)
+                (_, result) => AnalysisLimits.WarnOfRows(ClientDrift.ExplainDifferences(result, plan)));
+        var tests = ListExactEvaluations(plan, inputs.GetCompletedJob);
+        if (ModelTraits.Of(plan.Model.Kind).HasHessian)
         {
             var regression =
-                new TrainedRegression(job, inputs.GetCompletedJob, job.IsExactFit ? patientsPerCoefficient : null);
+                new TrainedRegression(plan, inputs.GetCompletedJob, plan.IsExactFit ? patientsPerCoefficient : null);
             yield return regression;
-            if (job.IsExactFit)
+            if (plan.IsExactFit)
                 tests = new AnalysisSequence(regression.ListChecks().Concat(tests)).Parts
                     .Select(test => new PostFitStage(regression, inputs.GetCompletedJob, test));
         }
@@ -127,16 +127,16 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     }
 
     private static IEnumerable<IAnalysis> ListExactEvaluations(
-        TrainingPlan job, Func<AnalysisState, TrainingPlan> jobIn)
+        TrainingPlan plan, Func<AnalysisState, TrainingPlan> jobIn)
     {
-        yield return new PatientTableStage(job, jobIn);
+        yield return new PatientTableStage(plan, jobIn);
 
-        var hasOwnMetrics = !job.Evaluation.Metrics.IsEmpty;
+        var hasOwnMetrics = !plan.Evaluation.Metrics.IsEmpty;
         // For a job with neither, ModelEvaluationStage says why nothing was tested.
-        if (job.Model.Outcome != OutcomeKind.Nothing || !hasOwnMetrics)
-            yield return new ModelEvaluationStage(job, jobIn).Compose();
+        if (plan.Model.Outcome != OutcomeKind.Nothing || !hasOwnMetrics)
+            yield return new ModelEvaluationStage(plan, jobIn).Compose();
         if (hasOwnMetrics)
-            yield return new CustomMetricsStage(job, jobIn);
-        yield return new ModelEvaluationStage(job, jobIn).ComposeSubgroups();
+            yield return new CustomMetricsStage(plan, jobIn);
+        yield return new ModelEvaluationStage(plan, jobIn).ComposeSubgroups();
     }
 }

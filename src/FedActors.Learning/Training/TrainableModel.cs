@@ -29,9 +29,9 @@ public sealed class TrainableModel(TrainingPlan plan)
     /// <summary>The model as a hospital's trainer gets it.</summary>
     public ITableModel Weights => plan;
 
-    public ModelMetadata Facts { get; } = plan.Facts;
+    public ModelMetadata Metadata { get; } = plan.Metadata;
 
-    public TrainingSchedule Schedule => new(plan.Training.Name, plan.Rounds, DescribeOpenEnd());
+    public TrainingSchedule Schedule => new(plan.Algorithm.Name, plan.Rounds, DescribeOpenEnd());
 
     /// <inheritdoc cref="TrainingPlan.Patients"/>
     public long Patients => plan.Patients;
@@ -60,7 +60,7 @@ public sealed class TrainableModel(TrainingPlan plan)
 
     /// <summary>Null unless the job trains these weights.</summary>
     public static TrainableModel? Find(IJobModel? model) =>
-        model is TrainingPlan { OnlyEvaluates: false } job ? new TrainableModel(job) : null;
+        model is TrainingPlan { OnlyEvaluates: false } plan ? new TrainableModel(plan) : null;
 
     /// <summary>The job without the settings that decide only where it ends, and how it is evaluated.</summary>
     public static JobContext WithoutStoppingSettings(JobContext job)
@@ -85,7 +85,7 @@ public sealed class TrainableModel(TrainingPlan plan)
     }
 
     /// <summary>The same model in a job that differs only in its secure sums.</summary>
-    public TrainableModel WithJob(JobContext job) => new(plan with { Job = job });
+    public TrainableModel WithJob(JobContext job) => new(plan with { Context = job });
 
     /// <summary>The same model with the inputs and the target that its finished job has decided.</summary>
     public TrainableModel WithDesign(ModelDesign decided) => new(plan.With(decided));
@@ -116,7 +116,7 @@ public sealed class TrainableModel(TrainingPlan plan)
     {
         if (plan.Evaluation.Threshold is { } configured)
             return configured;
-        if (Facts.Outcome != OutcomeKind.Binary)
+        if (Metadata.Outcome != OutcomeKind.Binary)
             return DefaultThreshold;
 
         // A job with differential privacy may not reveal the prevalence among its training patients.
@@ -140,7 +140,7 @@ public sealed class TrainableModel(TrainingPlan plan)
     {
         try
         {
-            var predictions = Predict(weights.As(Facts.Layout).Parameters, patients);
+            var predictions = Predict(weights.As(Metadata.Layout).Parameters, patients);
             return Evaluator.Score(predictions).ToFigure(plan.Metric, round);
         }
         catch (FaultException)

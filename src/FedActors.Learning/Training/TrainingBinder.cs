@@ -24,34 +24,34 @@ internal static class TrainingBinder
     public static TrainingPlan Bind(TrainSettings settings, JobContext context)
     {
         var dictionary = context.Columns;
-        var job = CreateJob(settings, context);
-        var declared = BindDesign(job.Model, dictionary);
-        job = job with { Model = job.Model.With(declared) };
-        if (job.Model.IsNetwork)
-            NetworkInputs.RequireFit(job.Model, dictionary);
-        SettingFault.ThrowIfAny(ModelRules.FindFaults(job.WithWidestDesign()));
-        if (!job.Times.IsEmpty)
+        var plan = CreateJob(settings, context);
+        var declared = BindDesign(plan.Model, dictionary);
+        plan = plan with { Model = plan.Model.With(declared) };
+        if (plan.Model.IsNetwork)
+            NetworkInputs.RequireFit(plan.Model, dictionary);
+        SettingFault.ThrowIfAny(ModelRules.FindFaults(plan.WithWidestDesign()));
+        if (!plan.Times.IsEmpty)
             BaselineHazard.CheckTimes(
-                job.Times, Expression.FromColumn(dictionary.Find(declared.Target.Time)!), dictionary);
+                plan.Times, Expression.FromColumn(dictionary.Find(declared.Target.Time)!), dictionary);
 
-        if (job.HasNoise && !job.Model.IsScript)
-            job = WithDataIndependentDefaults(job);
-        job = WithInheritedDesign(job);
-        if (job.IsDecided)
-            job = job.With(job.Model.Design);
-        SettingFault.ThrowIfAny(PlanRules.FindFaults(job));
-        return job;
+        if (plan.HasNoise && !plan.Model.IsScript)
+            plan = WithDataIndependentDefaults(plan);
+        plan = WithInheritedDesign(plan);
+        if (plan.IsDecided)
+            plan = plan.With(plan.Model.Design);
+        SettingFault.ThrowIfAny(PlanRules.FindFaults(plan));
+        return plan;
     }
 
     /// <summary>The job as far as it is known without its dictionary. No node may run it.</summary>
     /// <exception cref="FaultException">The settings do not fit together, whatever the dictionary says.</exception>
     public static TrainingPlan BindWithoutDictionary(TrainSettings settings, JobContext context)
     {
-        var job = CreateJob(settings, context);
-        var hasOutcome = job.Model.Design.Target.Kind is not null;
-        var faults = PlanRules.FindFaults(job);
-        SettingFault.ThrowIfAny(faults.Where(fault => hasOutcome || fault.Number != TrainerFaults.MetricNotOfModel));
-        return job;
+        var plan = CreateJob(settings, context);
+        var hasOutcome = plan.Model.Design.Target.Kind is not null;
+        var faults = PlanRules.FindFaults(plan);
+        SettingFault.ThrowIfAny(faults.Where(fault => hasOutcome || fault.Number != ModelFaults.MetricNotOfModel));
+        return plan;
     }
 
     private static TrainingPlan CreateJob(TrainSettings settings, JobContext context)
@@ -64,11 +64,11 @@ internal static class TrainingBinder
         var evaluation = settings.Evaluation;
         var metrics = ModelRules.ListCustomMetrics(model, evaluation.Metrics)
             .OrderBy(metric => metric.Name != evaluation.Metric);
-        var job = new TrainingPlan(context, model, settings.Training, evaluation with { Metrics = [.. metrics] })
+        var plan = new TrainingPlan(context, model, settings.Training, evaluation with { Metrics = [.. metrics] })
         {
             Times = settings.Times,
         };
-        return model.IsDecided ? job.With(model.Design) : job;
+        return model.IsDecided ? plan.With(model.Design) : plan;
     }
 
     private static ModelDesign BindDesign(ModelPlan model, DataDictionary dictionary)
@@ -118,43 +118,43 @@ internal static class TrainingBinder
             $"The formula of a training cannot have {unsupportedTerm}.", "Remove it, or set analysis = regression.");
     }
 
-    private static TrainingPlan WithDataIndependentDefaults(TrainingPlan job)
+    private static TrainingPlan WithDataIndependentDefaults(TrainingPlan plan)
     {
-        var scaled = DataIndependentDefaults.Scale(job.Model.Design, job.Job.Columns);
-        var model = job.Model.With(scaled);
-        if (job.IsDpAuto || model.IsNetwork)
-            return job with { Model = model };
+        var scaled = DataIndependentDefaults.Scale(plan.Model.Design, plan.Context.Columns);
+        var model = plan.Model.With(scaled);
+        if (plan.IsDpAuto || model.IsNetwork)
+            return plan with { Model = model };
         // Skewed values lie at one end of their range. They need shorter steps than values around their mean.
         var squaredLength = Math.Max(model.Features.Length, 1 + DataIndependentDefaults.GetMaxSquaredNorm(scaled));
-        job = job with { Model = model, Training = job.Training.Suit(model, squaredLength) };
-        if (!job.Privacy.DerivesClip)
-            return job;
-        return job with { Job = job.Job.With(job.Privacy with { Clip = DataIndependentDefaults.ChooseClip(scaled) }) };
+        plan = plan with { Model = model, Algorithm = plan.Algorithm.WithModelDefaults(model, squaredLength) };
+        if (!plan.Privacy.DerivesClip)
+            return plan;
+        return plan with { Context = plan.Context.With(plan.Privacy with { Clip = DataIndependentDefaults.ChooseClip(scaled) }) };
     }
 
     // Weights fit only the inputs that they were trained on. So an earlier job also gives its centres and scales.
-    private static TrainingPlan WithInheritedDesign(TrainingPlan job)
+    private static TrainingPlan WithInheritedDesign(TrainingPlan plan)
     {
-        var inherited = WarmStartMetadata.Read(job.Job).Model;
+        var inherited = WarmStartMetadata.Read(plan.Context).Model;
         if (inherited.Length == 0)
         {
-            if (!job.IsDecided && !job.Model.IsNetwork && job.Job.StartWeights is not null)
+            if (!plan.IsDecided && !plan.Model.IsNetwork && plan.Context.StartWeights is not null)
                 throw WarmStartMetadata.CreateFault(
                     "The job has start weights, but not the inputs that they were trained on.");
-            return job;
+            return plan;
         }
 
         var earlier = ReadInherited(inherited);
-        if (!job.CanAdopt(earlier))
+        if (!plan.CanAdopt(earlier))
             throw WarmStartMetadata.CreateFault("The inputs of the earlier model are not those that the job asks for.");
         // dp-auto estimates the imputation values again, starting from the centres. Only a general network keeps the
         // earlier ones.
-        if (job.IsDpAuto && !job.Model.IsGeneralNetwork)
+        if (plan.IsDpAuto && !plan.Model.IsGeneralNetwork)
         {
             var features = earlier.Features.Select(feature => feature with { Fill = feature.Centre });
             earlier = earlier with { Features = [.. features] };
         }
-        return job with { Model = job.Model.With(earlier) };
+        return plan with { Model = plan.Model.With(earlier) };
     }
 
     private static ModelDesign ReadInherited(string description)

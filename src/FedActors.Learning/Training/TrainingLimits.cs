@@ -46,19 +46,19 @@ public sealed record TrainingLimits(
     public ImmutableArray<RuleVerdict> Check(IJobModel? model)
     {
         // Sums have no steps, and each hospital's numbers count once.
-        if (model is not TrainingPlan { OnlyEvaluates: false } job)
+        if (model is not TrainingPlan { OnlyEvaluates: false } plan)
             return [CheckAlgorithm(TrainingAlgorithm.OnlySums)];
 
-        var algorithm = CheckAlgorithm(job.Training.Name);
+        var algorithm = CheckAlgorithm(plan.Algorithm.Name);
         // The limits of a network's size are those of its files and of its environment.
-        if (job.Model.IsNetwork && job.HasNoise)
-            return job.IsDpAuto ? [algorithm] : [algorithm, CheckRange(job), .. CheckSteps(job)];
-        if (job.IsExactFit || job.IsDpAuto)
-            return [algorithm, CheckWeights(job.Model)];
+        if (plan.Model.IsNetwork && plan.HasNoise)
+            return plan.IsDpAuto ? [algorithm] : [algorithm, CheckRange(plan), .. CheckSteps(plan)];
+        if (plan.IsExactFit || plan.IsDpAuto)
+            return [algorithm, CheckWeights(plan.Model)];
         // A script or a graph can shape its update in any way, whatever the job's settings for steps are.
-        if (!job.Model.IsBuiltIn)
-            return [algorithm, CheckRange(job), CheckCap(job)];
-        return [algorithm, CheckRange(job), .. CheckSteps(job), CheckWeights(job.Model), CheckCap(job)];
+        if (!plan.Model.IsBuiltIn)
+            return [algorithm, CheckRange(plan), CheckCap(plan)];
+        return [algorithm, CheckRange(plan), .. CheckSteps(plan), CheckWeights(plan.Model), CheckCap(plan)];
     }
 
     private static RuleVerdict Judge(string key, bool holds, string asked, string allowed) =>
@@ -76,24 +76,24 @@ public sealed record TrainingLimits(
             "maximum-weights", weights <= MaximumWeights, $"{Write(weights)} weights", $"at most {MaximumWeights}");
     }
 
-    private RuleVerdict CheckRange(TrainingPlan job)
+    private RuleVerdict CheckRange(TrainingPlan plan)
     {
-        var range = job.SecureAggregation.Range;
+        var range = plan.SecureAggregation.Range;
         return Judge(
             "minimum-range", range >= MinimumRange, $"range {Write(range)}", $"at least {Write(MinimumRange)}");
     }
 
-    private RuleVerdict CheckCap(TrainingPlan job)
+    private RuleVerdict CheckCap(TrainingPlan plan)
     {
-        var cap = job.SecureAggregation.WeightCap;
-        return Judge("minimum-weight-cap", job.HasNoise || cap >= MinimumWeightCap,
+        var cap = plan.SecureAggregation.WeightCap;
+        return Judge("minimum-weight-cap", plan.HasNoise || cap >= MinimumWeightCap,
             $"weight-cap {cap}", $"at least {MinimumWeightCap} in secure sums without differential privacy");
     }
 
-    private IEnumerable<RuleVerdict> CheckSteps(TrainingPlan job)
+    private IEnumerable<RuleVerdict> CheckSteps(TrainingPlan plan)
     {
-        var training = job.Steps;
-        var range = job.SecureAggregation.Range;
+        var training = plan.LocalSgd;
+        var range = plan.SecureAggregation.Range;
         var path = training.LocalSteps * training.LearningRate;
         yield return Judge("minimum-range-per-path", range >= MinimumRangePerPath * path,
             $"range {Write(range)} for a path of {Write(path)} (local-steps times learning-rate)",
@@ -102,24 +102,24 @@ public sealed record TrainingLimits(
             $"learning-rate {Write(training.LearningRate)}", $"at most {Write(MaximumLearningRate)}");
         yield return Judge("maximum-local-steps", training.LocalSteps <= MaximumLocalSteps,
             $"{training.LocalSteps} local steps", $"at most {MaximumLocalSteps}");
-        yield return CheckPenalty(job);
+        yield return CheckPenalty(plan);
 
-        var mu = training.Pull;
+        var mu = training.ProximalWeight;
         yield return Judge("maximum-proximal-mu", mu <= MaximumProximalMu,
             $"proximal-mu {Write(mu)}", $"at most {Write(MaximumProximalMu)}");
 
-        var size = training.Batch;
+        var size = training.MiniBatchSize;
         yield return Judge("minimum-batch-size", size is null || size >= MinimumBatchSize,
             size is null ? "batches of all patients" : $"batches of {size} patients", $"at least {MinimumBatchSize}");
     }
 
     // The rule waits until the patients are counted. No hospital answers a TrainingStep without their number.
-    private RuleVerdict CheckPenalty(TrainingPlan job)
+    private RuleVerdict CheckPenalty(TrainingPlan plan)
     {
-        var l2 = job.Steps.L2;
-        var isCounted = job.Patients > 0;
-        var patients = isCounted ? $"{job.Patients} patients" : "patients who are not counted yet";
-        return Judge("maximum-l2-per-patient", !isCounted || l2 <= MaximumL2PerPatient * job.Patients,
+        var l2 = plan.LocalSgd.L2;
+        var isCounted = plan.Patients > 0;
+        var patients = isCounted ? $"{plan.Patients} patients" : "patients who are not counted yet";
+        return Judge("maximum-l2-per-patient", !isCounted || l2 <= MaximumL2PerPatient * plan.Patients,
             $"l2 {Write(l2)} for {patients}", $"at most {Write(MaximumL2PerPatient)} a patient");
     }
 }

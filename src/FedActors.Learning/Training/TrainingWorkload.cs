@@ -25,17 +25,17 @@ public sealed record TrainingWorkload(long BytesPerRound, int Rounds, double? Pa
         // The size of a word does not depend on the number of rows, once they have been counted.
         var bits = TrainingEncoding.ChooseRingBits(job with { Patients = 1 }, hospitals);
         var workload = new TrainingWorkload((long)job.Model.Layout.Length * bits / 8, job.Rounds, Passes: null);
-        return job.Training switch
+        return job.Algorithm switch
         {
             _ when job.Model.IsScript => workload,
             DpAutoSettings => workload with { Passes = 1 },
             LocalSgdSettings steps when job.HasNoise => workload with { Passes = steps.LocalSteps * job.Privacy.SamplingRate },
-            FedSgdSettings plan => workload with
+            FedSgdSettings settings => workload with
             {
-                Passes = plan.ChooseShare(allRows: long.MaxValue),
-                GrowsForFewRows = plan.Epochs is null,
+                Passes = settings.ChooseShare(allRows: long.MaxValue),
+                GrowsForFewRows = settings.Epochs is null,
             },
-            FedAvgSettings plan => workload with { Passes = plan.Epochs ?? 1 },
+            FedAvgSettings settings => workload with { Passes = settings.Epochs ?? 1 },
             _ => workload,
         };
     }

@@ -13,7 +13,7 @@ using FedActors.Tables.PrivateQueries;
 namespace FedActors.Learning.Validation;
 
 /// <summary>The analysis <c>validate</c> with differential privacy. Its own sum counts the patients by outcome. If they
-/// suffice, the <see cref="NoisyTest"/> of a training follows.</summary>
+/// suffice, the <see cref="PrivateEvaluation"/> of a training follows.</summary>
 internal sealed class NoisyValidation : IAnalysis
 {
     private const int CountParts = 1;
@@ -58,7 +58,7 @@ internal sealed class NoisyValidation : IAnalysis
     {
         var test = new RepeatedSum(_cohort, "evaluate", "counts and errors of the patients", PlanEvaluation)
         {
-            MaxVectorLengths = new(NoisyTest.MeasureMaxLengths(_validated.Goal, _validated.Subgroups)),
+            MaxVectorLengths = new(PrivateEvaluation.MeasureMaxLengths(_validated.Goal, _validated.Subgroups)),
         };
         return [_cohort, _validated, this, test];
     }
@@ -96,15 +96,15 @@ internal sealed class NoisyValidation : IAnalysis
     {
         var counted = state.Find<Counted>()!;
         var test = ChooseEvaluation(counted.Outcomes, counted.NoiseOfEvaluation);
-        var min = Math.Max(_cohort.Job.MinimumCount, test.Needed);
+        var min = Math.Max(_cohort.Context.MinimumCount, test.Needed);
         return test.Patients < min ? null : _validated.CreateQuestion(state, test, _cohort.Columns);
     }
 
-    private NoisyTest ChooseEvaluation(double[] outcomes, double noise)
+    private PrivateEvaluation ChooseEvaluation(double[] outcomes, double noise)
     {
         var range = _validated.RequireRanges();
         var outcome = new NoisyOutcome(outcomes, noise) { Threshold = _threshold }.Within(range.Low, range.High);
-        return new NoisyTest(_validated.Goal, outcome, _validated.Subgroups);
+        return new PrivateEvaluation(_validated.Goal, outcome, _validated.Subgroups);
     }
 
     /// <param name="Outcomes">As <see cref="NoisyOutcome.Patients"/>.</param>

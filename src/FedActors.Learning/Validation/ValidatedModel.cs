@@ -67,10 +67,10 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
 
     public IWarmStart WarmStart => this;
 
-    public AnalysisLimits Limits => _job.Disclose(maxRounds: 0) with
+    public AnalysisLimits Limits => _job.DescribeLimits(maxRounds: 0) with
     {
-        Columns = _job.Reached.Columns,
-        Variables = _job.Reached.Variables,
+        Columns = _job.AccessedData.Columns,
+        Variables = _job.AccessedData.Variables,
         Noise = [],
         Work = [$"tests a finished model ({EnumText.Of(_job.Model.Kind)})", $"Model: {_identity}"],
     };
@@ -108,7 +108,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
 
     public QueryColumns DeclareColumns() => ModelQuestion.DeclareColumns(_job);
 
-    public PrivateQuestion CreateQuestion(AnalysisState state, NoisyTest evaluationSettings, QueryColumns columns) =>
+    public PrivateQuestion CreateQuestion(AnalysisState state, PrivateEvaluation evaluationSettings, QueryColumns columns) =>
         ModelQuestion.CreateEvaluation(_job, state.Weights, evaluationSettings) with { Columns = columns };
 
     public ValueRange RequireRanges()

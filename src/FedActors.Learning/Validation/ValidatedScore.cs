@@ -139,7 +139,7 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
         Values = [.. Subgroups.BindPlaces(), .. _predictions],
     };
 
-    public PrivateQuestion CreateQuestion(AnalysisState state, NoisyTest test, QueryColumns columns) =>
+    public PrivateQuestion CreateQuestion(AnalysisState state, PrivateEvaluation test, QueryColumns columns) =>
         new(columns, test.Length, () => test.CreateQuery(new GivenPrediction(_predictions.Length, !_classes.IsEmpty)));
 
     public ValueRange RequireRanges()

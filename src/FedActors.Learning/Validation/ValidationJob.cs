@@ -86,7 +86,7 @@ internal sealed class ValidationJob
             yield return new CustomMetricsStage(finished, _ => finished);
         yield return new SubgroupEvaluationStage(_job, _subject.Subgroups, _subject.Goal.Target, CreateModel)
         {
-            CustomMetrics = _subject.TrainedJob?.OwnMetricSums ?? [],
+            CustomMetrics = _subject.TrainedJob?.CustomMetricSums ?? [],
             GetCustomSums = state => _subject.TrainedJob is { } model ? CustomMetricsStage.Read(model, state) : [],
         };
     }
@@ -152,7 +152,7 @@ internal interface IValidationSubject : IAnalysis
     QueryColumns DeclareColumns();
 
     /// <summary>For a job with differential privacy: the question of its evaluation.</summary>
-    PrivateQuestion CreateQuestion(AnalysisState state, NoisyTest test, QueryColumns columns);
+    PrivateQuestion CreateQuestion(AnalysisState state, PrivateEvaluation test, QueryColumns columns);
 
     /// <summary>For a job with differential privacy: the range of the target, in the units of the
     /// predictions.</summary>

@@ -14,8 +14,8 @@ namespace FedActors.Node.Diagnostics;
 /// server, ports, patients, policy and ledger. The doctor changes no data. It may create the data folder, its lock file
 /// and a database's tables.
 /// </summary>
-/// <param name="trainers">Opens a hospital's trainer.</param>
-public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
+/// <param name="loadDatasets">Loads a hospital's datasets.</param>
+public sealed class Doctor(TimeProvider clock, DatasetLoader loadDatasets)
 {
     /// <summary>The name of the check that only a running node gets.</summary>
     public const string RunningNode = "running node";
@@ -57,7 +57,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             ports.CheckHub(options, hub, identity);
         if (options.Hospital is { } hospital)
         {
-            await new HospitalDiagnostics(_report, options, clock).CheckAsync(hospital, trainers, isRunning);
+            await new HospitalDiagnostics(_report, options, clock).CheckAsync(hospital, loadDatasets, isRunning);
             ports.CheckHospital(hospital);
             await new HubAccessDiagnostics(_report, hospital, clock).CheckAsync(options, identity, isRunning);
         }

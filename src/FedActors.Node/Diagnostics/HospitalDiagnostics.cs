@@ -18,9 +18,9 @@ namespace FedActors.Node.Diagnostics;
 /// </summary>
 internal sealed class HospitalDiagnostics(DoctorReport report, NodeOptions options, TimeProvider clock)
 {
-    public async Task CheckAsync(HospitalOptions hospital, TrainerFactory trainers, bool isRunning)
+    public async Task CheckAsync(HospitalOptions hospital, DatasetLoader loadDatasets, bool isRunning)
     {
-        var patients = CheckDatasets(trainers);
+        var patients = CheckDatasets(loadDatasets);
         var studyLog = report.Check(
             "studies", new StudyLogFile(options.Data).ReadOrThrow, read => $"{read.Studies.Count()} have arrived");
         foreach (var study in studyLog?.Studies ?? [])
@@ -42,11 +42,11 @@ internal sealed class HospitalDiagnostics(DoctorReport report, NodeOptions optio
             "release record", () => $"intact, {new ReleaseFile(options.Data, clock).Verify(_ => { }).Entries} entries");
     }
 
-    private LoadedTrainer? CheckDatasets(TrainerFactory trainers)
+    private LoadedDatasets? CheckDatasets(DatasetLoader loadDatasets)
     {
         try
         {
-            var loaded = HospitalPatients.Load(options.AsHospital(), trainers, isOnScreen: true).Loaded;
+            var loaded = HospitalPatients.Load(options.AsHospital(), loadDatasets, isOnScreen: true).Loaded;
             foreach (var dataset in loaded.Datasets)
             {
                 if (dataset.Faults.IsEmpty)
@@ -99,7 +99,7 @@ internal sealed class HospitalDiagnostics(DoctorReport report, NodeOptions optio
                 "On Linux, install bubblewrap and allow user namespaces. Then remove sandbox = optional.");
     }
 
-    private void CheckPrivacy(PrivacyFiles files, LoadedTrainer? patients, StudyLog? studyLog, bool isRunning)
+    private void CheckPrivacy(PrivacyFiles files, LoadedDatasets? patients, StudyLog? studyLog, bool isRunning)
     {
         var policy = report.Check(
             "policy file", () => PolicyFile.Read(files.Policy), read => $"for the patients of '{read.Scope}'");

@@ -23,13 +23,13 @@ internal sealed class ConsoleService(
         {
             links.Announce(null);
             if (options.Port is { } port)
-                links.Announce((await OpenAsync(new OneTimeLinkLogin(port, links.Redeem, options.Session))).Address);
+                links.Announce((await OpenAsync(new OneTimeLinkLogin(port, links.Redeem, options.LoginLifetime))).Address);
         });
         if (options.Intranet is not { } intranet)
             return;
         await TryAsync(async () =>
         {
-            await OpenAsync(new OidcLogin(intranet, options.Session));
+            await OpenAsync(new OidcLogin(intranet, options.LoginLifetime));
             log.LogInformation("The console listens for data officers at https://{Address}/", intranet.Address);
         });
     }

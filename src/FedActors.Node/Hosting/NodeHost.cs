@@ -32,14 +32,14 @@ internal sealed class NodeHost : IAsyncDisposable
     private bool _hasFailed;
 
     private NodeHost(
-        NodeOptions nodeOptions, TimeProvider clock, TrainerFactory trainers, ILoggerProvider? listener = null)
+        NodeOptions nodeOptions, TimeProvider clock, DatasetLoader loadDatasets, ILoggerProvider? listener = null)
     {
         _options = nodeOptions;
         // Unlike the default builders, this one reads no appsettings.json and no environment variables.
         var builder = new HostBuilder()
             .ConfigureHostOptions(options => options.ShutdownTimeout = ShutdownTimeout)
             .ConfigureLogging(AddLog)
-            .ConfigureServices(services => services.AddSingleton(clock).AddSingleton(trainers))
+            .ConfigureServices(services => services.AddSingleton(clock).AddSingleton(loadDatasets))
             .ConfigureServices(AddServices);
         if (listener is not null)
             builder.ConfigureLogging(logging => logging.AddProvider(listener));
@@ -66,12 +66,12 @@ internal sealed class NodeHost : IAsyncDisposable
 
     /// <summary>Runs a node until a signal or <paramref name="cancellationToken"/> ends it, even during its
     /// start.</summary>
-    /// <param name="trainers">The kind of trainers that the node's program knows.</param>
+    /// <param name="loadDatasets">Loads a hospital's datasets.</param>
     /// <exception cref="FaultException">The node could not start, or its actors ended by themselves.</exception>
     public static async Task RunAsync(
-        NodeOptions options, TimeProvider clock, TrainerFactory trainers, CancellationToken cancellationToken)
+        NodeOptions options, TimeProvider clock, DatasetLoader loadDatasets, CancellationToken cancellationToken)
     {
-        await using var node = new NodeHost(options, clock, trainers);
+        await using var node = new NodeHost(options, clock, loadDatasets);
         var lifetime = node.Services.GetRequiredService<IHostApplicationLifetime>();
         // Akka.Hosting stops the host if the actors end. After a signal, the actors end later than this.
         lifetime.ApplicationStopping.Register(() => node._hasFailed = node._system?.WhenTerminated.IsCompleted == true);
@@ -98,9 +98,9 @@ internal sealed class NodeHost : IAsyncDisposable
     /// <param name="listener">Also hears the log, from its first line on.</param>
     /// <exception cref="FaultException">The node would be insecure or could not work. Nothing runs.</exception>
     public static async Task<NodeHost> StartAsync(
-        NodeOptions options, TimeProvider clock, TrainerFactory trainers, ILoggerProvider? listener = null)
+        NodeOptions options, TimeProvider clock, DatasetLoader loadDatasets, ILoggerProvider? listener = null)
     {
-        var node = new NodeHost(options, clock, trainers, listener);
+        var node = new NodeHost(options, clock, loadDatasets, listener);
         try
         {
             await node.StartHostAsync();

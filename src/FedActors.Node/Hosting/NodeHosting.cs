@@ -108,7 +108,7 @@ public static class NodeHosting
         if (!services.Any(service => service.ServiceType == typeof(ActorSystem)))
             throw new InvalidOperationException($"Call {nameof(AddFedActorsNode)} after AddAkka.");
         services.TryAddSingleton(TimeProvider.System);
-        services.TryAddSingleton<TrainerFactory>(LoadedTrainer.Load);
+        services.TryAddSingleton<DatasetLoader>(LoadedDatasets.Load);
         services.AddSingleton(provider =>
             options with { Analyses = Extend(options.Analyses, provider.GetServices<RegisteredAnalysis>()) });
         services.TryAddSingleton(provider => options.OpenIdentity(provider.GetRequiredService<TimeProvider>()));

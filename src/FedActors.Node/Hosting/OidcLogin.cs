@@ -19,7 +19,7 @@ using Microsoft.IdentityModel.Protocols.OpenIdConnect;
 namespace FedActors.Node.Hosting;
 
 /// <summary>A door on a hospital's intranet, with TLS. The hospital's own provider of OpenID Connect logs people in.
-/// Only the members of one group get a session.</summary>
+/// Only the members of one group get a login.</summary>
 internal sealed class OidcLogin : ConsoleLogin
 {
     private const int MaxNameLength = 100;
@@ -32,7 +32,7 @@ internal sealed class OidcLogin : ConsoleLogin
     private readonly HttpsConnectionAdapterOptions _tls;
 
     /// <exception cref="FaultException">The certificate, its key or the client's secret cannot be read.</exception>
-    public OidcLogin(OidcOptions options, TimeSpan session) : base(session)
+    public OidcLogin(OidcOptions options, TimeSpan lifetime) : base(lifetime)
     {
         _options = options;
         _secret = PrivateFile.ReadPassword(options.ClientSecretFile);
@@ -86,7 +86,7 @@ internal sealed class OidcLogin : ConsoleLogin
     protected override async Task AskForLoginAsync(HttpContext context)
     {
         if (!HttpMethods.IsGet(context.Request.Method) || context.Request.Headers["Sec-Fetch-Mode"] == "cors")
-            throw Refuse("Your session has ended. Nothing was changed.");
+            throw Refuse("Your login has expired. Nothing was changed.");
         try
         {
             await context.ChallengeAsync(OpenIdConnectDefaults.AuthenticationScheme);
@@ -98,7 +98,7 @@ internal sealed class OidcLogin : ConsoleLogin
         }
     }
 
-    // The session holds only the name for the record. A person can choose her name, but not her subject.
+    // The login holds only the name for the record. A person can choose her name, but not her subject.
     private Task Admit(TicketReceivedContext ticket)
     {
         var person = ticket.Principal!;

@@ -16,7 +16,7 @@ namespace FedActors.Node.Hosting;
 
 /// <summary>Shows a hospital's node to its console.</summary>
 internal sealed class RunningHospital(
-    HospitalRole role, MemberIdentity identity, NodeHealth health, TrainerFactory trainers, TimeProvider clock)
+    HospitalRole role, MemberIdentity identity, NodeHealth health, DatasetLoader loadDatasets, TimeProvider clock)
     : IRunningHospital
 {
     public HospitalNode Started => role.Started;
@@ -33,7 +33,7 @@ internal sealed class RunningHospital(
 
     public async Task<ImmutableArray<CheckedDataset>> CheckDatasetsAsync(HospitalNode node)
     {
-        var loaded = HospitalPatients.Load(node, trainers).Loaded;
+        var loaded = HospitalPatients.Load(node, loadDatasets).Loaded;
         await loaded.Data.DisposeAsync();
         return loaded.Datasets;
     }
@@ -42,5 +42,5 @@ internal sealed class RunningHospital(
         health.CheckAsync(cancellationToken);
 
     public async Task<IReadOnlyList<DoctorFinding>> ExamineAsync() =>
-        await new Doctor(clock, trainers).ExamineAsync(Started.File);
+        await new Doctor(clock, loadDatasets).ExamineAsync(Started.File);
 }

@@ -118,7 +118,7 @@ internal sealed class NodeGauges(
         foreach (var job in _leaderView?.Jobs ?? [])
         {
             if (job.PublicRounds is { } rounds)
-                yield return new Measurement<int>(rounds, Label("name", job.Job.Name));
+                yield return new Measurement<int>(rounds, Label("name", job.Name));
         }
     }
 

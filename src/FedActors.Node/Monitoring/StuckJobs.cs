@@ -34,14 +34,14 @@ internal sealed class StuckJobs(NodeOptions node, HubRole hub, TimeProvider cloc
     {
         if (job.Stage.IsOver())
         {
-            _starts.TryRemove(job.Job.Name, out _);
+            _starts.TryRemove(job.Name, out _);
             return null;
         }
         var since = FindLastMove(job);
         var isDue = clock.GetUtcNow() - since >= node.Hub!.StuckAfter;
         if (job.Stage != JobStage.Waiting && !(job.Stage == JobStage.Running && isDue))
             return null;
-        var name = job.Job.Name;
+        var name = job.Name;
         return new Alert(Job, name, since,
             Invariant($"Job {name} has committed no aggregation since {since:u}. ")
             + $"'fedactors rounds explain --job {name}' says why.")
@@ -53,13 +53,13 @@ internal sealed class StuckJobs(NodeOptions node, HubRole hub, TimeProvider cloc
     // A job moves when it is submitted, resumed, first runs, or commits a round. Failed attempts are no move.
     private DateTimeOffset FindLastMove(SchedulerProtocol.JobView job)
     {
-        var start = _starts.GetValueOrDefault(job.Job.Name);
+        var start = _starts.GetValueOrDefault(job.Name);
         if (job.Stage == JobStage.Paused || job.Stage == JobStage.Running && !start.HasRun)
         {
             start = (clock.GetUtcNow(), HasRun: job.Stage == JobStage.Running);
-            _starts[job.Job.Name] = start;
+            _starts[job.Name] = start;
         }
         var committed = job.Progress is { Committed: > 0 } progress ? progress.Since : default;
-        return new[] { job.Job.SubmittedAt, start.At, committed }.Max();
+        return new[] { job.Scheduled.SubmittedAt, start.At, committed }.Max();
     }
 }

@@ -44,7 +44,7 @@ internal sealed class HospitalRole : INodeRole
     private readonly HospitalPatients _patients;
     private readonly HospitalPolicy? _initialPolicy;
     private readonly ReadinessCheck _checkReadiness;
-    // The trainers share the actors' log, so that their lines stay in order.
+    // Scripts and runners share the actors' log, so that their lines stay in order.
     private ILoggingAdapter _log = NoLogger.Instance;
     private PolicyWatcher? _policy;
     private IncidentRecorder? _incidentRecorder;
@@ -56,7 +56,7 @@ internal sealed class HospitalRole : INodeRole
     /// <exception cref="FaultException">The patients, the policy or the storage cannot be used.</exception>
     /// <exception cref="OperationCanceledException">The node was stopped while it read the patients.</exception>
     public HospitalRole(
-        NodeOptions options, MemberIdentity identity, DataFolder folder, TrainerFactory trainers, TimeProvider clock,
+        NodeOptions options, MemberIdentity identity, DataFolder folder, DatasetLoader loadDatasets, TimeProvider clock,
         IHostApplicationLifetime lifetime, ReadinessCheck checkReadiness)
     {
         _checkReadiness = checkReadiness;
@@ -68,7 +68,7 @@ internal sealed class HospitalRole : INodeRole
         _clock = clock;
         // The query can take minutes and writes nothing. So a node that must stop does not wait for it.
         var query = Task.Run(
-            () => HospitalPatients.Load(Started, trainers, log: text => _log.Warning("{Text}", text)));
+            () => HospitalPatients.Load(Started, loadDatasets, log: text => _log.Warning("{Text}", text)));
         _patients = query.WaitAsync(lifetime.ApplicationStopping).GetAwaiter().GetResult();
         if (_hospital.Privacy is { } files)
             _initialPolicy = PolicyFile.Read(files.Policy);
@@ -191,10 +191,10 @@ internal sealed class HospitalRole : INodeRole
             },
             ReadFile = new FileStore(_options.Data).Read,
             Store = store,
-            Readings = _incidentRecorder,
+            Incidents = _incidentRecorder,
             Updates = _hospital.Limits,
             ProgramsAtOnce = _hospital.ProgramsAtOnce,
-            Releases = OpenReleases(),
+            ReleaseRecord = OpenReleases(),
             StoreResult = KeepResult,
         };
         ReportUnfinishedJobs(site, store);
@@ -280,7 +280,7 @@ internal sealed class HospitalRole : INodeRole
     {
         try
         {
-            Releases.Check();
+            Releases.RequireWritable();
         }
         catch (FaultException e)
         {

@@ -106,24 +106,24 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
         var now = clock.GetUtcNow();
         var limit = (hospital.Privacy?.Policy.Updates ?? hospital.Started.Settings.Limits).MaximumUnapprovedFiles;
         var demands = RequiredFiles.List(studyLog, now, IsUnfinished, limit);
-        var admitted = demands.Where(demand => !demand.IsAboveLimit).Select(demand => demand.Job.Terms).ToList();
+        var admitted = demands.Where(demand => !demand.IsAboveLimit).Select(demand => demand.Compiled.Terms).ToList();
         StartDownloads(admitted);
         // A stranger's files may take long to check. So approved jobs come first, and each answer counts at once.
         foreach (var demand in demands.OrderBy(demand => !demand.IsApproved))
-            _obstacles[demand.Job.Hash] = CheckReadiness(demand);
-        foreach (var ended in _obstacles.Keys.Except(demands.Select(demand => demand.Job.Hash)))
+            _obstacles[demand.Compiled.Hash] = CheckReadiness(demand);
+        foreach (var ended in _obstacles.Keys.Except(demands.Select(demand => demand.Compiled.Hash)))
             _obstacles.Remove(ended, out _);
 
         // Until the hub has listed its jobs, each one may be unfinished.
         var possiblyUnfinished = hasHeardHub ? [] : RequiredFiles.List(studyLog, now, _ => true, limit);
-        _store.KeepOnly(admitted.Concat(possiblyUnfinished.Select(demand => demand.Job.Terms)));
+        _store.KeepOnly(admitted.Concat(possiblyUnfinished.Select(demand => demand.Compiled.Terms)));
         _store.WriteObstacles(
             _obstacles.Where(job => job.Value is not null).ToDictionary(job => $"{job.Key}", job => $"{job.Value}"));
     }
 
     // A job that was aborted can still release its newest model, and replays its sums for that.
     private bool IsUnfinished(JobEntry job) =>
-        _requestedJobs.Contains(job.Hash) || _requestedJobs.Contains(job.Signed.Job.Hash)
+        _requestedJobs.Contains(job.Hash) || _requestedJobs.Contains(job.Signed.Compiled.Hash)
         || (job.Begun is not null && !File.Exists(_jobs.NameFile(job.Name, JobFileKind.Result)));
 
     // A job that has begun has passed these checks. A busy machine must not make it fail now.
@@ -132,11 +132,11 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
         if (demand.IsAboveLimit)
             return AboveLimitFault;
         if (!demand.HasBegun
-            && Networks.CheckEnvironment(demand.Job, undecided: InTransitFault) is { } environmentFault)
+            && Networks.CheckEnvironment(demand.Compiled, undecided: InTransitFault) is { } environmentFault)
             return environmentFault;
-        if (FindMissingFile(demand.Job.Terms) is not null)
+        if (FindMissingFile(demand.Compiled.Terms) is not null)
             return InTransitFault;
-        return demand.HasBegun ? null : Networks.CheckDescription(demand.Job);
+        return demand.HasBegun ? null : Networks.CheckDescription(demand.Compiled);
     }
 
     private AttachedFile? FindMissingFile(JobTerms job) =>

@@ -91,7 +91,7 @@ internal sealed class NetworkReadiness(HospitalNode node, CancellationToken canc
         try
         {
             var run = AnalysisRun.Open(job, node.Analyses.Create);
-            return run is { Limits.StartsProcess: true, Model: ITableModel model } ? model.Facts : null;
+            return run is { Limits.StartsProcess: true, Model: ITableModel model } ? model.Metadata : null;
         }
         catch (FaultException)
         {

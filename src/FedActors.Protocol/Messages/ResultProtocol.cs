@@ -52,14 +52,14 @@ public static class ResultProtocol
     }
 
     /// <summary>Hub → hospital. Encrypt R to the researchers whose keys your officer has approved.</summary>
-    /// <param name="Result">As <see cref="SealedResult.Name"/>.</param>
+    /// <param name="Result">As <see cref="SealedResult.ComputeHash"/>.</param>
     /// <param name="WithModel">Whether this hospital shall send the weights too.</param>
     public sealed record ReleaseRequested(
         RoundId Id, Digest Result, ImmutableArray<SealedVerdict> Verdicts, bool WithModel)
         : IRoundMessage;
 
     /// <summary>Hospital → hub.</summary>
-    /// <param name="Result">As <see cref="SealedResult.Name"/>.</param>
+    /// <param name="Result">As <see cref="SealedResult.ComputeHash"/>.</param>
     /// <param name="Model">The weights under R; empty if they were not wanted, or if the job has none.</param>
     public sealed record Released(
         RoundId Id, HospitalId Hospital, Digest Result, ImmutableArray<WrappedKey> Boxes, Payload Model)

@@ -101,7 +101,7 @@ public static class RoundProtocol
         public Upload WithChunkChecksums()
         {
             var checksums = ChunkChecksums.Compute(Vector.Words.Bytes.AsMemory());
-            var words = Vector.Words with { File = Digest.Of(checksums.Span) };
+            var words = Vector.Words with { FileHash = Digest.Of(checksums.Span) };
             return this with { Pieces = checksums, Vector = Vector with { Words = words } };
         }
 

@@ -11,9 +11,9 @@ namespace FedActors.Protocol.Payloads;
 /// back as <see cref="Plain"/>.</para>
 /// </summary>
 /// <param name="Bytes">Empty if the bytes are not in memory.</param>
-/// <param name="File">The SHA-256 of a large payload, once it has been computed. For an upload, it is the SHA-256 of
+/// <param name="FileHash">The SHA-256 of a large payload, once it has been computed. For an upload, it is the SHA-256 of
 /// its <see cref="ChunkChecksums"/>.</param>
-public abstract record Payload(long Length, ByteString Bytes, Digest? File)
+public abstract record Payload(long Length, ByteString Bytes, Digest? FileHash)
 {
     /// <summary>More bytes than this are large. Akka drops frames over 128,000 bytes.</summary>
     public const int MaxSmall = 1 << 16;
@@ -27,11 +27,11 @@ public abstract record Payload(long Length, ByteString Bytes, Digest? File)
 
     public static Payload Of(ByteString bytes) => new Plain(bytes.Length, bytes);
 
-    /// <summary>The same payload with its <see cref="File"/>. This may read all bytes.</summary>
-    public Payload Name() => File is null ? this with { File = Digest.Of(Bytes.Span) } : this;
+    /// <summary>The same payload with its <see cref="FileHash"/>. This may read all bytes.</summary>
+    public Payload WithHash() => FileHash is null ? this with { FileHash = Digest.Of(Bytes.Span) } : this;
 
     /// <summary>Only the length and the hash.</summary>
-    public Payload WithoutBytes() => new Plain(Length, default, Name().File);
+    public Payload WithoutBytes() => new Plain(Length, default, WithHash().FileHash);
 
     /// <summary>The bytes in an array that the caller may change.</summary>
     public virtual byte[] TakeBytes() => Bytes.Span.ToArray();
@@ -42,12 +42,12 @@ public abstract record Payload(long Length, ByteString Bytes, Digest? File)
     public virtual void AddTo(Span<byte> sum, int wordBits) => MaskStream.Add(sum, Bytes.Span, wordBits);
 
     /// <summary>Bytes that never change, or only their length and hash.</summary>
-    public sealed record Plain(long Length, ByteString Bytes, Digest? File = null) : Payload(Length, Bytes, File);
+    public sealed record Plain(long Length, ByteString Bytes, Digest? FileHash = null) : Payload(Length, Bytes, FileHash);
 
     /// <summary>At a hospital: an upload whose buffer a later round reuses.</summary>
-    /// <param name="Loan">The transport must read the bytes through this loan.</param>
-    public sealed record Lent(long Length, ByteString Bytes, Digest? File, BufferLease Loan)
-        : Payload(Length, Bytes, File);
+    /// <param name="Lease">The transport must read the bytes through this loan.</param>
+    public sealed record Leased(long Length, ByteString Bytes, Digest? FileHash, BufferLease Lease)
+        : Payload(Length, Bytes, FileHash);
 
     /// <summary>At a hospital: a downloaded file. Its only receiver may take the array without a copy, once.</summary>
     public sealed record Downloaded : Payload
@@ -62,11 +62,11 @@ public abstract record Payload(long Length, ByteString Bytes, Digest? File)
 
     /// <summary>At the hub: an upload that was added to a running sum as it arrived, or the finished sum.</summary>
     /// <param name="Bytes">Empty for an upload.</param>
-    public sealed record InSum(RunningSum Sum, ByteString Bytes, Digest? File) : Payload(Sum.Length, Bytes, File);
+    public sealed record Accumulated(RunningSum Sum, ByteString Bytes, Digest? FileHash) : Payload(Sum.Length, Bytes, FileHash);
 
     /// <summary>At the hub: an upload that waits in a temporary file.</summary>
     /// <param name="Spool">The temporary file. The last reader disposes it.</param>
-    public sealed record Spooled(Stream Spool, Digest? File) : Payload(Spool.Length, default, File)
+    public sealed record Spooled(Stream Spool, Digest? FileHash) : Payload(Spool.Length, default, FileHash)
     {
         private const int BufferBytes = 1 << 16;
 

@@ -9,8 +9,11 @@ namespace FedActors.Protocol.Studies;
 /// </summary>
 /// <param name="Study">The version that the job names.</param>
 /// <param name="Snapshot">The SHA-256 of the study's rows. It never leaves the hospital.</param>
-public sealed record JobAuthorization(SignedStudy Study, SignedJob Job, Digest Snapshot)
+public sealed record JobAuthorization(SignedStudy Study, SignedJob SignedJob, Digest Snapshot)
 {
+    /// <summary>The terms that the researcher signed.</summary>
+    public JobTerms Terms => SignedJob.Terms;
+
     /// <summary>The public name of these rows.</summary>
     public SnapshotName SnapshotName { get; init; } = SnapshotName.None;
 
@@ -18,7 +21,7 @@ public sealed record JobAuthorization(SignedStudy Study, SignedJob Job, Digest S
     public ImmutableArray<string> Readers { get; init; } = Study.Plan.People;
 
     /// <summary>
-    /// Whether both authorizations of a job cover the same data and the same readers. If not, a session that began
+    /// Whether both authorizations of a job cover the same data and the same readers. If not, a party that began
     /// under one of them must not continue under the other.
     /// </summary>
     public bool HasSameSnapshotAndReaders(JobAuthorization other) =>

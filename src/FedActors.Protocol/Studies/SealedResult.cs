@@ -15,8 +15,8 @@ namespace FedActors.Protocol.Studies;
 public sealed record SealedResult(ByteString WrappedKey, bool HasFailed, Payload Content)
 {
     /// <summary>Identifies these encrypted bytes.</summary>
-    public Digest Name() =>
-        new CanonicalWriter("FA/sealed-result/v1").Bytes(WrappedKey).Flag(HasFailed).Digest(Content.Name().File!.Value)
+    public Digest ComputeHash() =>
+        new CanonicalWriter("FA/sealed-result/v1").Bytes(WrappedKey).Flag(HasFailed).Digest(Content.WithHash().FileHash!.Value)
             .Seal();
 
     /// <param name="history">The running hash of all folded sums.</param>
@@ -78,7 +78,7 @@ public sealed class ResultPart
 }
 
 /// <summary>A hospital's <see cref="ResultAnswer"/> under R. The hub learns only whether the hospital agrees.</summary>
-/// <param name="Result">As <see cref="SealedResult.Name"/>.</param>
+/// <param name="Result">As <see cref="SealedResult.ComputeHash"/>.</param>
 public sealed record SealedVerdict(HospitalId Hospital, Digest Result, bool Agrees, ByteString Answer)
 {
     /// <summary>The hub drops an answer with more bytes.</summary>
@@ -87,11 +87,11 @@ public sealed record SealedVerdict(HospitalId Hospital, Digest Result, bool Agre
     public Signature Signature { get; init; }
 
     /// <param name="job">As <see cref="SignedJob.Hash"/>.</param>
-    public SealedVerdict SignedBy(SigningKey key, Digest job) => this with { Signature = key.Sign(Describe(job)) };
+    public SealedVerdict SignedBy(SigningKey key, Digest job) => this with { Signature = key.Sign(ComputeHash(job)) };
 
     /// <inheritdoc cref="SignedBy" path="/param"/>
     public bool HasValidSignature(Roster roster, Digest job) =>
-        roster.KeyOf(Hospital)?.Verifies(Describe(job), Signature) == true;
+        roster.KeyOf(Hospital)?.Verifies(ComputeHash(job), Signature) == true;
 
     /// <summary>The answer; null if R does not open it, or if it is not this hospital's. No signature is checked.
     /// </summary>
@@ -101,7 +101,7 @@ public sealed record SealedVerdict(HospitalId Hospital, Digest Result, bool Agre
         return answer?.Hospital == Hospital ? answer : null;
     }
 
-    private Digest Describe(Digest job) => new CanonicalWriter("FA/sealed-verdict/v1")
+    private Digest ComputeHash(Digest job) => new CanonicalWriter("FA/sealed-verdict/v1")
         .Digest(job).Hospital(Hospital).Digest(Result).Flag(Agrees).Bytes(Answer).Seal();
 }
 

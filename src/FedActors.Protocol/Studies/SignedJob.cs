@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
+using System.Text.Json.Serialization;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
@@ -11,7 +12,9 @@ namespace FedActors.Protocol.Studies;
 /// <param name="NeedsAll">Whether every sum must hold all hospitals of the study. All hospitals must follow the same
 /// rule. Otherwise some could repeat a sum without the others, and the difference would be the others' vectors.</param>
 /// <param name="Author">The person who signed.</param>
-public sealed record SignedJob(Digest Study, CompiledJob Job, JobOutline Outline, bool NeedsAll, string Author)
+public sealed record SignedJob(
+    Digest Study, [property: JsonPropertyName("job")] CompiledJob Compiled, JobOutline Outline, bool NeedsAll,
+    string Author)
 {
     private static readonly ConditionalWeakTable<SignedJob, StrongBox<Digest>> Hashes = [];
 
@@ -22,6 +25,10 @@ public sealed record SignedJob(Digest Study, CompiledJob Job, JobOutline Outline
     /// leaves them out.</summary>
     public ImmutableArray<SignedSnapshot> Snapshots { get; init; } = [];
 
+    /// <summary>The terms that the researcher signed.</summary>
+    [JsonIgnore]
+    public JobTerms Terms => Compiled.Terms;
+
     /// <summary>As <see cref="ComputeHash"/>, but computed only once.</summary>
     public Digest Hash => Hashes.GetValue(this, job => new(job.ComputeHash())).Value;
 
@@ -29,10 +36,10 @@ public sealed record SignedJob(Digest Study, CompiledJob Job, JobOutline Outline
     public bool HasFixedHospitals => NeedsAll || Outline.IsExact;
 
     /// <summary>Whether rounds of training invite only a share of the hospitals.</summary>
-    public bool DrawsHospitals => !HasFixedHospitals && Job.Terms.Participation.Fraction < 1;
+    public bool DrawsHospitals => !HasFixedHospitals && Compiled.Terms.Participation.Fraction < 1;
 
     /// <summary>The hospitals that a round needs, before its participants are known.</summary>
-    public Quorum Quorum => new(Job.Terms.Participation, Outline.SharedNoise);
+    public Quorum Quorum => new(Compiled.Terms.Participation, Outline.SharedNoise);
 
     /// <summary>The hospitals that a round with these participants needs.</summary>
     public Quorum ChooseQuorum(ImmutableArray<HospitalId> participants) =>
@@ -43,7 +50,7 @@ public sealed record SignedJob(Digest Study, CompiledJob Job, JobOutline Outline
     /// <summary>Names the job. It covers everything but the signatures.</summary>
     public Digest ComputeHash() => ToHeader().ComputeHash();
 
-    public JobHeader ToHeader() => new(Study, Job.Hash, Job.Terms, Outline, NeedsAll, Author, Signature);
+    public JobHeader ToHeader() => new(Study, Compiled.Hash, Compiled.Terms, Outline, NeedsAll, Author, Signature);
 
     /// <summary>The signatures that the job's result needs: n_c + 1, for the smallest set of participants that the
     /// signed terms allow. The hub chooses the participants, so no larger number can be assumed.</summary>

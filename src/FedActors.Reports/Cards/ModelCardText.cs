@@ -56,7 +56,7 @@ internal sealed class ModelCardText(ModelCardView card)
         var training = Result.CountTrainingHospitals();
         if (training >= Result.Hospitals.Length)
             return hospitals;
-        var names = Result.FindOtherTrainers() is { } trainers ? $": {ResultText.JoinWithAnd(trainers)}" : "";
+        var names = Result.FindTrainingHospitals() is { } trainers ? $": {ResultText.JoinWithAnd(trainers)}" : "";
         return $"{hospitals} Only {training} of them trained the model{names}.";
     }
 

@@ -14,7 +14,7 @@ public static class TrainingTables
     /// </summary>
     public static IEnumerable<TextTable> ListTests(JobResult result)
     {
-        if (result.ModelFacts is not { } model || PaperTables.CreateMetricsTable(result) is not { } metrics)
+        if (result.ModelMetadata is not { } model || PaperTables.CreateMetricsTable(result) is not { } metrics)
             return [];
         if (result.Evaluation is var (isHeldOut, _))
         {

@@ -95,7 +95,7 @@ internal static class EvaluationFigures
             .Where(group => group.Points.Count > 0).ToList();
         if (groups.Count == 0)
             return null;
-        var time = (model ?? result.ModelFacts)?.Design.Target.Time ?? "Time";
+        var time = (model ?? result.ModelMetadata)?.Design.Target.Time ?? "Time";
         var x = Axis.Between(time, 0, groups.Max(group => group.Points[^1].Time));
         var y = Axis.Between("Without the event", 0, 1, isShare: true);
         const string Caption = "Kaplan-Meier curves of the patients in thirds by their predicted risk. Equal risks "

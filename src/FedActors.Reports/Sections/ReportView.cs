@@ -12,7 +12,7 @@ namespace FedActors.Reports.Sections;
 public sealed record ReportView(JobResult Result, DataDescription Story)
 {
     /// <summary>The model that the job has trained; null if it has none.</summary>
-    public ModelMetadata? Model { get; init; } = Result.ModelFacts;
+    public ModelMetadata? Model { get; init; } = Result.ModelMetadata;
 
     /// <summary>Whether all hospitals ran on this computer.</summary>
     public bool IsSimulation { get; init; }

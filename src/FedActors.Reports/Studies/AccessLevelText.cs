@@ -226,15 +226,15 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
                     + "them.");
         if (MayRunNetwork)
             yield return new Fact("NETWORK", DescribeNetworkRisk());
-        if (ListJobNames(job => job.HasNoise && job.Job.Terms.StartFrom is not null) is [_, ..] warmStarts)
+        if (ListJobNames(job => job.HasNoise && job.Context.Terms.StartFrom is not null) is [_, ..] warmStarts)
             yield return CreateRisk(
                 "EARLIER MODEL", warmStarts, "A job's noise does not protect the model that the job starts from.");
-        if (ListJobNames(job => job.HasNoise && !job.Job.Terms.Files.IsEmpty) is [_, ..] jobsWithFiles)
+        if (ListJobNames(job => job.HasNoise && !job.Context.Terms.Files.IsEmpty) is [_, ..] jobsWithFiles)
             yield return CreateRisk("START WEIGHTS", jobsWithFiles,
                 "Epsilon does not cover what start weights already hold, for example from an earlier training on "
                 + "your patients. The hub can read the files that a job brings.");
         if (ListJobNames(job =>
-            !job.HasNoise && job.Job.Terms is not { StartFrom: null, Weights: null }) is [_, ..] jobsWithGivenModel)
+            !job.HasNoise && job.Context.Terms is not { StartFrom: null, Weights: null }) is [_, ..] jobsWithGivenModel)
             yield return CreateRisk("GIVEN MODEL", jobsWithGivenModel,
                 "A job without differential privacy uses a model that this page cannot show. A crafted one can single "
                     + "out patients. "
@@ -271,7 +271,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     }
 
     private List<string> ListJobNames(Func<StudyJob, bool> hasRisk) =>
-        [.. jobs.Where(hasRisk).Select(job => job.Job.ShortName).Distinct()];
+        [.. jobs.Where(hasRisk).Select(job => job.Context.ShortName).Distinct()];
 
     private string DescribeLocalSumReaders()
     {

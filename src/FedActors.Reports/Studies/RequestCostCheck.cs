@@ -48,7 +48,7 @@ public sealed class RequestCostCheck(AnalysisCatalog analyses, ParsingLimit limi
         ParsingBudget.ReserveList(plan.People.Length + plan.Hospitals.Length + plan.Explore.Analyses.Length);
         var reader = new StudyReader(analyses.Create);
         var jobs = single is null ? reader.ReadPlanned(study).Known : [reader.ReadJob(study, single, "job")];
-        columns ??= jobs.SelectMany(job => job.Job.Dictionary).DistinctBy(column => column.Name);
+        columns ??= jobs.SelectMany(job => job.Context.Dictionary).DistinctBy(column => column.Name);
         var dictionary = new DataDictionary(columns);
         var words = CreateWords(plan, jobs, dictionary);
         foreach (var job in jobs)

@@ -78,7 +78,7 @@ public sealed class StudyDescription(
     public IEnumerable<string> AdviseOnNames(IEnumerable<StudyJob> jobs)
     {
         if (plan is not { Variables: [], Populations: [] }
-            || jobs.Any(job => job.Job.Settings is not { Variables: [], Population: null }))
+            || jobs.Any(job => job.Context.Settings is not { Variables: [], Population: null }))
             yield return "Judge each variable and population by its definition, not by its name.";
     }
 
@@ -116,26 +116,26 @@ public sealed class StudyDescription(
     /// <param name="kind">The heading's words before the job's name.</param>
     public PageSection Describe(StudyJob job, string kind, params IEnumerable<string> paragraphs)
     {
-        var settings = job.Job.Settings;
-        var describer = (Describer with { Declared = job.Job.Columns, Scope = [] }).WithVariables(settings.Variables);
+        var settings = job.Context.Settings;
+        var describer = (Describer with { Declared = job.Context.Columns, Scope = [] }).WithVariables(settings.Variables);
         var work = job.Limits.Work.DefaultIfEmpty($"runs the analysis {settings.Analysis}");
         List<Fact> facts = [new("Task", string.Join(". ", work.Select(ResultText.Capitalize)))];
         if (settings.Population is { } population)
             facts.Add(describer.DefinePopulation(population));
         if (settings.Where.Length > 0)
             facts.Add(new("Filter", $"only the patients for whom {describer.Describe(settings.Where)}."));
-        if (job.Run.Model is ITableModel { Facts: { Network: not null } model })
+        if (job.Run.Model is ITableModel { Metadata: { Network: not null } model })
             facts.AddRange(DescribeNetwork(model, describer));
-        if (job.Run.Model is ITableModel { Facts: { Script: not null, Layout: var layout } })
+        if (job.Run.Model is ITableModel { Metadata: { Script: not null, Layout: var layout } })
             facts.Add(new("Weights",
                 Invariant($"{layout.Length:#,0} in {ResultText.Plural(layout.Tensors.Length, "tensor")}")));
         if (TrainingWorkload.Estimate(job.Run.Model, plan.Hospitals.Length) is { } workload)
             facts.AddRange(DescribeWorkload(workload));
-        if (job.Job.Privacy.IsDistributed && TrainableModel.Find(job.Run.Model) is not null)
+        if (job.Context.Privacy.IsDistributed && TrainableModel.Find(job.Run.Model) is not null)
             facts.Add(DescribeDropouts(job.Run.Quorum));
         var folded = new List<Fact>();
-        facts.AddRange(new ChangedSettings(describer).List(job.Job, analyses.Find(settings.Analysis)!, folded));
-        facts.AddRange(job.Job.Terms.Files.Select(DescribeFile));
+        facts.AddRange(new ChangedSettings(describer).List(job.Context, analyses.Find(settings.Analysis)!, folded));
+        facts.AddRange(job.Context.Terms.Files.Select(DescribeFile));
         facts.AddRange(settings.Variables.Select(describer.DefineVariable));
         return new PageSection($"{kind} {Quotation.Quote(job.ShortName)}", paragraphs, facts) { Folded = [.. folded] };
     }

@@ -43,27 +43,27 @@ public sealed class HospitalTrainers : IAsyncDisposable
     /// <exception cref="FaultException">The node lacks the environment.</exception>
     internal ITrainer OpenScript(AnalysisRun run, PatientFolder patients)
     {
-        var environment = FindEnvironment(((ITableModel)run.Model!).Facts.Environment);
+        var environment = FindEnvironment(((ITableModel)run.Model!).Metadata.Environment);
         var folder = Path.Combine(_settings.Folder, environment.Name, WorkFolder.Name(run.Hash));
         var workspace =
-            new ScriptWorkspace(folder, environment, file => _settings.ReadFile(run.Job.Terms.Study, file), Log)
+            new ScriptWorkspace(folder, environment, file => _settings.ReadFile(run.Context.Terms.Study, file), Log)
             {
                 HasDryRun = true,
                 Gpus = Gpus,
             };
         return new JobScript(new ScriptTrainer(workspace, patients), _running);
 
-        void Log(string text) => _settings.Log($"Job {run.Job.Name}: {text}");
+        void Log(string text) => _settings.Log($"Job {run.Context.Name}: {text}");
     }
 
     /// <summary>The runner of a job's network. It starts no process yet.</summary>
     /// <exception cref="FaultException">The node lacks the environment, or the file is not that of the job.</exception>
     internal INetworkRunner OpenRunner(ITableModel job, PatientSource source)
     {
-        var model = job.Facts;
+        var model = job.Metadata;
         var environment = FindEnvironment(model.Environment);
-        var file = job.Job.Terms.FindFile(AttachedFile.Network)!;
-        var graph = _settings.LocateFile(job.Job.Terms.Study, file);
+        var file = job.Context.Terms.FindFile(AttachedFile.Network)!;
+        var graph = _settings.LocateFile(job.Context.Terms.Study, file);
         if (!File.Exists(graph))
             throw new FaultException(new Fault(NetworkFaults.NetworkUnfit,
                 "The network's file has not come with the job.", "job.model.file", "Submit the job again."));
@@ -71,10 +71,10 @@ public sealed class HospitalTrainers : IAsyncDisposable
             throw new FaultException(untrue);
         var task = new RunnerJob(model.Network!, graph, source.Folders)
         {
-            IsPrivate = job.Job.HasNoise,
+            IsPrivate = job.Context.HasNoise,
             Trains = !job.OnlyEvaluates,
         };
-        return new PythonRunner(environment, task, text => _settings.Log($"Job {job.Job.Name}: {text}"), Gpus);
+        return new PythonRunner(environment, task, text => _settings.Log($"Job {job.Context.Name}: {text}"), Gpus);
     }
 
     /// <summary>What the node's log should say about an environment when the node starts.</summary>

@@ -29,7 +29,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
 {
     /// <summary>Makes the trainer of a network. Tests replace its runner.</summary>
     public Func<ITableModel, PatientSource, HospitalRecords, NetworkTrainer> OpenNetwork { get; init; } =
-        (job, source, records) => new NetworkTrainer(trainers.OpenRunner(job, source), job.Facts, records);
+        (job, source, records) => new NetworkTrainer(trainers.OpenRunner(job, source), job.Metadata, records);
 
     /// <summary>Tries a dataset's query, and keeps nothing.</summary>
     /// <param name="notes">Receives advice for the hospital.</param>
@@ -54,9 +54,9 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
     {
         using var lease = await trainers.Jobs.AcquireAsync(job, cancellationToken);
         var stored = snapshots.Open(snapshot);
-        var patients = job.Job.HasNoise
+        var patients = job.Context.HasNoise
             ? OpenWithoutPatients(hospital, job, stored, snapshot)
-            : WithFindingHandlers(Open(hospital, job, stored), job.Job, snapshot);
+            : WithFindingHandlers(Open(hospital, job, stored), job.Context, snapshot);
         var openJob = await trainers.Jobs.AddAsync(job, patients.Trainer);
         if (patients.Trainer is NetworkTrainer network)
             await StartAsync(network.Runner, openJob, cancellationToken);
@@ -88,13 +88,13 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
     private ModelPatients Open(HospitalId hospital, AnalysisRun run, Snapshot snapshot)
     {
         var localData = Read(hospital, run, snapshot);
-        if (run.Model is ITableModel { Facts.Network: not null } job)
+        if (run.Model is ITableModel { Metadata.Network: not null } job)
         {
             var records =
                 new HospitalRecords(hospital, localData.Train, localData.Test) { Validation = localData.Validation };
             return localData with { Trainer = OpenNetwork(job, snapshot.Source, records) };
         }
-        if (run.Model is not ITableModel { Facts.Script: not null } script)
+        if (run.Model is not ITableModel { Metadata.Script: not null } script)
             return localData;
         var patients =
             PatientFolder.Create(script, localData.Train, localData.Test, snapshot.Source, localData.Validation);
@@ -113,7 +113,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
 
         JobPatients ReadAfterCharge()
         {
-            var patients = WithFindingHandlers(Read(hospital, run, snapshot), run.Job, hash);
+            var patients = WithFindingHandlers(Read(hospital, run, snapshot), run.Context, hash);
             LocalChecks.Run(run, patients);
             var tables = new ConcurrentQueue<Table>();
             checkImages = () => LocalChecks.ReportSharedImages(patients, tables.SelectMany(table => table.Images));
@@ -132,7 +132,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         void Log(LocalFinding finding)
         {
             if (logged.Add(finding.Text))
-                log($"Job {run.Job.Name}: {finding.Text} {finding.Details}");
+                log($"Job {run.Context.Name}: {finding.Text} {finding.Details}");
         }
     }
 
@@ -151,7 +151,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
 
     private ModelPatients Read(HospitalId hospital, AnalysisRun run, Snapshot snapshot)
     {
-        var job = run.Job;
+        var job = run.Context;
         var columns = JobColumns.Admit(run, snapshot.Dictionary);
         if (job.Privacy is { Mode: not PrivacyMode.Off, PatientId: not null } && !snapshot.HasPatientIds)
             throw new FaultException(new Fault(AnalysisFaults.HospitalUnfit,
@@ -203,8 +203,8 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
     {
         try
         {
-            var model = $"{weights.As(job.Facts.Layout).ParametersHash}";
-            snapshots.SaveEvaluation(job.Job.Name, LocalEvaluation.Measure(model, predictions, isHeldOut));
+            var model = $"{weights.As(job.Metadata.Layout).ParametersHash}";
+            snapshots.SaveEvaluation(job.Context.Name, LocalEvaluation.Measure(model, predictions, isHeldOut));
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -16,7 +16,7 @@ public static class JobColumns
     /// <exception cref="FaultException">FA-2071: the job uses a column that it does not declare.</exception>
     public static DataDictionary ListUsed(AnalysisRun job)
     {
-        var dictionary = job.Job.DeclareColumns();
+        var dictionary = job.Context.DeclareColumns();
         var columns = job.Limits.Columns;
         return new DataDictionary(columns.Select(column => dictionary.Require(column, "job.dictionary")));
     }
@@ -30,7 +30,7 @@ public static class JobColumns
         // The study declares the column hospital.
         foreach (var column in used.Entries.Where(entry => !StudyPlan.IsHospital(entry.Name)))
         {
-            var declared = own.Require(column.Name, $"the hospital's dataset {job.Job.Settings.Dataset}");
+            var declared = own.Require(column.Name, $"the hospital's dataset {job.Context.Settings.Dataset}");
             if (column.ListDifferences(declared).ToList() is [_, ..] keys)
                 throw Refuse(column.Name, string.Join(", ", keys));
         }
@@ -40,7 +40,7 @@ public static class JobColumns
         if (unnamed.FirstOrDefault(entry => used.Find(entry.Name) is not null) is { } covered)
             throw Refuse(covered.Name, "a pattern in the job, and an entry of its own at the hospital");
         // Only the inputs of an earlier or a finished model do not follow from the dictionary.
-        if (job.Model is not ITableModel { Facts: { Script: null } model })
+        if (job.Model is not ITableModel { Metadata: { Script: null } model })
             return used;
         var target = model.Design.Target;
         if (model.Design.Columns.FirstOrDefault(
@@ -52,7 +52,7 @@ public static class JobColumns
         return used;
 
         DeclaredColumn Find(string column) =>
-            (job.Limits.Variables.Contains(column) ? job.Job.Columns : used).Require(column, "job.dictionary");
+            (job.Limits.Variables.Contains(column) ? job.Context.Columns : used).Require(column, "job.dictionary");
     }
 
     private static FaultException Refuse(string column, string keys) => new(new Fault(JobFaults.DeclarationDiffers,

@@ -1,6 +1,6 @@
 //  What a training program can reach on Linux
 //      Bubblewrap (bwrap) starts it with its own network, processes and folders. The program sees the system's
-//      programs, its Python environment, the trainer's folder and the folders that the hospital's settings name. It
+//      programs, its Python environment, the workspace and the folders that the hospital's settings name. It
 //      writes to the copy of its files, its results, its job's folder and a scratch folder. It sees nothing else: no
 //      keys, no ledgers, no other patients, no other jobs, no home folders.
 //  Kernel:   the program cannot create user namespaces, and SystemCallFilter refuses calls that it does not need.

@@ -61,7 +61,7 @@ public sealed class DeterminismCheck(ScriptTrainer trainer, int round, Action<st
 
     private static double[] Read(TrainingTask task, ReadOnlySpan<byte> update)
     {
-        var layout = ((ITableModel)task.Job).Facts.Layout;
+        var layout = ((ITableModel)task.Plan).Metadata.Layout;
         var numbers = new double[layout.Length];
         layout.Element.Read(update, numbers);
         return numbers;
@@ -90,7 +90,7 @@ public sealed class DeterminismCheck(ScriptTrainer trainer, int round, Action<st
     {
         await JobFolders.CopyAsync(Saved, Repeat);
         await using var repeat = trainer.CopyTo(Repeat);
-        await repeat.PrepareAsync(task.Job, cancellationToken);
+        await repeat.PrepareAsync(task.Plan, cancellationToken);
         var update = new byte[task.Model.Length];
         await repeat.TrainAsync(task, update, cancellationToken);
         return Read(task, update);

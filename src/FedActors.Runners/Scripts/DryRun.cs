@@ -14,7 +14,7 @@ namespace FedActors.Runners.Scripts;
 /// <summary>Finds out whether a script starts at this hospital.</summary>
 internal static class DryRun
 {
-    /// <summary>The folder of the dry run, in the trainer's folder.</summary>
+    /// <summary>The folder of the dry run, in the workspace.</summary>
     public const string Folder = "dry";
 
     private const string PassedFile = "dry-run-passed";

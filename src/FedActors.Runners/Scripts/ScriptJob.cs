@@ -11,7 +11,7 @@ namespace FedActors.Runners.Scripts;
 /// <summary>What the trainer of a script must know of a job.</summary>
 /// <param name="Name">The name that the script gets.</param>
 /// <param name="Hash">Identifies the job with all its settings and files.</param>
-/// <param name="Folder">The job's lasting folder, relative to the trainer's folder.</param>
+/// <param name="Folder">The job's lasting folder, relative to the workspace.</param>
 /// <param name="Metrics">The metrics that the script may report.</param>
 /// <param name="Files">The script's files.</param>
 internal sealed record ScriptJob(
@@ -22,6 +22,6 @@ internal sealed record ScriptJob(
 
     /// <param name="model">A script computes it.</param>
     public static ScriptJob From(ITableModel model) => new(
-        model.Job.ShortName, model.Hash, JobFolders.Name(model), model.Facts, model.OwnMetrics,
-        ScriptFiles.List(model.Job.Terms));
+        model.Context.ShortName, model.Hash, JobFolders.Name(model), model.Metadata, model.CustomMetrics,
+        ScriptFiles.List(model.Context.Terms));
 }

@@ -15,7 +15,7 @@ namespace FedActors.Runners.Scripts;
 /// <summary>A running training script.</summary>
 internal sealed class ScriptProcess
 {
-    /// <summary>Folders in the trainer's folder.</summary>
+    /// <summary>Folders in the workspace.</summary>
     public const string ScriptFolder = "script", TasksFolder = "tasks", ResultsFolder = "results", DataFolder = "data",
     ScratchFolder = "scratch";
     public const string TestDataFolder = "test-data";
@@ -47,7 +47,7 @@ internal sealed class ScriptProcess
         _ = KeepLogShortAsync();
     }
 
-    /// <summary>The folders of the trainer's folder that the script of each job can write to.</summary>
+    /// <summary>The folders of the workspace that the script of each job can write to.</summary>
     public static string[] WritableFolders { get; } = [ScriptFolder, ResultsFolder];
 
     public bool HasExited => _process.HasExited;

@@ -67,7 +67,7 @@ public sealed class ScriptTrainer : ITrainer
     public async ValueTask<TrainingResult> TrainAsync(
         TrainingTask task, Memory<byte> update, CancellationToken cancellationToken)
     {
-        var job = ScriptJob.From(task.Job);
+        var job = ScriptJob.From(task.Plan);
         if (HasNobody())
         {
             update.Span.Clear();

@@ -26,7 +26,7 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
 {
     private readonly BaselineJob _job = new(model.Plan);
 
-    private bool HasNoise => model.Weights.Job.HasNoise;
+    private bool HasNoise => model.Weights.Context.HasNoise;
 
     private GlobalModel InitialModel { get; init; } = GlobalModel.None;
 
@@ -61,7 +61,7 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
         var models = new EvaluatedModel[runs.Count];
         var firstLocalRun = runs.Count - data.Hospitals.Length;
         var isAdapted = _job.IsExactFit && (HasNoise || _job.HasProbeFeatures);
-        var local = isAdapted ? new LocalModels(data, model.Facts.Design, threshold) : null;
+        var local = isAdapted ? new LocalModels(data, model.Metadata.Design, threshold) : null;
         var lastClaimedRun = -1;
 
         // Use dedicated threads, because these runs would starve the federation's thread pool. Scripts run one at a
@@ -122,7 +122,7 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
             if (run.Finish(state, rounds: [], members: []).Warnings.FirstOrDefault(IndicatesFailedFit) is { } warning)
                 return new EvaluatedModel(CreateFailedMetrics($"{warning}"));
 
-            var weights = state.Weights.As(model.Facts.Layout);
+            var weights = state.Weights.As(model.Metadata.Layout);
             await trainers[0].PrepareAsync(_job.Model, cancellationToken);
             var predictions = await trainers[0].PredictAsync(weights.ParameterBytes(), cancellationToken);
             var metrics = ComparedMetrics.Evaluate(predictions, threshold)
@@ -154,7 +154,7 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
         var localPredictions = alone.Select(evaluatedModel => evaluatedModel.Rows).OfType<Predictions>().ToList();
         if (localPredictions.Count == 0)
             return CreateFailedMetrics("No hospital has a model of its own.");
-        if (model.Facts.Network?.Mask is not null)
+        if (model.Metadata.Network?.Mask is not null)
             return CreateFailedMetrics("The masks of several models are not averaged.");
         if (localPredictions.Exists(
             predictions => predictions.Truth.Rows != data.Test.Rows || predictions.Match != OutcomeMatch.SameRows))

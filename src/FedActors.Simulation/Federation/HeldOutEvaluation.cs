@@ -28,7 +28,7 @@ internal sealed class HeldOutEvaluation(IAnalysis inner, Func<ModelDesign, Patie
             return next;
         if (!model.IsEvaluatedAfter(step.Iteration))
             return next;
-        var figure = model.EvaluateRound(step.Iteration, next.Weights, prepare(model.Facts.Design));
+        var figure = model.EvaluateRound(step.Iteration, next.Weights, prepare(model.Metadata.Design));
         return next with { Figures = next.Figures.Add(figure with { Key = Key }) };
     }
 }

@@ -160,11 +160,11 @@ internal sealed class InProcessFederation : IAsyncDisposable
             var studyLog =
                 _study.CreateApprovedStudyLog(hospital, security.Roster, site.Privacy, TimeProvider.System.GetUtcNow());
             var studies = new HospitalStudies(studyLog, _reader, TimeProvider.System);
-            site = site with { Studies = studies, Releases = _hospitals };
+            site = site with { Studies = studies, ReleaseRecord = _hospitals };
         }
         else
         {
-            var authorization = new JobAuthorization(_study.Study, _study.Job, Snapshot: default);
+            var authorization = new JobAuthorization(_study.Study, _study.SignedJob, Snapshot: default);
             site = site with { FixedAuthorization = authorization };
         }
         var props = HospitalAgent.Props(site, MemoryJournal, _usesMasks ? null : () => new NoProtection());
@@ -210,19 +210,19 @@ internal sealed class InProcessFederation : IAsyncDisposable
     private async Task SubmitAsync()
     {
         await AskAsync<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.Propose(_study.Study));
-        await AskAsync<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.Submit(_study.Job, "job"));
+        await AskAsync<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.Submit(_study.SignedJob, "job"));
     }
 
     private async Task<ScheduledJob?> FindJobAsync()
     {
         var view = await AskAsync<SchedulerProtocol.View>(new SchedulerProtocol.ViewRequested());
-        return view.Jobs.Select(jobView => jobView.Job).FirstOrDefault(job => job.Name == _study.JobName);
+        return view.Jobs.Select(jobView => jobView.Scheduled).FirstOrDefault(job => job.Name == _study.JobName);
     }
 
     private Fault DecryptFault(Fault fault, ImmutableArray<EncryptedProgress> progress)
     {
         using var reader = SimulatedStudy.CreateReaderKey();
-        var inbox = new ProgressInbox(_study.Job.Hash);
+        var inbox = new ProgressInbox(_study.SignedJob.Hash);
         inbox.Open(progress, reader, _keys.Hub.Roster);
         return inbox.Reveal(fault);
     }
@@ -253,7 +253,7 @@ internal sealed class InProcessFederation : IAsyncDisposable
     {
         if (payload.IsInMemory)
             return payload;
-        var blob = await AskAsync<BlobProtocol.Found>(new SchedulerProtocol.BlobRequested(payload.File!.Value));
+        var blob = await AskAsync<BlobProtocol.Found>(new SchedulerProtocol.BlobRequested(payload.FileHash!.Value));
         return Payload.Of(ByteString.Own(blob.Bytes.AsMemory()));
     }
 

@@ -22,41 +22,41 @@ internal sealed class NoProtection : ISumProtection
     // A thousand hospitals cannot each keep copies of a model.
     public bool RepeatsAnswers => false;
 
-    public void Exchange(IRoundMessage message, int lastRound, SessionContext context)
+    public void Exchange(IRoundMessage message, int lastRound, AggregationContext context)
     {
         var wanted = (KeyProtocol.AnnouncementRequested)message;
         var announcement = new KeyAnnouncement(
-            context.Job.Hash, context.Hospital, new(default, default), lastRound, Reviews: false, null);
+            context.SignedJob.Hash, context.Hospital, new(default, default), lastRound, Reviews: false, null);
         _hasGreeted = true;
-        context.Tell(new SessionNotification.NewGeneration());
+        context.Tell(new AggregationNotification.NewGeneration());
         context.Reply(new KeyProtocol.AnnouncementSent(wanted.Id, wanted.Ticket, announcement));
     }
 
     // The question that begins a key generation also completes the job.
-    public SecretKey RequireGeneration(Digest generation, SessionContext context) => _hasGreeted
+    public SecretKey RequireGeneration(Digest generation, AggregationContext context) => _hasGreeted
         ? Key
         : throw new RoundRefusedException(DropReason.NeedsKeys, SumFaults.SecaggSecretsLost, "The run has restarted.");
 
-    public void Check(RoundOffer offer, RoundTask round, LastRelease last, SessionContext context) { }
+    public void Check(RoundOffer offer, RoundTask round, LastRelease last, AggregationContext context) { }
 
-    public ReadOnlyMemory<byte>? Open(SealedSum sum, SumShape shape, SessionContext context, out bool isWellFormed)
+    public ReadOnlyMemory<byte>? Open(SealedSum sum, SumShape shape, AggregationContext context, out bool isWellFormed)
     {
         isWellFormed = true;
         return sum.Vector.Words.Bytes.AsMemory();
     }
 
-    public IRoundAnswer Mask(RoundOffer offer, SumShape shape, byte[] vector, SessionContext context)
+    public IRoundAnswer Mask(RoundOffer offer, SumShape shape, byte[] vector, AggregationContext context)
     {
         var contribution = new Contribution(context.Hospital, Nonce, Note: null);
         return new RoundProtocol.Upload(offer.Id, shape.Plan, contribution, SealedVector.Of(shape.WordBits, 0, vector));
     }
 
-    public IRoundAnswer Answer(IRoundMessage question, SessionContext context) =>
+    public IRoundAnswer Answer(IRoundMessage question, AggregationContext context) =>
         throw new InvalidOperationException("An attempt without masks has only one question.");
 
     public void EndAttempt() { }
 
-    public ReleaseRule ChooseReleaseRule(JobHistory history, SessionContext context) => new([], []);
+    public ReleaseRule ChooseReleaseRule(JobHistory history, AggregationContext context) => new([], []);
 
     public void Dispose() { }
 }

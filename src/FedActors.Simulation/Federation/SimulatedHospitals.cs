@@ -44,7 +44,7 @@ internal sealed class SimulatedHospitals(
         return true;
     }
 
-    public void Check() { }
+    public void RequireWritable() { }
 
     public Digest Append(ReleaseEntry entry) => default;
 

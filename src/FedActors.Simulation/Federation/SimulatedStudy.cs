@@ -48,25 +48,25 @@ internal sealed class SimulatedStudy
             new Person(Author, Role.Researcher, key.Public) { Reader = RecipientKey.Sign(readerKey.Public, key) };
         Study = SignedStudy.Sign(federation: default, plan, Author, key);
         Run = reader.ReadJob(Study, compiled, "job").Run;
-        Job = new SignedJob(Study.Hash, compiled, Run.Outline, Run.NeedsAll(hospitals), Author).SignedBy(key);
+        SignedJob = new SignedJob(Study.Hash, compiled, Run.Outline, Run.NeedsAll(hospitals), Author).SignedBy(key);
     }
 
     public Person Researcher { get; }
 
     public SignedStudy Study { get; }
 
-    public SignedJob Job { get; }
+    public SignedJob SignedJob { get; }
 
     public AnalysisRun Run { get; }
 
     /// <summary>The name by which the hub and the hospitals know the job.</summary>
-    public string JobName => Job.Job.Terms.FullName;
+    public string JobName => SignedJob.Terms.FullName;
 
     /// <summary>The private key that opens the researcher's results.</summary>
     public static HybridKey CreateReaderKey() => HybridKey.Draw(new FixedBytes());
 
     /// <summary>Whether this is the hash of the study or of its job.</summary>
-    public bool ContainsHash(Digest request) => request == Study.Hash || request == Job.Hash;
+    public bool ContainsHash(Digest request) => request == Study.Hash || request == SignedJob.Hash;
 
     /// <summary>A hospital's study log in memory, in which the officer has approved the study and its job.</summary>
     /// <param name="privacy">Null in a job without differential privacy.</param>
@@ -79,7 +79,7 @@ internal sealed class SimulatedStudy
         [
             new StudyEvent.StudyReceived(now, Study, hospital) { Keys = keys },
             new StudyEvent.StudyApproved(now, Name, Officer, Snapshot: default, patients) { Keys = keys },
-            new StudyEvent.JobReceived(now, JobName, Job),
+            new StudyEvent.JobReceived(now, JobName, SignedJob),
             new StudyEvent.JobDecided(now, JobName, Officer, IsApproved: true, Reason: ""),
         ];
         if (privacy?.Ledger is { Ledger: var ledger })

@@ -24,7 +24,7 @@ public static class ImagePage
         TrainedModel model, Table table, double[] answers, ImmutableArray<string> folders,
         CancellationToken cancellationToken)
     {
-        var network = model.Facts.Network;
+        var network = model.Metadata.Network;
         await using var local = network is null ? null : new NetworkPredictor(model, folders).OpenRunner(_ => { });
         var painter = new GalleryPainter(folders, network, local?.Runner);
         var known = new ModelDesign(model.Design.Target);
@@ -39,7 +39,7 @@ public static class ImagePage
         var patients = known.Tabulate(records, "the new patients");
         double[] given = [.. records.Rows.SelectMany(row => answers[(row * outputs)..((row + 1) * outputs)])];
         var threshold = model.Threshold ?? 0.5;
-        var gallery = new ImageGallery(new Predictions(given, patients.Outcomes), model.Facts.Classes, threshold);
+        var gallery = new ImageGallery(new Predictions(given, patients.Outcomes), model.Metadata.Classes, threshold);
         await painter.FillAsync(gallery, table, records.Rows, cancellationToken);
         if (gallery.IsEmpty)
             throw new FaultException(new Fault(InputFaults.DataFileMissing, "No image can be shown.", "--report",

@@ -19,9 +19,9 @@ internal static class InputPreparationPreview
     /// <exception cref="FaultException">A sum ends the job.</exception>
     public static AnalysisState Run(IAnalysis firstSums, OpenedJob job)
     {
-        var withoutStart = job.Job with
+        var withoutStart = job.Context with
         {
-            Terms = job.Job.Terms.WithoutStart() with { StartFrom = null },
+            Terms = job.Context.Terms.WithoutStart() with { StartFrom = null },
             Start = JobStart.None,
         };
         var run = AnalysisRun.Open(withoutStart.Compile(), _ => firstSums);

@@ -105,9 +105,9 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
     private Cohort SelectCohort(Cohort dataset, AnalysisRun run)
     {
         var fullTable = HospitalColumn.Add(dataset.Table, run, dataset.Hospitals);
-        var usedTable = fullTable.Keep(file.RunsScript ? JobColumns.ListUsed(run) : run.Job.DeclareColumns());
+        var usedTable = fullTable.Keep(file.RunsScript ? JobColumns.ListUsed(run) : run.Context.DeclareColumns());
         return dataset.Select(records => records, fullTable)
-            .Select(RowFilter.Parse(run.Job).Apply, usedTable.AddVariables(run)).SetAside(run.Limits.Validation);
+            .Select(RowFilter.Parse(run.Context).Apply, usedTable.AddVariables(run)).SetAside(run.Limits.Validation);
     }
 
     private static bool HasHeldOut(Table table) => table.Find(PatientRoles.HeldOut) is not null;
@@ -188,12 +188,12 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
 
     private AnalysisRun WithWarmStart(AnalysisRun run, WarmStart warmStart)
     {
-        var folder = OutputFolder.Beside(options.FolderOf(run.Job.ShortName), run.Job.Terms.StartFrom!);
+        var folder = OutputFolder.Beside(options.FolderOf(run.Context.ShortName), run.Context.Terms.StartFrom!);
         var path = Path.Combine(folder, "result.json");
         var result = File.Exists(path) ? JobResult.Parse(File.ReadAllBytes(path)) : null;
         var start =
-            file.WithFileInFaults(() => TrainingRequest.Inherit(run.Job, warmStart.Model, warmStart.Weights, result));
-        return file.Check(run.Job with { Start = start });
+            file.WithFileInFaults(() => TrainingRequest.Inherit(run.Context, warmStart.Model, warmStart.Weights, result));
+        return file.Check(run.Context with { Start = start });
     }
 
     private FaultException CreateWarmStartFault(string what, string fix) =>

@@ -42,7 +42,7 @@ public sealed record OpenedJob(
     /// <summary>Whether this process computes the job's model itself.</summary>
     public bool IsBuiltIn => !File.RunsScript && File.Network is null;
 
-    public JobContext Job => Run.Job;
+    public JobContext Context => Run.Context;
 
     /// <summary>The hospitals that take part. Those without a usable patient add zeros, as real ones do.</summary>
     public ImmutableArray<HospitalId> Roster => [.. Cohort.Hospitals.Select(records => records.Hospital).Order()];
@@ -67,7 +67,7 @@ public sealed record OpenedJob(
         return File.Network is null ? null : new LocalRunner(File.Graph, Describe, note);
 
         RunnerJob Describe(string graph) =>
-            new(File.Network, graph, Source.Folders) { IsPrivate = Job.HasNoise, Trains = Trains };
+            new(File.Network, graph, Source.Folders) { IsPrivate = Context.HasNoise, Trains = Trains };
     }
 
     /// <summary>The job with its runner. An unreadable file becomes a missing value, also for the comparison.</summary>
@@ -75,7 +75,7 @@ public sealed record OpenedJob(
     /// <exception cref="FaultException">The runner refuses the network, or a column has no readable file.</exception>
     public async Task<OpenedJob> ReadFilesAsync(INetworkRunner? runner, CancellationToken cancellationToken)
     {
-        if (runner is null || Run.Model is not ITableModel { Facts: var model })
+        if (runner is null || Run.Model is not ITableModel { Metadata: var model })
             return this;
         await runner.StartAsync(cancellationToken);
         int[] rows = [.. Cohort.OfHospitals.Append(Cohort.OfNoHospital).SelectMany(records => records.Rows)];
@@ -136,11 +136,11 @@ public sealed record OpenedJob(
         const string Same = "So this simulation leaves out masks and signatures. Its sums are the same integers.";
         if (hospitals > FederationSetup.MaxMasked)
             return this with { Notes = Notes.Add(Invariant($"Masks for {hospitals:#,0} hospitals take long. {Same}")) };
-        if (Job.Participation.CountMin() > Thresholds.MinHospitals)
+        if (Context.Participation.CountMin() > Thresholds.MinHospitals)
             return this;
-        var terms = Job.Terms with { Participation = Job.Participation with { Minimum = Math.Max(1, hospitals) } };
+        var terms = Context.Terms with { Participation = Context.Participation with { Minimum = Math.Max(1, hospitals) } };
         var note = $"Real nodes need {Thresholds.MinHospitals} hospitals for a secure sum, but the column hospital "
             + $"names only {hospitals}. {Same}";
-        return this with { Run = File.Check(Job with { Terms = terms }), Notes = Notes.Add(note) };
+        return this with { Run = File.Check(Context with { Terms = terms }), Notes = Notes.Add(note) };
     }
 }

@@ -59,7 +59,7 @@ internal sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Not
     /// trainer treats unexpected values differently, so it prepares its own tables.</remarks>
     public Dictionary<HospitalId, ITrainer> CreateTrainers()
     {
-        if (Run.Job.HasNoise || Run.Limits.Validation > 0 || Training?.Data.Hospitals.Length != Cohort.Hospitals.Length)
+        if (Run.Context.HasNoise || Run.Limits.Validation > 0 || Training?.Data.Hospitals.Length != Cohort.Hospitals.Length)
             return Cohort.Hospitals.ToDictionary(
                 records => records.Hospital, ITrainer (records) => new TabularTrainer(records));
         return Training.Data.Hospitals.ToDictionary(
@@ -75,14 +75,14 @@ internal sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Not
     {
         if (Opened.IsBuiltIn || Run.Model is not ITableModel model)
             return CreateTrainers();
-        var design = model.Facts.Design;
+        var design = model.Metadata.Design;
         var largest = Cohort.Hospitals.MaxBy(records => records.Train.Count)!.Hospital;
         return Cohort.Hospitals.ToDictionary(records => records.Hospital, CreateTrainer);
 
         ITrainer CreateTrainer(HospitalRecords own)
         {
             if (Opened.Runner is { } runner)
-                return new NetworkTrainer(runner, model.Facts, own);
+                return new NetworkTrainer(runner, model.Metadata, own);
             var patients =
                 Opened.CreateFolder(
                     model, own.Train.KeepUsable(design), own.Test.KeepUsable(design),

@@ -22,10 +22,10 @@ internal sealed record SimulatedTraining(OpenedJob Opened, AnalysisRun Run, Trai
     public Cohort Cohort => Opened.Cohort;
 
     /// <summary>Whether this process computes the <see cref="Model"/> itself.</summary>
-    public bool IsBuiltIn => Model.Facts is { Script: null, Network: null };
+    public bool IsBuiltIn => Model.Metadata is { Script: null, Network: null };
 
     /// <summary>The hospitals that a round of training invites.</summary>
-    public int Invited => Run.Job.Participation.CountInvited(Cohort.Hospitals.Length);
+    public int Invited => Run.Context.Participation.CountInvited(Cohort.Hospitals.Length);
 
     /// <summary>The job's script or network, with one hospital's training patients and any test patients.</summary>
     /// <param name="folder">Where it works.</param>
@@ -34,7 +34,7 @@ internal sealed record SimulatedTraining(OpenedJob Opened, AnalysisRun Run, Trai
         if (Opened.Runner is { } runner)
         {
             var records = new HospitalRecords(own.Hospital, own.TrainRecords!, tests);
-            return new NetworkTrainer(runner, Model.Facts, records with { Validation = own.ValidationRecords! });
+            return new NetworkTrainer(runner, Model.Metadata, records with { Validation = own.ValidationRecords! });
         }
         var patients = Opened.CreateFolder(Model.Weights, own.TrainRecords!, tests, own.ValidationRecords);
         return new ScriptTrainer(Opened.File.CreateScriptWorkspace(folder, _ => { }), patients);
@@ -49,7 +49,7 @@ internal sealed record SimulatedTraining(OpenedJob Opened, AnalysisRun Run, Trai
         return Refilled.GetValue(design, _ => this with
         {
             Model = model,
-            Data = FederatedData.Of(Cohort, model.Facts.Design, Opened.Source.Where) with { LeftOut = Data.LeftOut },
+            Data = FederatedData.Of(Cohort, model.Metadata.Design, Opened.Source.Where) with { LeftOut = Data.LeftOut },
         });
     }
 }

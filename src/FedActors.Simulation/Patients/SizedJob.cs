@@ -36,7 +36,7 @@ public sealed record SizedJob(AnalysisRun Run)
                 $"{file.Path}: job.dictionary", "Write dictionary = FILE."));
         if (run is null)
             return Measure(OpenedJob.Open(file, options, cancellationToken));
-        if (!file.HasData || !file.Trains && !run.Job.HasNoise)
+        if (!file.HasData || !file.Trains && !run.Context.HasNoise)
             return Guess(run);
         try
         {
@@ -54,7 +54,7 @@ public sealed record SizedJob(AnalysisRun Run)
     // The fewest hospitals have the most noise.
     private static SizedJob Guess(AnalysisRun run)
     {
-        var hospitals = Math.Max(run.Job.Participation.CountMin(), run.Job.Privacy.MinimumSurvivors);
+        var hospitals = Math.Max(run.Context.Participation.CountMin(), run.Context.Privacy.MinimumSurvivors);
         return new SizedJob(run) { Need = run.MeasureNeed(hospitals, []) };
     }
 
@@ -74,11 +74,11 @@ public sealed record SizedJob(AnalysisRun Run)
     private static SizedJob Measure(SimulatedTraining job)
     {
         var model = job.Model;
-        var signed = job.Opened.Job;
+        var signed = job.Opened.Context;
         var counted = signed with { Settings = signed.Settings with { Patients = model.Patients } };
         return new SizedJob(job.Opened.File.Check(counted))
         {
-            Size = new JobSize(job.Invited, model.Patients, model.Facts.Layout.Length),
+            Size = new JobSize(job.Invited, model.Patients, model.Metadata.Layout.Length),
             Hospitals = job.Opened.Roster.Length,
             Decided = model.Weights,
         };

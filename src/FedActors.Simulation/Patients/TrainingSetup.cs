@@ -33,24 +33,24 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
     /// <exception cref="FaultException">The job or its data do not allow a run.</exception>
     public SimulatedTraining Complete(TrainableModel model)
     {
-        if (!opened.Job.HasNoise)
+        if (!opened.Context.HasNoise)
             model = opened.File.WithFileInFaults(
                 () => model.DecideInputs(sums => InputPreparationPreview.Run(sums, opened)));
-        var design = model.Facts.Design;
+        var design = model.Metadata.Design;
         var data = PrepareData(design);
 
         var patients = CountPatients(data);
         var adjustedJob = WithSufficientWeightCap(data, model);
         var run = adjustedJob.Run;
         if (run.Model!.NeedsNominalPatients)
-            run = opened.File.Check(run.Job with { Start = run.Job.Start with { NominalPatients = patients } });
+            run = opened.File.Check(run.Context with { Start = run.Context.Start with { NominalPatients = patients } });
         opened.RequireHospitals(run);
 
         // With differential privacy, the clip and the steps follow from the number of patients.
-        if (run.Job.HasNoise)
+        if (run.Context.HasNoise)
             model = TrainableModel.Find(run.Model)!;
         else
-            model = model.WithJob(run.Job);
+            model = model.WithJob(run.Context);
         NoteConcerns(run, design, data);
         return new SimulatedTraining(adjustedJob, run, model.WithPatients(patients), data)
         {
@@ -84,12 +84,12 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
     // Without differential privacy, a hospital is weighted by its rows. With it, the privacy unit is the patient, so
     // patients are counted.
     private int GetHospitalWeight(HospitalData hospital) =>
-        opened.Job.HasNoise ? hospital.Train.Units : hospital.Train.Rows;
+        opened.Context.HasNoise ? hospital.Train.Units : hospital.Train.Rows;
 
     private long CountPatients(FederatedData data)
     {
         var counted = data.Hospitals.Sum(hospital => (long)GetHospitalWeight(hospital));
-        var declared = opened.Job.Settings.Patients;
+        var declared = opened.Context.Settings.Patients;
         if (declared == 0 || declared == counted)
             return counted;
         var unit = counted > data.Hospitals.Sum(hospital => (long)hospital.Train.Units) ? " records" : "";
@@ -104,11 +104,11 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
     {
         var largest = data.Hospitals.MaxBy(GetHospitalWeight)!;
         var patients = GetHospitalWeight(largest);
-        var settings = opened.Job.Settings;
+        var settings = opened.Context.Settings;
         var cap = settings.SecureAggregation.WeightCap;
         if (patients <= cap || !model.HasWeightCap)
             return opened;
-        if (patients > MaxWeightCap || opened.Job.HasNoise || cap != new SecureAggregationPlan().WeightCap)
+        if (patients > MaxWeightCap || opened.Context.HasNoise || cap != new SecureAggregationPlan().WeightCap)
             throw new FaultException(new Fault(InputFaults.ValueOutOfRange,
                 $"{largest.Hospital} trains on {patients} patients, above the cap of {cap}.",
                 $"{Path}: job.secure-aggregation.weight-cap", $"Set it to {patients} or more."));
@@ -117,14 +117,14 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         notes.Add(Invariant($"{largest.Hospital} trains on {patients:#,0} patients. So this run uses a larger limit. ")
             + $"A federation needs it in the job: secure-aggregation {{ weight-cap = {cap}, ring-bits = 64 }}.");
         var secure = settings.SecureAggregation with { WeightCap = cap, RingBits = 64 };
-        var adjustedJob = opened.Job with { Settings = settings with { SecureAggregation = secure } };
+        var adjustedJob = opened.Context with { Settings = settings with { SecureAggregation = secure } };
         return opened with { Run = opened.File.Check(adjustedJob) };
     }
 
     private void NoteConcerns(AnalysisRun run, ModelDesign design, FederatedData data)
     {
         notes.AddRange(FindNearCopiesOfTarget(design).Take(MaxNearCopyNotes));
-        if (run.Job.HasNoise)
+        if (run.Context.HasNoise)
             notes.AddRange(RunLocalChecks(run));
         int[] trainingRows = [.. Cohort.Hospitals.SelectMany(hospital => hospital.Train.Rows)];
         notes.AddRange(

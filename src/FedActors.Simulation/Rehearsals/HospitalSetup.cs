@@ -44,7 +44,7 @@ internal sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital
     {
         var source = job.Opened.Source;
         HospitalExport.Write(job.Opened.Dataset, hospital.Records, PathOf(TableName));
-        File.WriteAllText(PathOf(DictionaryFile.DefaultName), DictionaryFile.Write(job.Job.Dictionary));
+        File.WriteAllText(PathOf(DictionaryFile.DefaultName), DictionaryFile.Write(job.Context.Dictionary));
         WritePolicy();
         PrivacyLedgerFile.CreateWithKey(PathOf(LedgerName), PolicyFile.Read(PathOf(PolicyName)), clock.GetUtcNow());
         var settings = Cluster?.DescribeMember() ?? [];

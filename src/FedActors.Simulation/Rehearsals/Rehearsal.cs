@@ -224,7 +224,7 @@ public sealed class Rehearsal : IAsyncDisposable
         };
     }
 
-    private string NameForProgress(RehearsedJob job) => _study.IsFromFile ? job.Job.ShortName : LocateJobFile(job);
+    private string NameForProgress(RehearsedJob job) => _study.IsFromFile ? job.Context.ShortName : LocateJobFile(job);
 
     private string LocateJobFile(RehearsedJob job) => _federation.PathOf(Hub, _study.NameFile(job));
 
@@ -248,9 +248,9 @@ public sealed class Rehearsal : IAsyncDisposable
         foreach (var (job, name) in _study.Jobs.Zip(await SubmitJobsAsync(researcher, cancellationToken)))
         {
             await WatchAsync(hub, name, cancellationToken);
-            var folder = _study.IsFromFile ? Path.Combine(parent, job.Job.ShortName) : _folder;
+            var folder = _study.IsFromFile ? Path.Combine(parent, job.Context.ShortName) : _folder;
             var result = await ResultExport.ExportAsync(hub, name, folder, _progress, cancellationToken);
-            outcomes.Add(new PlannedOutcome(job.Job.ShortName, folder, result, Fault: null));
+            outcomes.Add(new PlannedOutcome(job.Context.ShortName, folder, result, Fault: null));
         }
         if (_study.Plan is { } plan)
             StudyFolder.Write(parent, new StudyIndexView(plan, outcomes, IsSimulation: false), _progress);

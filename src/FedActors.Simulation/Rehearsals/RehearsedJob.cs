@@ -40,7 +40,7 @@ public sealed class RehearsedJob
     /// <summary>The job's model as a simulation decides it; null if the job trains none.</summary>
     public TrainableModel? Model { get; }
 
-    public JobContext Job => Opened.Job;
+    public JobContext Context => Opened.Context;
 
     public ImmutableArray<RehearsedHospital> Hospitals { get; }
 
@@ -51,7 +51,7 @@ public sealed class RehearsedJob
     public IReadOnlyList<string> Notes => _notes;
 
     /// <summary>The name of the dataset at each hospital.</summary>
-    public string Dataset => Job.Settings.Dataset.Length > 0 ? Job.Settings.Dataset : "patients";
+    public string Dataset => Context.Settings.Dataset.Length > 0 ? Context.Settings.Dataset : "patients";
 
     /// <summary>Whether the job waits for a lost hospital. Other jobs go on without it, to another result.</summary>
     public bool IsExact => Opened.Run.Limits.IsExact;
@@ -82,9 +82,9 @@ public sealed class RehearsedJob
     private RehearsalMemory EstimateMemory()
     {
         var table = Opened.Dataset.Table;
-        var inputs = Model?.Facts.Design.Features.Length ?? 0;
+        var inputs = Model?.Metadata.Design.Features.Length ?? 0;
         var columns = Math.Max(table.Columns.Length, inputs);
-        var updateLength = Model?.Facts.Layout.Length ?? 0;
+        var updateLength = Model?.Metadata.Layout.Length ?? 0;
         return new(Hospitals.Length, (long)table.Rows * columns, updateLength, HasProgram: !Opened.IsBuiltIn);
     }
 
@@ -126,15 +126,15 @@ public sealed class RehearsedJob
         job.Remove(DictionaryFile.Key);
         job["dataset"] = Dataset;
         var sites = Hospitals.ToDictionary(hospital => hospital.Records.Hospital, hospital => hospital.Site);
-        if (!Job.Participation.Require.IsEmpty)
+        if (!Context.Participation.Require.IsEmpty)
             job["participation"]!["require"] =
                 HoconWriter.CreateList(
-                    Job.Participation.Require.Select(hospital => sites.GetValueOrDefault(hospital, $"{hospital}")));
+                    Context.Participation.Require.Select(hospital => sites.GetValueOrDefault(hospital, $"{hospital}")));
         if (job["model"] is JsonObject model)
             MakeFilePathsAbsolute(model);
         if (Model is not null)
             SetTrainingKeys(job, Model);
-        return HoconWriter.Write(new JsonObject { ["job"] = job }) + $"job.{DictionaryFile.Write(Job.Dictionary)}";
+        return HoconWriter.Write(new JsonObject { ["job"] = job }) + $"job.{DictionaryFile.Write(Context.Dictionary)}";
     }
 
     private void MakeFilePathsAbsolute(JsonObject model)
@@ -150,7 +150,7 @@ public sealed class RehearsedJob
         // A hospital's nominal patient count can exceed its true count, so the total is stated explicitly.
         if (model.Weights.NeedsNominalPatients)
             job["patients"] = model.Patients;
-        var secure = Job.Settings.SecureAggregation;
+        var secure = Context.Settings.SecureAggregation;
         if (secure != Opened.File.Read().Settings.SecureAggregation)
         {
             var section = job["secure-aggregation"] ??= new JsonObject();

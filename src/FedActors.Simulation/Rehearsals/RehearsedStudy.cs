@@ -58,7 +58,7 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
 
     /// <summary>The names of the Python environments that the jobs need.</summary>
     public IEnumerable<string> Environments => Jobs.Where(job => !job.Opened.IsBuiltIn)
-        .Select(job => ((ITableModel)job.Opened.Run.Model!).Facts.Environment).Distinct();
+        .Select(job => ((ITableModel)job.Opened.Run.Model!).Metadata.Environment).Distinct();
 
     /// <summary>Reads a job, or a study with its jobs, and their patients. Writes nothing.</summary>
     /// <inheritdoc cref="RehearsedJob.Load"/>
@@ -68,7 +68,7 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
         {
             var job = RehearsedJob.Load(options, freeBytes, cancellationToken);
             return new RehearsedStudy(
-                DefaultName, $"A rehearsal of the job {job.Job.ShortName} on one machine.", [job]);
+                DefaultName, $"A rehearsal of the job {job.Context.ShortName} on one machine.", [job]);
         }
         var plan = StudyFile.Read(options.JobFile, options.Catalog);
         var dataset = KeyValuePair.Create("job.dataset", JsonValue.Create(plan.Dataset).ToJsonString());
@@ -88,14 +88,14 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
     }
 
     /// <summary>The name of the file for a job's <see cref="RehearsedJob.Text"/>.</summary>
-    public string NameFile(RehearsedJob job) => IsFromFile ? $"job.{job.Job.ShortName}.conf" : "job.conf";
+    public string NameFile(RehearsedJob job) => IsFromFile ? $"job.{job.Context.ShortName}.conf" : "job.conf";
 
     /// <summary>The text of the study file.</summary>
     public string Write(DateTimeOffset now)
     {
         var study = Keys.DeepClone().AsObject();
         study["name"] = Name;
-        study["minimum-count"] = Setup.Job.MinimumCount;
+        study["minimum-count"] = Setup.Context.MinimumCount;
         study["purpose"] = Purpose;
         study["ends"] = Invariant($"{now.AddDays(30):yyyy-MM-dd}");
         study["people"] = HoconWriter.CreateList([LocalFederation.Researcher]);
@@ -107,5 +107,5 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
 
     private static bool SharesHospitals(RehearsedJob job, RehearsedJob other) =>
         job.Opened.Source.Query == other.Opened.Source.Query
-        && DictionaryFile.Write(job.Job.Dictionary) == DictionaryFile.Write(other.Job.Dictionary);
+        && DictionaryFile.Write(job.Context.Dictionary) == DictionaryFile.Write(other.Context.Dictionary);
 }

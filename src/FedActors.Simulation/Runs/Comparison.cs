@@ -48,7 +48,7 @@ internal sealed class Comparison : IDisposable
         _observer = observer;
         _identity = new RunIdentity(training);
         _threshold = training.Model.ChooseThreshold(training.Data);
-        Folder = OutputFolder.Open(options.FolderOf(job.Run.Job.ShortName), options.Fresh);
+        Folder = OutputFolder.Open(options.FolderOf(job.Run.Context.ShortName), options.Fresh);
         _results = new ResultFolder(Folder.Path);
         _roundLog = new RoundLog(training, job.Notes, Folder, observer);
     }
@@ -56,8 +56,8 @@ internal sealed class Comparison : IDisposable
     /// <summary>The run holds it until the comparison is disposed.</summary>
     public OutputFolder Folder { get; }
 
-    /// <inheritdoc cref="RunIdentity.Job"/>
-    public CompiledJob Job => _identity.Job;
+    /// <inheritdoc cref="RunIdentity.Compiled"/>
+    public CompiledJob Compiled => _identity.Compiled;
 
     private TrainableModel Model => _job.Model;
 
@@ -84,7 +84,7 @@ internal sealed class Comparison : IDisposable
     public FederationSetup Configure(FederationSetup setup) => setup with
     {
         Storage = SimulationStorage.In(Folder.Path),
-        Judged = IsBuiltIn || Model.Facts.IsProbe ? design => _job.Refill(design).Data.Test : null,
+        Judged = IsBuiltIn || Model.Metadata.IsProbe ? design => _job.Refill(design).Data.Test : null,
     };
 
     public void Follow(FederationProgress progress) => _roundLog.Follow(progress);
@@ -94,7 +94,7 @@ internal sealed class Comparison : IDisposable
     /// <summary>Makes all baseline models use the imputed values of the federated model.</summary>
     public void AdoptImputedValues(JobResult result)
     {
-        var refilled = _job.Refill(result.ModelFacts!.Design);
+        var refilled = _job.Refill(result.ModelMetadata!.Design);
         if (ReferenceEquals(refilled, _job))
             return;
         _job = refilled;
@@ -126,7 +126,7 @@ internal sealed class Comparison : IDisposable
         CancellationToken cancellationToken)
     {
         var result = finished.Result;
-        var model = TrainedModel.Read(result, finished.Weights.As(Model.Facts.Layout));
+        var model = TrainedModel.Read(result, finished.Weights.As(Model.Metadata.Layout));
         _results.WriteModel(_roundLog.Lines, model with { Graph = _job.Opened.File.Graph });
         _results.WriteResult(result);
         if (_baselines is { IsCompleted: false })
@@ -153,13 +153,13 @@ internal sealed class Comparison : IDisposable
             Adapted = baselines.Local?.EvaluateAdapted([.. model.Parameters], cancellationToken),
             TestSha256 = RunIdentity.HashEvaluation(_job, _threshold),
             SetupSha256 = _identity.Setup,
-            PlanSha256 = $"{_identity.Job.Hash}",
+            PlanSha256 = $"{_identity.Compiled.Hash}",
         };
         foreach (var note in findings.Concat(remarks))
             _observer.Note(note);
         var view = CreateView(summary, result, model, testPredictions);
         view = view with { Images = await CreateGalleryAsync(testPredictions, cancellationToken) };
-        if (Model.Facts.Network?.Mask is not null)
+        if (Model.Metadata.Network?.Mask is not null)
         {
             var painter = new OverlayPainter(_job, model.Weights);
             view = view with { Overlays = await painter.DrawAsync(testPredictions, cancellationToken) };
@@ -173,7 +173,7 @@ internal sealed class Comparison : IDisposable
 
     public ComparedRun CreateComparedRun(RunSummary summary, FinishedJob finished)
     {
-        var nouns = CaseNouns.Choose(_job.Opened.Source.Story, Model.Facts, new Labels(_job.Opened.Job.Columns).Name);
+        var nouns = CaseNouns.Choose(_job.Opened.Source.Story, Model.Metadata, new Labels(_job.Opened.Context.Columns).Name);
         return new ComparedRun(summary, [.. _roundLog.Lines], nouns, WasFinished(finished), _roundLog.CommittedBefore)
         {
             Warning = Model.FindWarning(finished.Rounds),
@@ -196,12 +196,12 @@ internal sealed class Comparison : IDisposable
     // same rounds. With differential privacy it would spend budget again, and a script may take days.
     private bool CanRepeat()
     {
-        if (!IsBuiltIn || _job.Run.Job.HasNoise)
+        if (!IsBuiltIn || _job.Run.Context.HasNoise)
             return false;
         var storedSummary = _results.Read()?.Summary;
         if (storedSummary?.SetupSha256 != _identity.Setup || storedSummary.Rounds > Model.Schedule.LastRound)
             return false;
-        return storedSummary.PlanSha256 != $"{_identity.Job.Hash}";
+        return storedSummary.PlanSha256 != $"{_identity.Compiled.Hash}";
     }
 
     private Task<Baselines> TrainBaselinesAsync(CancellationToken cancellationToken)
@@ -261,7 +261,7 @@ internal sealed class Comparison : IDisposable
             return null;
         var records = PatientRecords.All(_job.Data.TestRecords);
         var rows = IsBuiltIn ? records.Rows : test.All.TableRows.ToArray();
-        var gallery = new ImageGallery(test.All, Model.Facts.Classes, _threshold);
+        var gallery = new ImageGallery(test.All, Model.Metadata.Classes, _threshold);
         var painter = new GalleryPainter(_job.Opened.Source.Folders, _job.Opened.File.Network, _job.Opened.Runner);
         await painter.FillAsync(gallery, records.Table, rows, cancellationToken);
         return gallery;

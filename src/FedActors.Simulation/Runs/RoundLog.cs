@@ -49,10 +49,10 @@ internal sealed class RoundLog(
     private void Start(IEnumerable<RoundRecord> committed)
     {
         var schedule = job.Model.Schedule;
-        folder.WriteDictionary(job.Run.Job.Dictionary);
+        folder.WriteDictionary(job.Run.Context.Dictionary);
         _lines.AddRange(committed.Select(Describe).OfType<RoundLine>());
         CommittedBefore = _lines.Count;
-        observer.Started(new RunHeader(job.Run.Job.ShortName, schedule.Algorithm, job.Opened.Roster.Length,
+        observer.Started(new RunHeader(job.Run.Context.ShortName, schedule.Algorithm, job.Opened.Roster.Length,
             schedule.LastRound, CommittedBefore, folder.Path)
         {
             OpenEnd = schedule.OpenEnd,
@@ -66,7 +66,7 @@ internal sealed class RoundLog(
         // This sentence is not among the notes, because the report has a table of these patients.
         if (job.LeftOut.Length > 0)
             yield return job.LeftOut;
-        if (CommittedBefore == 0 && job.Run.Job.Terms.StartFrom is { } earlier)
+        if (CommittedBefore == 0 && job.Run.Context.Terms.StartFrom is { } earlier)
             yield return $"Training starts from the model of {earlier}.";
     }
 

@@ -19,14 +19,14 @@ internal sealed class RunIdentity
     public RunIdentity(SimulatedTraining job)
     {
         // The dataset's name is part of the job. So the hub continues a run only with the same patients.
-        var signed = job.Opened.Job;
+        var signed = job.Opened.Context;
         var withPatients = signed with { Settings = signed.Settings with { Dataset = $"{HashPatients(job)}" } };
-        Job = withPatients.Compile();
+        Compiled = withPatients.Compile();
         Setup = $"{TrainableModel.WithoutStoppingSettings(withPatients).Compile().Hash}";
     }
 
     /// <summary>The job as the federation gets it.</summary>
-    public CompiledJob Job { get; }
+    public CompiledJob Compiled { get; }
 
     /// <summary>Covers all that decides the rounds, but not their number.</summary>
     public string Setup { get; }
@@ -79,13 +79,13 @@ internal sealed class RunIdentity
             hash.AppendData(MemoryMarshal.AsBytes(counts.AsSpan()));
             AppendOthers(hash, job, hospital);
         }
-        if (job.Model.Facts.Network is { } network)
+        if (job.Model.Metadata.Network is { } network)
         {
             var files = HashFiles(network, job.Cohort.Table, job.Opened.Source.Folders);
             hash.AppendData(Encoding.UTF8.GetBytes($"{files}"));
         }
         // Prepared inputs stay the same if all values of a column are doubled. Their scale does not.
-        var design = job.Model.Facts.Design;
+        var design = job.Model.Metadata.Design;
         hash.AppendData(Encoding.UTF8.GetBytes(DesignJson.Write(design).ToJsonString()));
         return new Digest(hash.GetHashAndReset());
     }
@@ -93,7 +93,7 @@ internal sealed class RunIdentity
     // Validation patients and the columns of subgroups are in none of the model's tables.
     private static void AppendOthers(IncrementalHash hash, SimulatedTraining job, HospitalRecords hospital)
     {
-        var design = job.Model.Facts.Design;
+        var design = job.Model.Metadata.Design;
         if (hospital.Validation.KeepUsable(design) is { Count: > 0 } validation)
             Append(hash, design.Tabulate(validation, job.Opened.Source.Where));
         foreach (var variable in job.Model.Subgroups.Variables)

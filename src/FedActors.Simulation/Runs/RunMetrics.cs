@@ -47,7 +47,7 @@ internal static class RunMetrics
         var evaluations = model.Rounds.ListEvaluations()
             .Select(evaluation => new HospitalsEvaluation(evaluation.Key, evaluation.Value));
         return new RunSummary(
-            job.Run.Job.ShortName, job.Run.Job.Terms.Seed, schedule.Algorithm, hospitals.Length,
+            job.Run.Context.ShortName, job.Run.Context.Terms.Seed, schedule.Algorithm, hospitals.Length,
             records.Length, trainedModel.Weights.Length,
             records.Sum(record => record.Duration.TotalSeconds),
             federated,
@@ -71,7 +71,7 @@ internal static class RunMetrics
             Patients = WithTestPatientsAsTrained(CountPatients(job, trainedModel.Design), job, model.Result),
             WithoutNoise = baselines.WithoutNoise,
             ModelSha256 = model.Result.ModelSha256!,
-            Threshold = job.Model.Facts.Outcome == OutcomeKind.Binary ? threshold : null,
+            Threshold = job.Model.Metadata.Outcome == OutcomeKind.Binary ? threshold : null,
             AtSpecificity = federated.Auroc >= 0
                 ? ComputeSensitivity(testPredictions.All, job.Model.Specificity)
                 : null,
@@ -105,7 +105,7 @@ internal static class RunMetrics
 
     private static ImmutableArray<string> ListCaveats(SimulatedTraining job)
     {
-        if (!job.Run.Job.HasNoise || job.Run.Job.Terms.StartFrom is not { } sourceJob)
+        if (!job.Run.Context.HasNoise || job.Run.Context.Terms.StartFrom is not { } sourceJob)
             return [];
         return [$"Epsilon does not cover the model of '{sourceJob}', from which this job started. For "
             + "patients of both jobs, the two epsilons add up. If that job had no noise, there is no bound for them."];
@@ -129,7 +129,7 @@ internal static class RunMetrics
         PatientsSummary patients, SimulatedTraining job, JobResult result)
     {
         var cohort = job.Cohort;
-        var design = result.ModelFacts!.Design;
+        var design = result.ModelMetadata!.Design;
         var testPatients = cohort.PatientsOf([.. cohort.Hospitals.Select(records => records.Test.KeepUsable(design))]);
         if (!result.AllHaveTrained || testPatients == 0)
             return patients;

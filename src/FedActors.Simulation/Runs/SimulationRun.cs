@@ -82,11 +82,11 @@ public sealed class SimulationRun
     {
         _comparison?.Begin(cancellationToken);
         using var privacy = OpenLedgers();
-        PageRenderer.WarmUp(_job.Training?.Model.Facts);
+        PageRenderer.WarmUp(_job.Training?.Model.Metadata);
         var finished = await RunFederationAsync(privacy, usesMasks: null, cancellationToken);
 
         var result = finished.Result;
-        var outcome = new RunOutcome(result, _job.Source.Story, _options.FolderOf(_job.Run.Job.ShortName));
+        var outcome = new RunOutcome(result, _job.Source.Story, _options.FolderOf(_job.Run.Context.ShortName));
         _comparison?.AdoptImputedValues(result);
         if (_comparison?.FindStored(finished) is { } stored)
             return outcome with { Result = _comparison.WarnOfGap(result, stored.Summary), Comparison = stored };
@@ -119,7 +119,7 @@ public sealed class SimulationRun
 
     private SimulatedPrivacy OpenLedgers()
     {
-        if (!_job.Run.Job.HasNoise)
+        if (!_job.Run.Context.HasNoise)
             return SimulatedPrivacy.None;
         var patientId = _job.Cohort.HasPatientIds ? PatientSource.PatientColumn : null;
         return SimulatedPrivacy.Open(
@@ -147,7 +147,7 @@ public sealed class SimulationRun
                 records => records.Hospital, IHospitalData (records) =>
                     _findings.Watch(records, trainers[records.Hospital]));
             await using var federation = InProcessFederation.Start(
-                _comparison?.Job ?? _job.Opened.Run.Compiled, hospitals, _comparison?.Configure(setup) ?? setup);
+                _comparison?.Compiled ?? _job.Opened.Run.Compiled, hospitals, _comparison?.Configure(setup) ?? setup);
             var finished = await federation.RunAsync(Follow, cancellationToken);
             foreach (var warning in _scriptWarnings.Distinct())
                 finished = finished with { Result = finished.Result.Warn(TrainingFaults.ScriptRemembers, warning) };
@@ -173,7 +173,7 @@ public sealed class SimulationRun
     // With differential privacy, no sum reports shared images. The user of a simulation holds all the data, though.
     private JobResult WarnOfSharedImages(JobResult result)
     {
-        if (!_job.Run.Job.HasNoise)
+        if (!_job.Run.Context.HasNoise)
             return result;
         var findings = new FindingNotes();
         foreach (var own in _job.Cohort.Hospitals)

@@ -52,10 +52,10 @@ public sealed class UnseenHospitals
         if (options.Fold is not null)
             throw CreateFault("Each hospital tests with all its patients, so --folds would change nothing there.",
                 "Leave out one of the two options.");
-        if (_fullTraining.Run.Job.Terms.StartFrom is { } sourceJob)
+        if (_fullTraining.Run.Context.Terms.StartFrom is { } sourceJob)
             throw CreateFault($"The job starts from the model of '{sourceJob}', which may have seen every hospital.",
                 "Leave out start-from, or the option.");
-        if (_fullTraining.Model.Facts.Design.Columns.Any(input => ReadsHospital(input.Name)))
+        if (_fullTraining.Model.Metadata.Design.Columns.Any(input => ReadsHospital(input.Name)))
             throw CreateFault("The hospital is an input of the model, so the model cannot predict for another one.",
                 "Leave out that input, or the option.");
         if (_fullTraining.Data.Hospitals.Length < 2)
@@ -65,7 +65,7 @@ public sealed class UnseenHospitals
     private Cohort Cohort => _fullTraining.Cohort;
 
     // A filter cannot name a hospital that the fold lacks. So the fold gets the rows that the filter has kept.
-    private bool SelectsHospitals => RowFilter.Parse(_fullTraining.Run.Job).Columns.Any(ReadsHospital);
+    private bool SelectsHospitals => RowFilter.Parse(_fullTraining.Run.Context).Columns.Any(ReadsHospital);
 
     /// <summary>The report with the test at each hospital. A fold that fails says why.</summary>
     /// <param name="report">Has the comparison of the whole job.</param>
@@ -103,7 +103,7 @@ public sealed class UnseenHospitals
         new(new Fault(InputFaults.NotAllowedTogether, what, Option, fix));
 
     private bool ReadsHospital(string column) =>
-        _fullTraining.Run.Job.Columns.WithSourceColumns([column]).Any(StudyPlan.IsHospital);
+        _fullTraining.Run.Context.Columns.WithSourceColumns([column]).Any(StudyPlan.IsHospital);
 
     private async Task<UnseenHospital> EvaluateFoldAsync(
         HospitalId hospital, string folder, CancellationToken cancellationToken)
@@ -121,14 +121,14 @@ public sealed class UnseenHospitals
             SimulatedJob.Prepare(await opened.ReadFilesAsync(_fullTraining.Opened.Runner, cancellationToken), options);
         var finished = await _train(fold, options, cancellationToken);
 
-        var training = fold.Training!.Refill(finished.Result.ModelFacts!.Design);
+        var training = fold.Training!.Refill(finished.Result.ModelMetadata!.Design);
         var threshold = training.Model.ChooseThreshold(training.Data);
-        var model = TrainedModel.Read(finished.Result, finished.Weights.As(training.Model.Facts.Layout));
+        var model = TrainedModel.Read(finished.Result, finished.Weights.As(training.Model.Metadata.Layout));
         var test = training.IsBuiltIn
             ? WithTestPatients(training, model, patients)
             : WithTestPatientsForScript(patients, rows);
         // A network's terms have the scales of its fold.
-        if (model.Facts.Network is not null)
+        if (model.Metadata.Network is not null)
             test = test with { Model = training.Model };
         var testPredictions = await TestPredictions.RunAsync(test, model.Weights, folder, cancellationToken);
         var federated = ComparedMetrics.Evaluate(testPredictions.All, threshold) ?? throw CreateFault(
@@ -187,7 +187,7 @@ public sealed class UnseenHospitals
     private SimulatedTraining WithTestPatients(SimulatedTraining fold, TrainedModel model, PatientRecords patients)
     {
         // The fold of a linear probe has become the regression on its features.
-        var design = model.Facts.Network is null ? model.Design : fold.Model.Facts.Design;
+        var design = model.Metadata.Network is null ? model.Design : fold.Model.Metadata.Design;
         var table = model.NormalizeValues(Cohort.Table);
         if (TableRules.FindMismatch(design.Columns, design.Target, table) is { } mismatch)
             throw new FaultException(mismatch with { Fix = "Give the job a dictionary." });
@@ -202,7 +202,7 @@ public sealed class UnseenHospitals
     // A script prepares its inputs itself, and takes all its patients from one table.
     private SimulatedTraining WithTestPatientsForScript(PatientRecords patients, int[] otherRows)
     {
-        var design = _fullTraining.Model.Facts.Design;
+        var design = _fullTraining.Model.Metadata.Design;
         var usable = patients.KeepUsable(design);
         var otherHospitals = _fullTraining.Data.Hospitals
             .Select(data => data with { TrainRecords = data.TrainRecords!.Where(IsOther) })

@@ -11,14 +11,14 @@ namespace FedActors.Statistics.Describe;
 
 /// <summary>The columns and variables of a description, as its job declares them.</summary>
 /// <param name="Target">Divides the patients. It has no column if the table has no groups.</param>
-public sealed record DescribedColumns(JobContext Job, ImmutableArray<DeclaredColumn> Inputs, TargetPlan Target)
+public sealed record DescribedColumns(JobContext Context, ImmutableArray<DeclaredColumn> Inputs, TargetPlan Target)
 {
     /// <summary>Those of the inputs and of the target.</summary>
     public ImmutableArray<string> Names => [.. Inputs.Select(input => input.Name).Union(Target.Columns)];
 
-    /// <inheritdoc cref="AccessedColumns.Disclose"/>
-    public AnalysisLimits Reached => AccessedColumns.Disclose(Job, Names);
+    /// <inheritdoc cref="AccessedColumns.DescribeLimits"/>
+    public AnalysisLimits Reached => AccessedColumns.DescribeLimits(Context, Names);
 
     /// <summary>The rows that have a group. Held-out patients count like all others.</summary>
-    public Selection SelectRows() => Target.SelectRows(new Selection { UsesHeldOut = true }, Job.Columns);
+    public Selection SelectRows() => Target.SelectRows(new Selection { UsesHeldOut = true }, Context.Columns);
 }

@@ -21,7 +21,7 @@ internal sealed class DescriptionStage(DescribedColumns inputs) : IAnalysis
     internal const string Work = "describes the patients in a table";
 
     /// <summary>The first sum of the job. It must come before this part.</summary>
-    public CohortCountStage Cohort { get; } = new(inputs.Job, SelectRows(inputs), inputs.Reached.Columns)
+    public CohortCountStage Cohort { get; } = new(inputs.Context, SelectRows(inputs), inputs.Reached.Columns)
     {
         ImputesValues = true,
         AdditionalColumns = inputs.Names,
@@ -132,7 +132,7 @@ internal sealed class DescriptionStage(DescribedColumns inputs) : IAnalysis
         if (length == 0)
             return null;
         var question = TableQuestion.AskForCounts(length, patients => count(Cohort.Selection.Apply(patients)));
-        return new SumStep(name, inputs.Job, question with { Columns = inputs.Names });
+        return new SumStep(name, inputs.Context, question with { Columns = inputs.Names });
     }
 
     [StatePart("described-sums")]

@@ -32,7 +32,7 @@ internal sealed class NoisyDescription
     public NoisyDescription(DescribedColumns inputs)
     {
         var (_, listed, target) = inputs;
-        var dictionary = inputs.Job.Columns;
+        var dictionary = inputs.Context.Columns;
         _columns = [.. listed.Select(input => Bind(dictionary, input.Name))];
         if (_columns.IsEmpty)
             throw SettingFault.Refuse(InputFaults.MissingKey, "inputs", "The job describes no column.", "List one.");
@@ -44,10 +44,10 @@ internal sealed class NoisyDescription
             _by = BindGroups(Expression.FromColumn(dictionary.Find(target.Column)!));
             selection.Require("by", _by.Value);
         }
-        var budget = RepeatedSum.PlanBudget(inputs.Job);
-        _cohort = new NoisyCohort(inputs.Job, selection, budget, GetRequiredSampleSize, inputs.Reached.Columns)
+        var budget = RepeatedSum.PlanBudget(inputs.Context);
+        _cohort = new NoisyCohort(inputs.Context, selection, budget, GetRequiredSampleSize, inputs.Reached.Columns)
         {
-            Columns = new(inputs.Job)
+            Columns = new(inputs.Context)
             {
                 Outcome = _by?.Value ?? Expression.Zero,
                 Values = [.. _columns.Select(column => column.Value)],
@@ -189,7 +189,7 @@ internal sealed class NoisyDescription
             {
                 var observedCells = group.Columns[index][..^1];
                 var min =
-                    Math.Max(cohort.Job.MinimumCount, MinSignalToNoise * group.Noise * Math.Sqrt(observedCells.Length));
+                    Math.Max(cohort.Context.MinimumCount, MinSignalToNoise * group.Noise * Math.Sqrt(observedCells.Length));
                 return observedCells.Sum() < min ? null : estimator(observedCells, group.Noise);
             }
         }

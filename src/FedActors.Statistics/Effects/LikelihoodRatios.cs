@@ -26,7 +26,7 @@ internal sealed class LikelihoodRatios
             term => !terms.Any(other => other != term && !term.Variables.Except(other.Variables).Any()))];
         ParallelFitStage.CheckSize(_tested.Count, main.Model.WidestMethod.Parameters, "test");
         _fits = new ParallelFitStage(
-            main.Job, "lrt", main.MaxSums, state => _tested.ConvertAll(term => Remove(state, term)))
+            main.Context, "lrt", main.MaxSums, state => _tested.ConvertAll(term => Remove(state, term)))
         {
             Widest = Enumerable.Repeat(main.Model.WidestMethod, _tested.Count),
         };

@@ -41,7 +41,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         if (state.Sums > 0 || !CanPredict(state))
             return null;
         var question = TableQuestion.AskForReals(CreateLayout(state).Length, patients => Sum(state, patients));
-        return new SumStep("effects", main.Job, question);
+        return new SumStep("effects", main.Context, question);
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum) =>

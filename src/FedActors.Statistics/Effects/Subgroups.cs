@@ -78,7 +78,7 @@ internal sealed class Subgroups
         var models = _subgroups.Select(subgroup => subgroup.Model)
             .Concat(usesLikelihoodRatio ? _subgroups.Select(RemoveInteraction) : [])
             .ToList();
-        var fits = new ParallelFitStage(main.Job, Key, main.MaxSums,
+        var fits = new ParallelFitStage(main.Context, Key, main.MaxSums,
             state =>
                 [.. models.Select((model, k) => main.CreateInput(state, model, _subgroups[k % _subgroups.Count].Rows))])
         {

@@ -47,7 +47,7 @@ internal sealed class VarianceSearch(FormulaFit main, bool isReml) : IAnalysis
             var rows = input.Method.Prepare(await input.Read(patients, cancellationToken), fit, fit.Search.Point);
             return Profile.Sum(rows, fit.Search.Point, ratios);
         });
-        return new SumStep("variance", main.Job, question);
+        return new SumStep("variance", main.Context, question);
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)

@@ -16,14 +16,14 @@ public sealed class FormulaFit
     public FormulaFit(JobContext job, FormulaModel model, CohortCountStage cohort,
         Func<AnalysisState, PatientRecords, double[]?> weigh)
     {
-        Job = job;
+        Context = job;
         Model = model;
         Cohort = cohort;
         _weigh = weigh;
         Fitting = new ModelFitStage(job, "fit", MaxSums, CreateInput) { Widest = model.WidestMethod };
     }
 
-    public JobContext Job { get; }
+    public JobContext Context { get; }
 
     public FormulaModel Model { get; }
 

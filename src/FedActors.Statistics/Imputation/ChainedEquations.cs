@@ -102,7 +102,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
             TableQuestion.AskForReals(Imputations * Measure(ReadModels(state), column), (patients, cancellationToken) =>
             new([.. Enumerable.Range(0, Imputations)
                 .SelectMany(k => Sum(state, patients, column, k, cancellationToken))]));
-        return new SumStep("impute", main.Job, question);
+        return new SumStep("impute", main.Context, question);
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
@@ -190,7 +190,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
     private SumStep CreateMomentsStep(AnalysisState state)
     {
         var predictors = plan.ListPredictors(main.Cohort.Read(state).ListLevels);
-        return new SumStep("impute", main.Job, TableQuestion.AskForReals(
+        return new SumStep("impute", main.Context, TableQuestion.AskForReals(
             ImputationModels.MomentsOfPredictor * predictors.Count,
             patients => ImputationModels.SumMoments(predictors, main.Cohort.Selection.Apply(patients))));
     }
@@ -200,7 +200,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
 
     private CompletedRecords GetCompletedRecords(AnalysisState state, JobPatients patients) => _completed.GetValue(
         main.Cohort.Selection.Apply(patients),
-        records => new CompletedRecords(records, plan, ReadModels(state), main.CreateDesign(state), main.Job.Name));
+        records => new CompletedRecords(records, plan, ReadModels(state), main.CreateDesign(state), main.Context.Name));
 
     private double[] Sum(
         AnalysisState state, JobPatients patients, int column, int imputation, CancellationToken cancellationToken)

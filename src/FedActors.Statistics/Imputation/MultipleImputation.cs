@@ -29,7 +29,7 @@ internal sealed class MultipleImputation
         _plan = plan;
         _main = main;
         _chains = new ChainedEquations(plan, main, patientsPerCoefficient);
-        _fits = new ParallelFitStage(main.Job, "fit", main.MaxSums, ListInputs)
+        _fits = new ParallelFitStage(main.Context, "fit", main.MaxSums, ListInputs)
         {
             Widest = Enumerable.Repeat(plan.Model.WidestMethod, plan.Settings.M),
         };

@@ -37,7 +37,7 @@ public sealed class NoisyCohort : IAnalysis
         ImmutableArray<string>? reached = null)
     {
         RequireOnlyEpsilon(job.Privacy);
-        Job = job;
+        Context = job;
         Selection = selection;
         _budget = budget;
         _sampleSizeRule = need;
@@ -48,7 +48,7 @@ public sealed class NoisyCohort : IAnalysis
         };
     }
 
-    public JobContext Job { get; }
+    public JobContext Context { get; }
 
     public Selection Selection { get; }
 
@@ -61,7 +61,7 @@ public sealed class NoisyCohort : IAnalysis
         init => field = value with { Rules = [.. Selection.RowRules] };
     }
 
-    private int MaxRows => Job.Privacy.RowsPerPatient;
+    private int MaxRows => Context.Privacy.RowsPerPatient;
 
     /// <summary>The range of an expression that the job sums.</summary>
     /// <exception cref="FaultException">The dictionary does not bound it.</exception>
@@ -75,20 +75,20 @@ public sealed class NoisyCohort : IAnalysis
             + "log(pmax(crp, 1)).");
 
     /// <summary>The noise of sums that take so many parts of the budget each.</summary>
-    public StepNoise PlanNoise(int parts, int rounds) => StepNoise.ForSum(Job, _budget, length: 1, parts, rounds);
+    public StepNoise PlanNoise(int parts, int rounds) => StepNoise.ForSum(Context, _budget, length: 1, parts, rounds);
 
     /// <summary>A question about the <see cref="Columns"/>.</summary>
     public PrivateQuestion CreateQuestion(int length, Func<IPatientQuery> query) => new(Columns, length, query);
 
     /// <summary>A sum in which each patient's vector is clipped to the length 1.</summary>
     public SumStep CreateSumStep(string name, int parts, PrivateQuestion question) =>
-        new(name, Job, question, StepNoise.ForSum(Job, _budget, question.Length, parts));
+        new(name, Context, question, StepNoise.ForSum(Context, _budget, question.Length, parts));
 
     public IEnumerable<Fault> FindFaults(int hospitals) => Columns.FindFaults();
 
     /// <summary>A noisy count for readers; NaN unless it stands out from its noise.</summary>
     public double RoundOrSuppress(double count, double noise) =>
-        count >= Math.Max(Job.MinimumCount, MinSignalToNoise * noise) ? Math.Round(count) : double.NaN;
+        count >= Math.Max(Context.MinimumCount, MinSignalToNoise * noise) ? Math.Round(count) : double.NaN;
 
     /// <summary>The result with its noisy numbers of patients.</summary>
     /// <param name="events">Null unless the outcome is an event.</param>
@@ -107,7 +107,7 @@ public sealed class NoisyCohort : IAnalysis
     {
         var noise = PlanNoise(_budget.Parts, rounds: 1).ComputeDeviation(hospitals);
         if (data.Count == 0)
-            return _sampleSizeRule(noise) with { GivenPatients = Job.Patients > 0 ? Job.Patients : null };
+            return _sampleSizeRule(noise) with { GivenPatients = Context.Patients > 0 ? Context.Patients : null };
         var recordsByHospital = data.Select(hospitalData => Selection.Apply((JobPatients)hospitalData)).ToList();
         var patients = recordsByHospital.Sum(records => (long)records.Count);
         var need = _sampleSizeRule(noise) with { GivenPatients = patients };
@@ -129,7 +129,7 @@ public sealed class NoisyCohort : IAnalysis
             ? "Patients with more than one row were left out."
             : $"A patient with up to {MaxRows} rows counted once, with the mean of her rows. Patients with more were "
                 + "left out. The intervals allow for any correlation between the rows of a patient.";
-        result = CohortCountStage.AddFilter(Job, result.Explain(DescribeGuarantee())).Explain(rows);
+        result = CohortCountStage.AddFilter(Context, result.Explain(DescribeGuarantee())).Explain(rows);
         if (Selection.RowRules.Count > 0)
             result = result.Explain("Rows without a usable value in a needed variable were left out.");
         return result.Explain(
@@ -150,7 +150,7 @@ public sealed class NoisyCohort : IAnalysis
 
     private string DescribeGuarantee()
     {
-        var privacy = Job.Privacy;
+        var privacy = Context.Privacy;
         var guarantee = $"The analysis was differentially private, with epsilon = "
             + $"{NumberText.Of(privacy.Epsilon!.Value)} and delta = {NumberText.Of(privacy.Delta)} for adding or "
             + "removing one patient of one hospital. Each patient's contribution to each sum was bounded. ";

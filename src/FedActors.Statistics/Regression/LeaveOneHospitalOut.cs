@@ -27,7 +27,7 @@ internal sealed class LeaveOneHospitalOut(RegressionJob regression)
     public IEnumerable<IAnalysis> ListParts()
     {
         yield return new PublicationStage(new AnalysisLimits(MaxRounds: 0), (_, result) => Explain(result));
-        yield return new PredictionEvaluationStage(regression.Job, CreateModel, FindObstacle);
+        yield return new PredictionEvaluationStage(regression.Context, CreateModel, FindObstacle);
         if (!IsLinear)
             yield return new LongStepCountStage(regression);
     }

@@ -32,7 +32,7 @@ internal sealed class LongStepCountStage(RegressionJob regression) : IAnalysis
         var question = TableQuestion.AskForReals(
             2, async (patients, cancellationToken) =>
                 Count(input.Method, fit, await input.Read(patients, cancellationToken)));
-        return new SumStep("evaluate", regression.Job, question);
+        return new SumStep("evaluate", regression.Context, question);
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)

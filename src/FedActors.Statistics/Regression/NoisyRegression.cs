@@ -202,7 +202,7 @@ internal sealed class NoisyRegression
                 NoiseFaults.HiddenByNoise, ExplainHidden(coefficients, hiddenEstimates),
                 hiddenEstimates.Select(estimate => estimate.Name));
         var values = estimates.ConvertAll(estimate => (double?)estimate.Estimate.Value);
-        return ScoreText.AddTo(result, Model, _design, values, ListLevels, _noisy.Cohort.Job);
+        return ScoreText.AddTo(result, Model, _design, values, ListLevels, _noisy.Cohort.Context);
     }
 
     // Adds covariances and contrasts. They are post-processing of the private sums, and cost no privacy budget.

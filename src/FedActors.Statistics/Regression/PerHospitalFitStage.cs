@@ -32,7 +32,7 @@ internal sealed class PerHospitalFitStage(FormulaFit main, int patientsPerCoeffi
         PerHospital = MultiWordEncoding.Measure(GetLocalVectorLength(main.Model.WidestDesign)),
     };
 
-    private SmallCounts SmallCountRule => new(main.Job.MinimumCount);
+    private SmallCounts SmallCountRule => new(main.Context.MinimumCount);
 
     public Step? NextStep(AnalysisState state)
     {
@@ -45,7 +45,7 @@ internal sealed class PerHospitalFitStage(FormulaFit main, int patientsPerCoeffi
             ? TableQuestion.AskForCounts(groups, patients => CountWithoutEstimate(state, patients))
             : new PerHospitalValues(
                 hospitals, GetLocalVectorLength(design), patients => ListPublishableEstimates(state, patients));
-        return new SumStep("by-hospital", main.Job, question);
+        return new SumStep("by-hospital", main.Context, question);
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)

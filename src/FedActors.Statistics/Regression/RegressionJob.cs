@@ -39,7 +39,7 @@ internal sealed class RegressionJob
         RegressionSettings settings, RegressionFamily family, JobContext job, ModelChanges changes,
             RegressionJob? original)
     {
-        Job = job;
+        Context = job;
         Settings = settings;
         _family = family;
         _original = original;
@@ -69,7 +69,7 @@ internal sealed class RegressionJob
         }
     }
 
-    public JobContext Job { get; }
+    public JobContext Context { get; }
 
     public RegressionSettings Settings { get; }
 
@@ -94,7 +94,7 @@ internal sealed class RegressionJob
             // A job file may have written out the errors that its weights need anyway.
             var defaults = Settings.ChooseErrors(_family);
             var errors = Settings.Errors ?? (defaults == ErrorMethod.Model ? null : defaults);
-            return new RegressionAdvice(Settings with { Errors = errors }, Job.Columns, ValidateAlternative);
+            return new RegressionAdvice(Settings with { Errors = errors }, Context.Columns, ValidateAlternative);
         }
     }
 
@@ -113,7 +113,7 @@ internal sealed class RegressionJob
 
     /// <summary>The same job without its small groups.</summary>
     public RegressionJob WithChanges(ModelChanges changes) =>
-        changes.Recounts == 0 ? this : new RegressionJob(Settings, _family, Job, changes, this);
+        changes.Recounts == 0 ? this : new RegressionJob(Settings, _family, Context, changes, this);
 
     public CountedJob CreateAnalysis()
     {
@@ -153,7 +153,7 @@ internal sealed class RegressionJob
         return
         [
             .. spec.ListStagesBeforeFit(MainFit),
-            new DataCheckStage(Job, Cohort),
+            new DataCheckStage(Context, Cohort),
             .. weighting,
             .. fits,
             .. spec.ListStagesAfterFit(MainFit),
@@ -177,7 +177,7 @@ internal sealed class RegressionJob
     {
         if (!IsPrognostic)
             yield break;
-        yield return new ConcordanceStage(Job, Cohort, ReadCoxFit);
+        yield return new ConcordanceStage(Context, Cohort, ReadCoxFit);
         if (Baseline is not null)
             yield return Baseline;
         if (Imputation is not null)
@@ -187,7 +187,7 @@ internal sealed class RegressionJob
 
     private IEnumerable<IAnalysis> ListChecks()
     {
-        yield return new InterceptCheckStage(Job, ReadFit, Advice.CompareWithinHospitals)
+        yield return new InterceptCheckStage(Context, ReadFit, Advice.CompareWithinHospitals)
         {
             MaxVectorLengths = MainFit.Fitting.MaxVectorLengths,
         };
@@ -221,7 +221,7 @@ internal sealed class RegressionJob
     private void ValidateAlternative(RegressionSettings alternative)
     {
         var family = alternative.Family == Settings.Family ? _family : FamilyCatalog.BuiltIn.Find(alternative.Family);
-        _ = new RegressionJob(alternative, family, Job).CreateAnalysis();
+        _ = new RegressionJob(alternative, family, Context).CreateAnalysis();
     }
 
     private JobResult WarnOfEmptyModel(JobResult result) => (result with { Formula = Plan.Model.Formula.Text })
@@ -243,7 +243,7 @@ internal sealed class RegressionJob
         ReferenceHospital.AddTo(Selection, Plan.Model);
         // A random intercept would reveal the mean of a small hospital.
         if (Plan.Model.Formula.HasRandomIntercept)
-            Selection.LeaveOutSmallHospitals(Job.MinimumCount);
+            Selection.LeaveOutSmallHospitals(Context.MinimumCount);
     }
 
     private void RequireWeights(Expression weights)

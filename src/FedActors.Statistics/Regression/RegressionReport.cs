@@ -46,7 +46,7 @@ internal sealed class RegressionReport(RegressionJob job, AnalysisState state)
         if (!finished.Estimates.IsConverged)
             return result;
         var values = job.ReadCoefficients(state).Values.Select(value => double.IsNaN(value) ? (double?)null : value);
-        result = ScoreText.AddTo(result, Model, _design, [.. values], _counts.ListLevels, job.Job);
+        result = ScoreText.AddTo(result, Model, _design, [.. values], _counts.ListLevels, job.Context);
         return result.Score is { } score
             ? result.WithScore(score with { Baseline = job.Baseline?.Read(state) })
             : result;

@@ -38,7 +38,7 @@ internal sealed class CurveReport
         _times = survival.Grid?.Times ?? ChooseTimes();
     }
 
-    private int MinimumCount => _survival.Job.MinimumCount;
+    private int MinimumCount => _survival.Context.MinimumCount;
 
     /// <summary>What the curves and their medians publish.</summary>
     public static AnalysisLimits DescribeLimits(SurvivalJob survival)
@@ -47,7 +47,7 @@ internal sealed class CurveReport
         var cells = survival.Groups * ((long)survival.Causes * points * SurvivalPoint.Cells + MedianRow.Cells);
         return new AnalysisLimits(MaxRounds: 0)
         {
-            MaxCells = survival.Job.HasNoise ? cells : Math.Max(SharedCells, cells),
+            MaxCells = survival.Context.HasNoise ? cells : Math.Max(SharedCells, cells),
         };
     }
 

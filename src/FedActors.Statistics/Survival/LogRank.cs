@@ -27,7 +27,7 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
 
     public Step? NextStep(AnalysisState state) => state.Sums > 0
         ? null
-        : new SumStep("log-rank", survival.Job, TableQuestion.AskForReals(survival.Causes * CauseLength, Sum));
+        : new SumStep("log-rank", survival.Context, TableQuestion.AskForReals(survival.Causes * CauseLength, Sum));
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum) =>
         state.With(new LogRankTotals(MultiWordEncoding.Read(sum.Totals.AsSpan())!));

@@ -43,9 +43,9 @@ internal sealed class NoisyCurves
             throw NoiseFaults.RefuseUnproven("formula", "competing risks",
                 "Compare the status with one value, or with a list of values.");
         _cohort = new NoisyCohort(
-            survival.Job, survival.Selection, RepeatedSum.PlanBudget(survival.Job), GetRequiredSampleSize)
+            survival.Context, survival.Selection, RepeatedSum.PlanBudget(survival.Context), GetRequiredSampleSize)
         {
-            Columns = new(survival.Job)
+            Columns = new(survival.Context)
             {
                 Outcome = survival.Outcome.Event,
                 Values = [survival.BindGroup(), survival.Outcome.Time],

@@ -25,7 +25,7 @@ internal sealed class SurvivalJob
     /// <exception cref="FaultException">The job's settings or its formula have a fault.</exception>
     public SurvivalJob(SurvivalSettings settings, JobContext job)
     {
-        Job = job;
+        Context = job;
         Formula = Formula.Parse(settings.Formula, Key, job.Columns).RequireFixed();
         Outcome = SurvivalOutcome.Bind(Formula);
         if (Outcome.Start is not null)
@@ -47,7 +47,7 @@ internal sealed class SurvivalJob
         Cohort = new CohortCountStage(job, Selection) { Check = CheckCounts };
     }
 
-    public JobContext Job { get; }
+    public JobContext Context { get; }
 
     public Formula Formula { get; }
 
@@ -83,7 +83,7 @@ internal sealed class SurvivalJob
         var limits = CurveReport.DescribeLimits(this);
         List<IAnalysis> parts =
         [
-            Cohort, new DataCheckStage(Job, Cohort), Description, search,
+            Cohort, new DataCheckStage(Context, Cohort), Description, search,
             new PublicationStage(limits with { MaxCells = Math.Max(limits.MaxCells, means?.MaxCells ?? 0) }, Publish),
         ];
         if (Groups > 1)
@@ -154,7 +154,7 @@ internal sealed class SurvivalJob
 
     private JobResult AddNames(JobResult result)
     {
-        var labels = new Labels(Job.Columns);
+        var labels = new Labels(Context.Columns);
         result = result.AddLabel(ResultRoles.Outcome, labels.GetEventLabel(Outcome.Event))
             .AddLabel(ResultRoles.Time, labels.GetTimeLabel(Outcome.Time))
             .AddLabel(ResultRoles.TimeUnit, labels.FindUnit(Outcome.Time))
@@ -194,7 +194,7 @@ internal sealed class SurvivalJob
 
     private void CheckCounts(CohortCounts counts)
     {
-        var minimum = Job.MinimumCount;
+        var minimum = Context.MinimumCount;
         if (new SmallCounts(minimum).IsSmall(counts.WithEvent))
             throw SmallGroupRule.RefuseOutcome(
                 $"Fewer than {minimum} patients have an event in '{Status.Name}'.", $"job.{Key}", minimum);

@@ -50,7 +50,7 @@ internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
         var last = TimedPatient.ToTick(double.MaxValue);
         var ranges = survival.CountSeries(before)
             .Select((patients, series) => new TimeRange(series, Low: 0, last) { Patients = (long)patients })
-            .Where(range => range.Patients > 0 && sizes[range.Series / survival.Classes] >= survival.Job.MinimumCount);
+            .Where(range => range.Patients > 0 && sizes[range.Series / survival.Classes] >= survival.Context.MinimumCount);
         return before.With(new Ranges([.. ranges]));
     }
 
@@ -59,7 +59,7 @@ internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
         if (state.Sums >= Limits.MaxRounds || Plan(state) is not { Parts: [_, ..] parts })
             return null;
         var question = TableQuestion.AskForCounts(parts.Count * Width, patients => Count(parts, patients));
-        return new SumStep("curves", survival.Job, question);
+        return new SumStep("curves", survival.Context, question);
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)

@@ -17,7 +17,7 @@ public static class LocalChecks
     public static void Run(AnalysisRun job, JobPatients patients)
     {
         var selection = new Selection();
-        selection.Watch(job.Job.Columns, job.Limits.Columns);
+        selection.Watch(job.Context.Columns, job.Limits.Columns);
         var records = selection.ListCandidates(patients);
         if (records.Count < EnoughPatients)
             return;

@@ -9,7 +9,7 @@ public static class AccessedColumns
 {
     /// <summary>The columns of the job's filter and of these names, as its dictionary spells them. A hospital adds the
     /// variables among the names to its table.</summary>
-    public static AnalysisLimits Disclose(JobContext job, IEnumerable<string> names)
+    public static AnalysisLimits DescribeLimits(JobContext job, IEnumerable<string> names)
     {
         var dictionary = job.Columns;
         var listed = names.ToList();

@@ -51,7 +51,7 @@ public static partial class JobVariables
     /// <param name="table">With the columns that the job reaches.</param>
     public static Table AddVariables(this Table table, AnalysisRun job)
     {
-        var listed = job.Limits.Variables.Select(job.Job.Columns.Find).OfType<DerivedColumn>().ToList();
+        var listed = job.Limits.Variables.Select(job.Context.Columns.Find).OfType<DerivedColumn>().ToList();
         if (TableRules.FindMissing([.. listed.SelectMany(variable => variable.Value.Columns)], table) is { } missing)
             throw new FaultException(missing with { Where = $"job.{Key}" });
         var otherColumns =

@@ -14,7 +14,7 @@ public static class HospitalColumn
     {
         if (!job.Limits.ReadsHospital)
             return table;
-        var declared = job.Job.DeclareColumns().Require(StudyPlan.HospitalColumn, "job");
+        var declared = job.Context.DeclareColumns().Require(StudyPlan.HospitalColumn, "job");
         var codes = new int[table.Rows];
         Array.Fill(codes, -1);
         foreach (var own in hospitals)

@@ -8,8 +8,8 @@ using FedActors.Tables.Patients;
 namespace FedActors.Tables.PrivateQueries;
 
 /// <summary>The selection and the columns of a private query. They follow from the job and the public state.</summary>
-/// <param name="Job">Its population and its filter select the rows.</param>
-public sealed record QueryColumns(JobContext Job)
+/// <param name="Context">Its population and its filter select the rows.</param>
+public sealed record QueryColumns(JobContext Context)
 {
     /// <summary>The limit on the work for one row. A weight of a model counts as one operation.</summary>
     public const long MaxOperations = 1_000_000;
@@ -24,7 +24,7 @@ public sealed record QueryColumns(JobContext Job)
     public ImmutableArray<RowRule> Rules { get; init; } = [];
 
     /// <summary>A patient with more usable rows is dropped.</summary>
-    public int MaxRows { get; init; } = Job.Privacy.RowsPerPatient;
+    public int MaxRows { get; init; } = Context.Privacy.RowsPerPatient;
 
     /// <summary>Null if the query reads no design matrix.</summary>
     public Design? Design { get; init; }
@@ -40,7 +40,7 @@ public sealed record QueryColumns(JobContext Job)
     /// <summary>What the job's model costs for one row, as <see cref="MaxOperations"/> counts it.</summary>
     public long ModelOperations { get; init; }
 
-    internal Expression Filter { get; } = RowFilter.Parse(Job).Condition ?? Expression.Zero.ToCondition(_ => true);
+    internal Expression Filter { get; } = RowFilter.Parse(Context).Condition ?? Expression.Zero.ToCondition(_ => true);
 
     private IEnumerable<DesignFactor> Factors => (Design?.Columns ?? []).SelectMany(column => column.Factors);
 
@@ -54,7 +54,7 @@ public sealed record QueryColumns(JobContext Job)
     /// <summary>FA-4141 if one row needs more than <see cref="MaxOperations"/>; else empty.</summary>
     public IEnumerable<Fault> FindFaults()
     {
-        var variables = Job.Columns.Entries.OfType<DerivedColumn>().Select(variable => variable.Value);
+        var variables = Context.Columns.Entries.OfType<DerivedColumn>().Select(variable => variable.Value);
         var functions = Expressions.Concat(variables).Sum(expression => expression.OperationCount);
         var operations = OperationsOfFunction * functions + Factors.Count() + ModelOperations;
         if (operations > MaxOperations)

@@ -15,7 +15,7 @@ public sealed record PageFrame(string Site, string Title, Type Page, object View
     /// <summary>The first part of the page's path.</summary>
     public string Section { get; init; } = "";
 
-    /// <summary>Proves that a form comes from this session.</summary>
+    /// <summary>Proves that a form comes from this login.</summary>
     public string FormToken { get; init; } = "";
 
     /// <summary>A sentence for the top of every page, such as that the hub is away; null if all is well.</summary>

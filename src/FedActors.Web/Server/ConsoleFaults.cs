@@ -11,7 +11,7 @@ public static class ConsoleFaults
     /// that runs the node.</remedy>
     public static readonly FaultNumber ConsoleUnavailable = new(8300, ExitCode.Failed);
 
-    /// <summary>The link was used already or is older than 15 minutes, the session has ended, or your provider does not
+    /// <summary>The link was used already or is older than 15 minutes, the login has ended, or your provider does not
     /// put you into the configured group.</summary>
     /// <remedy>Get a new link with <c>fedactors console</c>. On the intranet, log in again, or ask the node's operator
     /// about <c>node.hospital.console.intranet.group</c>.</remedy>
@@ -21,7 +21,7 @@ public static class ConsoleFaults
     /// <remedy>Begin at the link that <c>fedactors console</c> prints.</remedy>
     public static readonly FaultNumber PageUnknown = new(8304, ExitCode.BadInput);
 
-    /// <summary>A form did not come from this session's page. The page may be from an earlier login, or another site
+    /// <summary>A form did not come from this login's page. The page may be from an earlier login, or another site
     /// may have sent the form. Nothing was changed.</summary>
     /// <remedy>Load the page again, and repeat your decision.</remedy>
     public static readonly FaultNumber FormNotGenuine = new(8302, ExitCode.Refused);

@@ -6,10 +6,10 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 namespace FedActors.Web.Server;
 
 /// <summary>Where a console listens, and how people log in there. No door has a password of its own.</summary>
-/// <param name="session">How long a login lasts.</param>
-public abstract class ConsoleLogin(TimeSpan session)
+/// <param name="lifetime">How long a login lasts.</param>
+public abstract class ConsoleLogin(TimeSpan lifetime)
 {
-    internal TimeSpan Session => session;
+    internal TimeSpan Lifetime => lifetime;
 
     /// <summary>All pages lie below this path.</summary>
     protected internal virtual PathString Root => PathString.Empty;
@@ -27,6 +27,6 @@ public abstract class ConsoleLogin(TimeSpan session)
     {
     }
 
-    /// <summary>Answers a request without a session.</summary>
+    /// <summary>Answers a request without a login.</summary>
     protected internal abstract Task AskForLoginAsync(HttpContext context);
 }

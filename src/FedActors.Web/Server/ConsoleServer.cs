@@ -18,7 +18,7 @@ namespace FedActors.Web.Server;
 
 /// <summary>
 /// The web server of a console. Every request passes the same checks: the host, the login, and for a form its token.
-/// The pages add no checks of their own. Sessions end with the server, because its keys are only in memory.
+/// The pages add no checks of their own. Logins end with the server, because its keys are only in memory.
 /// </summary>
 public sealed class ConsoleServer : IAsyncDisposable
 {
@@ -96,13 +96,13 @@ public sealed class ConsoleServer : IAsyncDisposable
             forms.Cookie.SameSite = SameSiteMode.Lax;
             forms.Cookie.SecurePolicy = CookieSecurePolicy.SameAsRequest;
         });
-        var login = services.AddAuthentication(CookieAuthenticationDefaults.AuthenticationScheme).AddCookie(session =>
+        var login = services.AddAuthentication(CookieAuthenticationDefaults.AuthenticationScheme).AddCookie(cookie =>
         {
-            session.Cookie.Name = "fedactors-session";
-            session.Events = new LoginSessions();
-            session.ExpireTimeSpan = _login.Session;
-            // A page that refreshes itself must not keep its session alive.
-            session.SlidingExpiration = false;
+            cookie.Cookie.Name = "fedactors-session";
+            cookie.Events = new LoginCookies();
+            cookie.ExpireTimeSpan = _login.Lifetime;
+            // A page that refreshes itself must not keep its login alive.
+            cookie.SlidingExpiration = false;
         });
         _login.AddLogin(login);
     }
@@ -156,7 +156,7 @@ public sealed class ConsoleServer : IAsyncDisposable
             throw new FaultException(ConsoleRequest.UnknownPage);
         if (!await context.RequestServices.GetRequiredService<IAntiforgery>().IsRequestValidAsync(context))
             throw new FaultException(new Fault(ConsoleFaults.FormNotGenuine,
-                "This form is not from this session. Nothing was changed.", "", "Load the page again."));
+                "This form is not from this login. Nothing was changed.", "", "Load the page again."));
         await next(context);
     }
 

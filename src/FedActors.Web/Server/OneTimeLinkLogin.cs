@@ -13,7 +13,7 @@ namespace FedActors.Web.Server;
 /// <summary>A door on loopback. A link that works once logs a person in.</summary>
 /// <param name="port">0 for a free one.</param>
 /// <param name="redeem">Uses up the code of a link. Returns its person; null if the code is not valid.</param>
-public sealed class OneTimeLinkLogin(int port, Func<string, string?> redeem, TimeSpan session) : ConsoleLogin(session)
+public sealed class OneTimeLinkLogin(int port, Func<string, string?> redeem, TimeSpan lifetime) : ConsoleLogin(lifetime)
 {
     private const string NewLink = "Get a new link: press Enter where 'fedactors console' or 'fedactors demo' runs. "
         + "At a hospital, run 'fedactors console' again, as you did before.";
@@ -29,13 +29,13 @@ public sealed class OneTimeLinkLogin(int port, Func<string, string?> redeem, Tim
     protected internal override void MapLogin(IEndpointRouteBuilder routes) =>
         routes.MapGet("/login/{code}", LogInAsync).AllowAnonymous();
 
-    protected internal override Task AskForLoginAsync(HttpContext context) => throw Refuse("Your session has ended.");
+    protected internal override Task AskForLoginAsync(HttpContext context) => throw Refuse("Your login has expired.");
 
     private async Task<IResult> LogInAsync(string code, HttpContext context, ConsoleRequest request)
     {
         if (redeem(code) is { } person)
             await context.SignInAsync(new ClaimsPrincipal(new ClaimsIdentity([new(ClaimTypes.Name, person)], "link")));
-        // Whoever has a session may click her link again.
+        // Whoever has a login may click her link again.
         else if (context.User.Identity?.IsAuthenticated != true)
             throw Refuse("This link was used already, or it has expired.");
         return request.RedirectTo("");

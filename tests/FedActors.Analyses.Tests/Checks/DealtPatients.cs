@@ -62,7 +62,7 @@ public sealed class DealtPatients(CompiledJob job, Table table)
         Findings.Clear();
         var run = AnalysisRun.Open(job, analyses);
         var hospitals = Enumerable.Range(0, table.Rows).GroupBy(hospitalOf).OrderBy(rows => rows.Key)
-            .Select(rows => Open(RowFilter.Parse(run.Job), rows.Key, [.. rows]));
+            .Select(rows => Open(RowFilter.Parse(run.Context), rows.Key, [.. rows]));
         return (await DirectFederation.RunAsync(run, [.. hospitals])).Result;
     }
 

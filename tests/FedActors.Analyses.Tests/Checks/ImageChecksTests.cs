@@ -165,7 +165,7 @@ public sealed class ImageChecksTests : IDisposable
         _scans[2] = _scans[0];
         var run = AnalysisRun.Open(ReadJob("patients = 160, privacy.epsilon = 8"), AnalysisCatalog.BuiltIn.Create);
         var table = CreateTable(isHeldOut: row => row / 2 == 1);
-        var dictionary = new DataDictionary(run.Job.Dictionary);
+        var dictionary = new DataDictionary(run.Context.Dictionary);
         var rows = new DatasetRows(
             table with { Columns = table.Columns[1..] }, new PatientSource("FROM ward", "node.conf"), dictionary);
         var store = new SnapshotStore(new SnapshotFolder(_folder, _ => { }));
@@ -174,7 +174,7 @@ public sealed class ImageChecksTests : IDisposable
         var options = new RunnerOptions([], Path.Combine(_folder, "work"), _ => { });
         await using var node = new HospitalDatasets(new HospitalTrainers(options, TimeProvider.System), store, _ => { })
         {
-            OpenNetwork = (job, _, own) => new NetworkTrainer(new NamedMeans(), job.Facts, own),
+            OpenNetwork = (job, _, own) => new NetworkTrainer(new NamedMeans(), job.Metadata, own),
         };
         var view = await node.OpenAsync(new HospitalId("h0"), run, draft.Hash, default);
         var patients = view.ReadPatients();
@@ -226,8 +226,8 @@ public sealed class ImageChecksTests : IDisposable
         Func<int, bool>? isHeldOut = null, Func<int, bool>? isKept = null, bool decodes = true)
     {
         var training = AnalysisRun.Open(ReadJob(""), AnalysisCatalog.BuiltIn.Create);
-        var facts = ((ITableModel)training.Model!).Facts;
-        var withoutStart = training.Job with { Terms = training.Job.Terms.WithoutStart(), Start = JobStart.None };
+        var facts = ((ITableModel)training.Model!).Metadata;
+        var withoutStart = training.Context with { Terms = training.Context.Terms.WithoutStart(), Start = JobStart.None };
         var run = AnalysisRun.Open(withoutStart.Compile(), context =>
         {
             var selection = new Selection { Images = decodes ? facts.Network!.ListWatchedImages() : [] };

@@ -98,11 +98,11 @@ internal sealed class PlantedClinics
     public async Task<JobResult> RunAsync(string keys)
     {
         var run = Check(keys);
-        if (run.Job.HasNoise || run.Job.Settings.Variables.Length > 0 || run.Model is not null)
+        if (run.Context.HasNoise || run.Context.Settings.Variables.Length > 0 || run.Model is not null)
             return await SimulateAsync(keys);
         var cohort = Cohort.Of(ToTable(), only: null, new KeyedHoldout([0]) { Share = 0 }, where: "");
         var columns = HospitalColumn.Add(cohort.Table, run, cohort.Hospitals);
-        cohort = cohort.Select(records => records, columns).Select(RowFilter.Parse(run.Job).Apply, columns);
+        cohort = cohort.Select(records => records, columns).Select(RowFilter.Parse(run.Context).Apply, columns);
         var hospitals = cohort.Hospitals.Select(own =>
             new ModelPatients(own.Train, own.Test, new TabularTrainer(own.Train, own.Test))
             {

@@ -48,7 +48,7 @@ internal sealed class NoisyFederation : NoisyRun
         return new Outcome(finished.Result, tested, finished.Rounds, await PredictAsync(finished.Trained))
         {
             Data = training.Data,
-            Design = training.Model.Facts.Design,
+            Design = training.Model.Metadata.Design,
             Weights = [.. finished.State.Weights.As(_job.Plan.Model.Layout).Parameters],
         };
 

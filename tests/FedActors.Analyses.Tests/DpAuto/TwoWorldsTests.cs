@@ -72,8 +72,8 @@ public sealed class TwoWorldsTests
         var distance = await MeasureDistanceAsync(keys, (run, step) => step with
         {
             Noise = step.Name == "train"
-                ? StepNoise.ForGradients(run.Job, run.Budget!, step.Question.Length, 4 * step.Noise!.Parts)
-                : StepNoise.ForSum(run.Job, run.Budget!, step.Question.Length, 4 * step.Noise!.Parts),
+                ? StepNoise.ForGradients(run.Context, run.Budget!, step.Question.Length, 4 * step.Noise!.Parts)
+                : StepNoise.ForSum(run.Context, run.Budget!, step.Question.Length, 4 * step.Noise!.Parts),
         });
 
         Assert.That(distance, Is.GreaterThan(Allowed + 2 * Error));

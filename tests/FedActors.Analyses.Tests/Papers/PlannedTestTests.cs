@@ -54,8 +54,8 @@ public sealed class PlannedTestTests : IDisposable
         Assert.That(notes, Has.One.Contains("'test'"));
 
         // Only a test of other hospitals is external.
-        Assert.That(SelectedPatients.WarnOfTrainedPatients(completed.Job, tested), Is.SameAs(tested));
-        var atSource = SelectedPatients.WarnOfTrainedPatients(completed.Job, tested.WithSelectedHospitals(["b"]));
+        Assert.That(SelectedPatients.WarnOfTrainedPatients(completed.Context, tested), Is.SameAs(tested));
+        var atSource = SelectedPatients.WarnOfTrainedPatients(completed.Context, tested.WithSelectedHospitals(["b"]));
         Assert.That((atSource.Warnings[^1].Code, atSource.Evaluation!.HeldOut), Is.EqualTo(("FA-4081", false)));
     }
 
@@ -79,7 +79,7 @@ public sealed class PlannedTestTests : IDisposable
 
         var again = JobSubmission.Prepare(JobFile.Open(In("test.conf"), [], study: plan), plan);
 
-        Assert.That((again.Job.Hash, again.Job.Terms.StartFrom), Is.EqualTo((plan.Jobs[1].Hash, "fit")));
+        Assert.That((again.Compiled.Hash, again.Compiled.Terms.StartFrom), Is.EqualTo((plan.Jobs[1].Hash, "fit")));
         Assert.That(again.ShowsModel, Is.False);
     }
 

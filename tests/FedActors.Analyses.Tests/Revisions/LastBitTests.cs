@@ -64,7 +64,7 @@ public sealed class LastBitTests
         Assert.That(processes[TurkishHospital].Lines, Has.Some.EqualTo("A last bit was changed."));
         Assert.That(processes[TurkishHospital].Lines, Has.Some.EqualTo(HostCulture.Confirm("tr-TR")));
         Assert.That(processes[GermanHospital].Lines, Has.Some.EqualTo(HostCulture.Confirm("de-DE")));
-        foreach (var job in study.Jobs.Select(one => one.Job.ShortName))
+        foreach (var job in study.Jobs.Select(one => one.Context.ShortName))
         {
             var answers = new ResultFolderVerifier(files.PathOf("out", "results", job)).ReadSignatures()
                 .Evidence.Answers;

@@ -24,58 +24,58 @@ internal static class BareFederation
         SameSteps.Take(rounds, localSteps, 0.5, null, 1.0);
 
     /// <summary>The parameters of the federation's exact fit.</summary>
-    /// <param name="job">Null for a logistic regression.</param>
-    public static double[] FitExactly(FederatedData data, TrainingPlan? job = null)
+    /// <param name="plan">Null for a logistic regression.</param>
+    public static double[] FitExactly(FederatedData data, TrainingPlan? plan = null)
     {
-        job ??= Job(data);
-        job = job with { Training = new NewtonSettings { Rounds = 12, L2 = job.Training.Penalty } };
-        if (job.Model.Design.Inputs.IsEmpty)
-            job = job with { Model = job.Model.WithPlainForm() };
+        plan ??= Job(data);
+        plan = plan with { Algorithm = new NewtonSettings { Rounds = 12, L2 = plan.Algorithm.Penalty } };
+        if (plan.Model.Design.Inputs.IsEmpty)
+            plan = plan with { Model = plan.Model.WithPlainForm() };
         var hospitals = data.Hospitals.Select(one =>
             new ModelPatients(one.TrainRecords!, one.TestRecords!, new TabularTrainer(one.Train)));
-        var run = TestPlans.Small().Open(_ => new TrainedRegression(job, _ => job));
+        var run = TestPlans.Small().Open(_ => new TrainedRegression(plan, _ => plan));
         var (state, _) = DirectFederation.RunAsync(run, [.. hospitals]).GetAwaiter().GetResult();
         return [.. state.Weights.Parameters];
     }
 
-    /// <param name="job">Null for a logistic regression.</param>
-    public static Baselines Compare(FederatedData data, TrainingPlan? job = null) =>
-        PlanBaselines(data, job ?? Job(data)).RunAsync(default).GetAwaiter().GetResult();
+    /// <param name="plan">Null for a logistic regression.</param>
+    public static Baselines Compare(FederatedData data, TrainingPlan? plan = null) =>
+        PlanBaselines(data, plan ?? Job(data)).RunAsync(default).GetAwaiter().GetResult();
 
     /// <summary>The parameters of the baseline that has these patients.</summary>
-    public static double[] FitAlone(PatientTable patients, FederatedData data, TrainingPlan job)
+    public static double[] FitAlone(PatientTable patients, FederatedData data, TrainingPlan plan)
     {
-        var run = PlanBaselines(data, job).TryRunAsync([data.Hospitals[0] with { Train = patients }], default);
+        var run = PlanBaselines(data, plan).TryRunAsync([data.Hospitals[0] with { Train = patients }], default);
         return [.. InMemoryRun.Wait(run).Parameters];
     }
 
     /// <summary>The parameters of one hospital's baseline.</summary>
-    public static double[] FitAlone(string hospital, FederatedData data, TrainingPlan? job = null) =>
-        FitAlone(data.Hospitals.Single(one => $"{one.Hospital}" == hospital).Train, data, job ?? Job(data));
+    public static double[] FitAlone(string hospital, FederatedData data, TrainingPlan? plan = null) =>
+        FitAlone(data.Hospitals.Single(one => $"{one.Hospital}" == hospital).Train, data, plan ?? Job(data));
 
     /// <summary>The model after each round.</summary>
     /// <param name="start">The initial model; null for a job's default.</param>
     /// <param name="server">The strategy of a round; null for the plan's.</param>
     public static IEnumerable<double[]> Rounds(
-        FederatedData data, LocalSgdSettings plan, IModel? other = null, long seed = 1, double[]? start = null,
-        Func<int, IAggregationStrategy>? server = null)
+        FederatedData data, LocalSgdSettings settings, IModel? other = null, long seed = 1, double[]? start = null,
+        Func<int, IServerOptimizer>? server = null)
     {
         var model = other ?? new LinearModel(OutcomeKind.Binary, data.Test.Features);
         long patients = data.Hospitals.Sum(hospital => hospital.Train.Rows);
-        var planned = plan.CreateStrategy();
+        var planned = settings.CreateServerOptimizer();
         server ??= _ => planned;
         var parameters = new double[model.Layout.Length];
         model.Layout.CreateInitialParameters(seed).CopyTo(parameters);
         parameters = start ?? parameters;
-        var state = server(1).FirstState(parameters.Length);
+        var state = server(1).CreateInitialState(parameters.Length);
         var update = new double[model.Layout.Length];
         var scratch = new TrainingScratch();
-        for (var round = 1; round <= plan.Rounds; round++)
+        for (var round = 1; round <= settings.Rounds; round++)
         {
             var mean = new double[update.Length];
             foreach (var hospital in data.Hospitals)
             {
-                var outcome = LocalTraining.Run(plan, patients, model, parameters, hospital.Train,
+                var outcome = TabularClientUpdate.Run(settings, patients, model, parameters, hospital.Train,
                     RoundSeed.Of(seed, hospital.Hospital, round), update, scratch);
                 // A constraint would take longer than a small round.
                 if (outcome.HasFailed)
@@ -104,7 +104,7 @@ internal static class BareFederation
         figures["LR FedSGD R1000E1"] = After(FedAvg(1000, localSteps: 1));
         return figures;
 
-        Metrics After(FedAvgSettings plan) => Judge(Rounds(data, plan).Last(), data.Test);
+        Metrics After(FedAvgSettings settings) => Judge(Rounds(data, settings).Last(), data.Test);
     }
 
     /// <summary>A job on these patients; the baselines read its model and its l2.</summary>
@@ -115,10 +115,10 @@ internal static class BareFederation
         {
             Patients = data.Hospitals.Sum(hospital => hospital.Train.Rows),
             Model = new ModelPlan(ModelKind.LogisticRegression, data.Test.FeatureNames),
-            Training = FedAvg(1),
+            Algorithm = FedAvg(1),
         };
     }
 
-    private static BaselineRuns PlanBaselines(FederatedData data, TrainingPlan job) =>
-        new(data, new TrainableModel(job with { Model = job.Model.WithPlainForm() }));
+    private static BaselineRuns PlanBaselines(FederatedData data, TrainingPlan plan) =>
+        new(data, new TrainableModel(plan with { Model = plan.Model.WithPlainForm() }));
 }

@@ -24,18 +24,18 @@ public class BreastSurvivalTests
     public void Every_concordance_is_the_reference_concordance(double l2)
     {
         var data = Load();
-        var job = Job(data, l2);
-        var baselines = BareFederation.Compare(data, job);
+        var plan = Job(data, l2);
+        var baselines = BareFederation.Compare(data, plan);
         var everyone = PatientTable.Concat([.. data.Hospitals.Select(hospital => hospital.Train)]);
         var unstratified = new PatientTable(everyone.FeatureNames, everyone.Values.ToArray(),
             Outcomes.Survival(everyone.Outcomes.Times.ToArray(), everyone.Labels.ToArray()));
         var models = new Dictionary<string, double[]>
         {
-            ["Cox pooled"] = BareFederation.FitAlone(unstratified, data, job),
+            ["Cox pooled"] = BareFederation.FitAlone(unstratified, data, plan),
             ["Cox fed stratified"] = [.. baselines.PooledParameters],
         };
         for (var k = 0; k < Regions.Length; k++)
-            models[$"Cox alone {k}"] = BareFederation.FitAlone(Regions[k], data, job);
+            models[$"Cox alone {k}"] = BareFederation.FitAlone(Regions[k], data, plan);
         var rows = SharedFolder.Reference("tcga_cox.csv")
             .Where(row => double.Parse(row[0], CultureInfo.InvariantCulture) == l2).ToArray();
         Assert.That(rows, Has.Length.EqualTo(8));
@@ -61,9 +61,9 @@ public class BreastSurvivalTests
     public void Federated_newton_is_the_model_pooled_and_stratified_by_hospital()
     {
         var data = Load();
-        var job = Job(data, 10);
-        var pooled = BareFederation.Compare(data, job).PooledParameters;
-        Assert.That(BareFederation.FitExactly(data, job), Is.EqualTo(pooled).Within(1e-8));
+        var plan = Job(data, 10);
+        var pooled = BareFederation.Compare(data, plan).PooledParameters;
+        Assert.That(BareFederation.FitExactly(data, plan), Is.EqualTo(pooled).Within(1e-8));
     }
 
     [Test]
@@ -76,11 +76,11 @@ public class BreastSurvivalTests
 
     private static TrainingPlan Job(FederatedData data, double l2)
     {
-        var job = BareFederation.Job(data);
-        return job with
+        var plan = BareFederation.Job(data);
+        return plan with
         {
             Model = new ModelPlan(ModelKind.Cox, data.Test.FeatureNames) { Outcome = OutcomeKind.Survival },
-            Training = new NewtonSettings { L2 = l2 },
+            Algorithm = new NewtonSettings { L2 = l2 },
         };
     }
 

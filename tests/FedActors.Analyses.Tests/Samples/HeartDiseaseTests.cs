@@ -123,10 +123,10 @@ public class HeartDiseaseTests
         string row, Algorithm algorithm, double rate, double serverRate)
     {
         var own = new FurtherKeys(serverRate, Momentum: 0, Beta1: 0.9, Beta2: 0.999, Tau: 1e-8, ProximalMu: 0.01);
-        var plan = SameSteps.Take(rounds: 15, localSteps: 100, rate, batchSize: 4, l2: 0).AsLocal(algorithm, own);
+        var settings = SameSteps.Take(rounds: 15, localSteps: 100, rate, batchSize: 4, l2: 0).AsLocal(algorithm, own);
         // The published FedAdagrad has momentum; a job's has none, as in the paper.
         var withMomentum = new FederatedAdaptive(SecondMoment.Adagrad, serverRate, beta1: 0.9, beta2: 0, tau: 1e-8);
-        HoldsWithin(row, plan, LoadStandardised(), algorithm == Algorithm.FedAdagrad ? _ => withMomentum : null);
+        HoldsWithin(row, settings, LoadStandardised(), algorithm == Algorithm.FedAdagrad ? _ => withMomentum : null);
     }
 
     /// <summary>Uses the published recipe: Adam at a rate of 0.001, for 50 epochs in batches of 4.</summary>
@@ -145,8 +145,8 @@ public class HeartDiseaseTests
             : data.Hospitals[row[^1] - '0'];
         // FedAdam equals Adam if each round is one gradient step of one hospital, and the server's rate includes the
         // bias correction. See Kingma and Ba, ICLR 2015, the end of section 2.
-        var plan = SameSteps.Take(rounds: 50 * ((table.Train.Rows + 3) / 4), localSteps: 1, 1, batchSize: 4, l2: 0);
-        HoldsWithin(row, plan, data with { Hospitals = [table] }, step => new FederatedAdaptive(
+        var settings = SameSteps.Take(rounds: 50 * ((table.Train.Rows + 3) / 4), localSteps: 1, 1, batchSize: 4, l2: 0);
+        HoldsWithin(row, settings, data with { Hospitals = [table] }, step => new FederatedAdaptive(
             SecondMoment.Adam, 0.001 * Math.Sqrt(1 - Math.Pow(0.999, step)) / (1 - Math.Pow(0.9, step)),
             beta1: 0.9, beta2: 0.999, tau: 1e-8));
     }
@@ -162,17 +162,17 @@ public class HeartDiseaseTests
         int turns)
     {
         var data = LoadStandardised();
-        var plan = SameSteps.Take(rounds: turns, localSteps: 100, 0.01, batchSize: 4, l2: 0);
-        HoldsWithin("Cyclic100", plan, data with { Hospitals = [data.Hospitals[0]] });
+        var settings = SameSteps.Take(rounds: turns, localSteps: 100, 0.01, batchSize: 4, l2: 0);
+        HoldsWithin("Cyclic100", settings, data with { Hospitals = [data.Hospitals[0]] });
     }
 
     // Averages over the five published initial models, with ten batch orders each. Checks the mean on all test patients
     // and on each hospital's own. A difference of one patient is always allowed.
     private static void HoldsWithin(
-        string row, FedAvgSettings plan, FederatedData data, Func<int, IAggregationStrategy>? server = null)
+        string row, FedAvgSettings settings, FederatedData data, Func<int, IServerOptimizer>? server = null)
     {
         double[][] models = [.. Enumerable.Range(1, 50).Select(seed =>
-            BareFederation.Rounds(data, plan, seed: seed, start: FirstModel(42 + seed % 5), server: server).Last())];
+            BareFederation.Rounds(data, settings, seed: seed, start: FirstModel(42 + seed % 5), server: server).Last())];
         PatientTable[] tests = [data.Test, .. LoadStandardised().Hospitals.Select(hospital => hospital.Test)];
         var published = SharedFolder.Reference("flamby_published_heart.csv").Single(one => one[0] == row);
         Assert.Multiple(() =>

@@ -21,13 +21,13 @@ public class PerceptronTests
     [Category("ManyRuns")]
     public void On_stroke_the_federated_perceptron_matches_the_pooled_one_and_beats_training_alone()
     {
-        var (data, job) = Stroke(1);
-        var baselines = BareFederation.Compare(data, job);
+        var (data, plan) = Stroke(1);
+        var baselines = BareFederation.Compare(data, plan);
         var pooled = baselines.Pooled.GetValue(Metric.Auroc);
         var alone = baselines.Alone.ByHospital.Average(one => one.GetValue(Metric.Auroc));
         Assert.Multiple(() =>
         {
-            Assert.That(Federated(data, job), Is.GreaterThanOrEqualTo(pooled - .010));
+            Assert.That(Federated(data, plan), Is.GreaterThanOrEqualTo(pooled - .010));
             Assert.That(pooled, Is.EqualTo(.7874).Within(.010));
             Assert.That(alone, Is.EqualTo(.737).Within(.015));
         });
@@ -49,9 +49,9 @@ public class PerceptronTests
         Func<FederatedData> load)
     {
         var data = load();
-        var job = Job(data, 1);
-        var baselines = BareFederation.Compare(data, job);
-        var federated = Federated(data, job);
+        var plan = Job(data, 1);
+        var baselines = BareFederation.Compare(data, plan);
+        var federated = Federated(data, plan);
         Assert.That(federated, Is.GreaterThanOrEqualTo(baselines.Pooled.GetValue(Metric.Auroc) - .010));
         Assert.That(
             baselines.Alone.ByHospital.Average(one => one.GetValue(Metric.Auroc)), Is.LessThan(federated - .02));
@@ -79,9 +79,9 @@ public class PerceptronTests
         var data = SampleData.HeartDisease(query => query.Replace("center AS hospital,", "center AS hospital, line,"));
         var ours = Enumerable.Range(1, 20).Select(seed =>
         {
-            var job = Job(data, seed);
-            var model = ModelCatalog.Create(job.Model);
-            var fit = BareFederation.Rounds(data, job.Steps, model, seed).Last();
+            var plan = Job(data, seed);
+            var model = ModelCatalog.Create(plan.Model);
+            var fit = BareFederation.Rounds(data, plan.LocalSgd, model, seed).Last();
             var answers = new double[data.Test.Rows];
             model.Predict(fit, data.Test, answers);
             return answers[..10].Select(LogOdds)
@@ -118,19 +118,19 @@ public class PerceptronTests
         var train = PatientTable.Concat([.. data.Hospitals.Select(hospital => hospital.Train)]);
         var mean = Enumerable.Range(1, 5).Average(seed =>
         {
-            var job = Job(data, seed);
-            var fit = BareFederation.FitAlone(train, data, job with { Training = BareFederation.FedAvg(rounds) });
-            return Evaluator.Score(ModelCatalog.Create(job.Model).Predict(fit, data.Test)).GetValue(Metric.Auroc);
+            var plan = Job(data, seed);
+            var fit = BareFederation.FitAlone(train, data, plan with { Algorithm = BareFederation.FedAvg(rounds) });
+            return Evaluator.Score(ModelCatalog.Create(plan.Model).Predict(fit, data.Test)).GetValue(Metric.Auroc);
         });
         Assert.That(mean, Is.EqualTo(expected).Within(.012));
     }
 
     private static double LogOdds(double probability) => Math.Log(probability / (1 - probability));
 
-    private static double Federated(FederatedData data, TrainingPlan job)
+    private static double Federated(FederatedData data, TrainingPlan plan)
     {
-        var model = ModelCatalog.Create(job.Model);
-        var fit = BareFederation.Rounds(data, job.Steps, model, job.Job.Terms.Seed).Last();
+        var model = ModelCatalog.Create(plan.Model);
+        var fit = BareFederation.Rounds(data, plan.LocalSgd, model, plan.Context.Terms.Seed).Last();
         return Evaluator.Score(model.Predict(fit, data.Test)).GetValue(Metric.Auroc);
     }
 
@@ -143,6 +143,6 @@ public class PerceptronTests
     private static TrainingPlan Job(FederatedData data, long seed) => BareFederation.Job(data, seed) with
     {
         Model = new ModelPlan(ModelKind.Mlp, data.Test.FeatureNames) { Hidden = [16] },
-        Training = BareFederation.FedAvg(200),
+        Algorithm = BareFederation.FedAvg(200),
     };
 }

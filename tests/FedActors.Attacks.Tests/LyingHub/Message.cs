@@ -57,8 +57,8 @@ internal sealed record Message(string Kind, string Subject, object Content, Func
 
     private static string NameSubject(HubReply reply) => reply switch
     {
-        SealedExport export => export.Job.Job.Terms.FullName,
-        SealedLetters letters => letters.Job.Job.Terms.FullName,
+        SealedExport export => export.Job.Terms.FullName,
+        SealedLetters letters => letters.Job.Terms.FullName,
         _ => JsonObject.Create(reply.ToJson()) is { } keys ? $"{keys["study"] ?? keys["job"] ?? keys["hospital"]}" : "",
     };
 

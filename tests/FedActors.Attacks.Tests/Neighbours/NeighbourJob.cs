@@ -55,7 +55,7 @@ internal sealed class NeighbourJob
     /// <summary>Whether the finished job has a model or a score.</summary>
     public bool HasModel => Result.WeightsSha256 is not null || Result.Score is not null;
 
-    public JobTerms Terms => _run.Job.Terms;
+    public JobTerms Terms => _run.Context.Terms;
 
     private JobResult Result => field ??= _run.Finish(_state, _rounds, Cohort);
 
@@ -86,7 +86,7 @@ internal sealed class NeighbourJob
 
     public async Task CompareAsync(Random random, int maxPatients = int.MaxValue)
     {
-        var tables = new NeighbouringTables(random, _run.Job, maxPatients);
+        var tables = new NeighbouringTables(random, _run.Context, maxPatients);
         var noise = random.Next();
         var security = Keys.SecurityOf(Cohort[0]);
         await using var with = new WatchedHospital(Cohort[0], security, tables.With, noise);
@@ -99,10 +99,10 @@ internal sealed class NeighbourJob
             var round = _run.PlanRound(_state, Cohort);
             if (!with.Allows(round))
                 return;
-            var id = new RoundId(_run.Job.Name, _rounds.Count + 1, Attempt: 1);
+            var id = new RoundId(_run.Context.Name, _rounds.Count + 1, Attempt: 1);
             var offer =
                 new RoundOffer(id, Generation: default, KeyId: default, Serial: 1, IsGuarded: false, Cohort, Cohort);
-            var comparison = new NeighbourRound(new StepExecutor.Train(offer, round, permit, default), with, without);
+            var comparison = new NeighbourRound(new StepExecutor.RunStep(offer, round, permit, default), with, without);
             if (await comparison.CompareAsync() is not { } update)
                 return;
             if (changed is not null)
@@ -115,7 +115,7 @@ internal sealed class NeighbourJob
             if (!TryUpdate(id, round, update))
                 return;
             if (_run.NextStep(_state) is null && random.Next(4) == 0)
-                await RepeatAsync(new StepExecutor.Train(offer, round, permit, default), with, without);
+                await RepeatAsync(new StepExecutor.RunStep(offer, round, permit, default), with, without);
         }
         IsFinished = true;
     }
@@ -131,7 +131,7 @@ internal sealed class NeighbourJob
     }
 
     // The hub asks for the last round again and again, until the ledger refuses.
-    private static async Task RepeatAsync(StepExecutor.Train last, WatchedHospital with, WatchedHospital without)
+    private static async Task RepeatAsync(StepExecutor.RunStep last, WatchedHospital with, WatchedHospital without)
     {
         for (var attempt = 2; attempt <= MaxRepeats; attempt++)
         {

@@ -11,7 +11,7 @@ namespace FedActors.Attacks.Tests.Neighbours;
 
 /// <summary>Asks two hospitals that differ in one patient for the same round, and checks the postcondition of
 /// ClippedSum.md. A breach throws, because a failed assertion would be recorded without its seed.</summary>
-internal sealed class NeighbourRound(StepExecutor.Train task, WatchedHospital with, WatchedHospital without)
+internal sealed class NeighbourRound(StepExecutor.RunStep task, WatchedHospital with, WatchedHospital without)
 {
     // Covers the rounding errors of doubles.
     private const double Margin = 1e-6;
@@ -32,7 +32,7 @@ internal sealed class NeighbourRound(StepExecutor.Train task, WatchedHospital wi
     public async Task<byte[]?> CompareAsync()
     {
         await CompareAnswersAsync(task with { AsksOnly = true });
-        if (await CompareAnswersAsync(task) is not [StepExecutor.Trained first, StepExecutor.Trained second])
+        if (await CompareAnswersAsync(task) is not [StepExecutor.Computed first, StepExecutor.Computed second])
             return null;
 
         var (charged, granted) = (with.Grant.Charged, with.Grant.Terms.Releases);
@@ -52,7 +52,7 @@ internal sealed class NeighbourRound(StepExecutor.Train task, WatchedHospital wi
     public async Task CompareWorkAsync(WatchedHospital changed)
     {
         await changed.AnswerAsync(task with { AsksOnly = true });
-        Require(await changed.AnswerAsync(task) is StepExecutor.Trained, $"Her values decide about '{Step.Name}'.");
+        Require(await changed.AnswerAsync(task) is StepExecutor.Computed, $"Her values decide about '{Step.Name}'.");
         Require(
             $"{with.Work}" == $"{changed.Work}", $"The work for '{Step.Name}' differs: {with.Work}; {changed.Work}");
     }
@@ -66,7 +66,7 @@ internal sealed class NeighbourRound(StepExecutor.Train task, WatchedHospital wi
     // Any other answer, such as a failure or an incident, is a breach even if both hospitals give it.
     private static string Describe(StepExecutor.Result result) => result switch
     {
-        StepExecutor.Trained trained => $"{trained.Update!.Length} bytes",
+        StepExecutor.Computed trained => $"{trained.Update!.Length} bytes",
         StepExecutor.Prepared => "ready",
         StepExecutor.Unfit unfit => $"{unfit.Fault}",
         StepExecutor.PrivacyRefused refused => $"{refused.Reason}",
@@ -75,12 +75,12 @@ internal sealed class NeighbourRound(StepExecutor.Train task, WatchedHospital wi
 
     private static string DescribeCounts(DecodedSum sum) =>
         $"{sum.TotalWeight} {sum.Failed} {sum.Loss} {string.Join(' ', sum.Counts.IsDefault ? [] : sum.Counts)} "
-        + $"{string.Join(' ', sum.Statistics)} {string.Join(' ', sum.TensorsBeyond)}";
+        + $"{string.Join(' ', sum.Statistics)} {string.Join(' ', sum.OutOfRangeTensors)}";
 
     private static bool AreEqual(double[] one, double[] other) =>
         MemoryMarshal.AsBytes(one.AsSpan()).SequenceEqual(MemoryMarshal.AsBytes(other.AsSpan()));
 
-    private async Task<StepExecutor.Result[]> CompareAnswersAsync(StepExecutor.Train question)
+    private async Task<StepExecutor.Result[]> CompareAnswersAsync(StepExecutor.RunStep question)
     {
         var first = await with.AnswerAsync(question);
         var second = await without.AnswerAsync(question);
@@ -128,7 +128,7 @@ internal sealed class NeighbourRound(StepExecutor.Train task, WatchedHospital wi
     // starts from other weights, and an update beyond the range is shortened.
     private double? MeasureLocalStep(DecodedSum first, DecodedSum second)
     {
-        var training = ((TrainingStep)Step).Plan.Steps;
+        var training = ((TrainingStep)Step).Plan.LocalSgd;
         var largest = first.Mean.Concat(second.Mean).Max(double.Abs);
         var rounding = Math.Sqrt(Code.Values) / Code.Scale + Margin;
         if (training.LocalSteps > 1 || largest + rounding > Code.GetRange(first.TotalWeight))

@@ -163,7 +163,7 @@ public sealed class PrivateNetworkTests : IDisposable
             }
             """", "job.conf", []).Read();
         var run = AnalysisRun.Open(job.Compile(), AnalysisCatalog.BuiltIn.Create);
-        var facts = ((ITableModel)run.Model!).Facts;
+        var facts = ((ITableModel)run.Model!).Metadata;
         _runner = new MadeUpNetwork(facts.Network!, drift: 0);
         Column[] columns =
         [

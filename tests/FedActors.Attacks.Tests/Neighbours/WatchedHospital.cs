@@ -48,7 +48,7 @@ internal sealed class WatchedHospital : IHospitalData
         _data = new HospitalDatasets(trainers, new SnapshotStore(snapshots), _ => { })
         {
             OpenNetwork = (job, _, records) =>
-                new(new MadeUpNetwork(job.Facts.Network!, drift: 0.3f), job.Facts, records)
+                new(new MadeUpNetwork(job.Metadata.Network!, drift: 0.3f), job.Metadata, records)
                 {
                     Draw = MadeUpNetwork.DrawByContent,
                 },
@@ -64,7 +64,7 @@ internal sealed class WatchedHospital : IHospitalData
         _site = new HospitalSite(id, this, security, AnalysisCatalog.BuiltIn.Create)
         {
             Privacy = privacy with { PatientId = "patient" },
-            Releases = _releases,
+            ReleaseRecord = _releases,
         };
         _trainer = new StepExecutor(_site, _ => { });
     }
@@ -90,12 +90,12 @@ internal sealed class WatchedHospital : IHospitalData
     /// <summary>The patients in the view of the step that was just answered.</summary>
     public int VisiblePatients => _patients!.Train.Count + _patients.Test.Count;
 
-    public async ValueTask<StepExecutor.Result> AnswerAsync(StepExecutor.Train task)
+    public async ValueTask<StepExecutor.Result> AnswerAsync(StepExecutor.RunStep task)
     {
         // The hospitals share the job. The first one that checks a step also binds its parts for the others.
         WorkCounter.Current = task.AsksOnly ? null : Work;
         var result = await _trainer.RunAsync(task);
-        if (result is not StepExecutor.Trained)
+        if (result is not StepExecutor.Computed)
             return result;
         foreach (var row in _patients!.Train.Rows.Concat(_patients.Test.Rows))
             _partsOfRows[row] = _partsOfRows.GetValueOrDefault(row) + task.Round.Step.Noise!.Parts;

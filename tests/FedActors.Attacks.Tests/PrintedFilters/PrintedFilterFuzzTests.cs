@@ -48,10 +48,10 @@ public sealed class PrintedFilterFuzzTests
         var table = new Table([.. DeceptiveJob.Columns.Select(column => DrawColumn(column, random))], Rows.Length);
         var page = Print(job, isInStudy: seed % 2 == 0);
 
-        var used = RowFilter.Parse(job.Job).Apply(new PatientRecords(table, Rows, Rows)).Rows;
+        var used = RowFilter.Parse(job.Context).Apply(new PatientRecords(table, Rows, Rows)).Rows;
 
         var shown = Rows.Where(row => new PageReader(page, ReadPatient(table, row)).Selects());
-        Assert.That(shown, Is.EqualTo(used), $"Seed {seed}: {string.Join("; ", job.Job.Conditions)}\n{page}");
+        Assert.That(shown, Is.EqualTo(used), $"Seed {seed}: {string.Join("; ", job.Context.Conditions)}\n{page}");
         return true;
     }
 
@@ -70,7 +70,7 @@ public sealed class PrintedFilterFuzzTests
     private static string Print(StudyJob job, bool isInStudy)
     {
         var plan = MadeUpStudy.Plan([]);
-        var settings = job.Job.Settings;
+        var settings = job.Context.Settings;
         if (isInStudy)
             plan = plan with { Variables = [new("unused", "hiv"), .. settings.Variables] };
         if (isInStudy && settings.Population is { } population)

@@ -48,7 +48,7 @@ internal sealed class RowReader(Func<RowReader, double[]> aim) : Partner
         if (HasTripwire || step.Question is not FitQuestion { Step: NewtonStep } question)
             return step;
         var method = question.Input.Method with { ChecksForManipulation = false };
-        return new SumStep(step.Name, run.Job, question with { Step = method.PlanStep(_fit)! });
+        return new SumStep(step.Name, run.Context, question with { Step = method.PlanStep(_fit)! });
     }
 
     public override long[] Change(SumStep step, long[] others)

@@ -19,13 +19,13 @@ public sealed class WithheldAnswerTests
         var job = NoisyRun.Open("""
             job { name = any, analysis = describe, data.query = "SELECT 'a' AS hospital, range AS x FROM range(9)" }
             """);
-        var step = new SumStep("fit", job.Run.Job, TableQuestion.AskForReals(Numbers, _ => cause switch
+        var step = new SumStep("fit", job.Run.Context, TableQuestion.AskForReals(Numbers, _ => cause switch
         {
             "steered" => throw new ManipulatedFitException(),
             "failed" => throw new ArgumentException("A value is not finite."),
             _ => [1e40, .. new double[Numbers - 1]],
         }));
-        var code = step.ChooseCode(Hospitals);
+        var code = step.ChooseEncoding(Hospitals);
         var input = new StepInput(new HospitalId("a"), job.Hospitals[0], code, 0) { Random = new SeededSource(1) };
         var vector = new byte[code.Bytes];
 

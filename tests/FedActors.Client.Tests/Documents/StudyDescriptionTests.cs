@@ -206,7 +206,7 @@ public sealed class StudyDescriptionTests
         var access = new AccessLevelText(plan, [job], StudyPlan.DefaultMinimumCount, colluders: 1);
 
         var description =
-            new StudyDescription(plan, [job], new DataDictionary(job.Job.Dictionary), AnalysisCatalog.BuiltIn, access);
+            new StudyDescription(plan, [job], new DataDictionary(job.Context.Dictionary), AnalysisCatalog.BuiltIn, access);
 
         Assert.That(description.Describe(job, "Job").Facts,
             Does.Contain(new Fact("Dropouts tolerated", $"{missing} hospitals")));
@@ -236,7 +236,7 @@ public sealed class StudyDescriptionTests
     {
         var table = CreateWords(job).Describe(job, "Job");
         var rows = table.Facts.Concat(table.Folded).Select(fact => $"{fact.Name}: {fact.Text}");
-        return $"{string.Join('\n', rows)} {job.Job.MinimumCount}";
+        return $"{string.Join('\n', rows)} {job.Context.MinimumCount}";
     }
 
     private static StudyDescription CreateWords(StudyJob job)
@@ -244,7 +244,7 @@ public sealed class StudyDescriptionTests
         var plan = MadeUpStudy.Plan([]) with { Jobs = [job.Run.Compiled] };
         var access = new AccessLevelText(plan, [job], StudyPlan.DefaultMinimumCount, colluders: 1);
         return new StudyDescription(
-            plan, [job], new DataDictionary(job.Job.Dictionary), AnalysisCatalog.BuiltIn, access);
+            plan, [job], new DataDictionary(job.Context.Dictionary), AnalysisCatalog.BuiltIn, access);
     }
 
     private static StudyDescription Plan(string keys)
@@ -262,7 +262,7 @@ public sealed class StudyDescriptionTests
     private static string ShowDifference(StudyJob one, StudyJob other) =>
         string.Join(',', Split(other).Except(Split(one)).Concat(Split(one).Except(Split(other))));
 
-    private static string[] Split(StudyJob job) => JsonSerializer.Serialize(job.Job).Split(',');
+    private static string[] Split(StudyJob job) => JsonSerializer.Serialize(job.Context).Split(',');
 
     private static StudyJob? TryOpen(JobContext job)
     {

@@ -82,9 +82,9 @@ public sealed class CheckedPlanTests
 
     private static void OpenRounds(AnalysisRun run, int hospitals)
     {
-        var job = TrainKind.Bind(run.Job);
-        var invited = run.Job.Participation.CountInvited(hospitals);
-        var code = TrainingEncoding.Choose(job, invited);
+        var plan = TrainKind.Bind(run.Context);
+        var invited = run.Context.Participation.CountInvited(hospitals);
+        var code = TrainingEncoding.Choose(plan, invited);
         code.Encode(Enumerable.Repeat(code.Range, code.Values).ToArray(), code.WeightCap, new byte[code.Bytes]);
         var training = AnalysisRun.Open(run.Compiled, TestPlans.OnlyTraining);
         var first = training.PlanRound(training.Start(GlobalModel.None), MadeUpStudy.NameHospitals(invited));

@@ -42,7 +42,7 @@ public sealed class ScriptJobTests : IDisposable
             (a, b) => (a.Name, a.Offset, a.Length) == (b.Name, b.Offset, b.Length) && a.Shape.SequenceEqual(b.Shape)));
         Assert.That(plan.Model.Element, Is.EqualTo(ElementType.Float32));
         var weights = GlobalModel.Of(_weights, element: ElementType.Float32);
-        Assert.That(plan.Job.StartWeights, Is.EqualTo(weights.Hash));
+        Assert.That(plan.Context.StartWeights, Is.EqualTo(weights.Hash));
     }
 
     [Test]
@@ -51,12 +51,12 @@ public sealed class ScriptJobTests : IDisposable
         var submission = Submit(JobText());
         Directory.Delete(_folder, recursive: true);
         Directory.CreateDirectory(_folder);
-        var plan = TrainKind.Bind(JobContext.Read(submission.Job));
+        var plan = TrainKind.Bind(JobContext.Read(submission.Compiled));
         var weights = GlobalModel.Of(_weights, element: ElementType.Float32);
 
         Assert.That(submission.Files.Select(file => file.FindContent()!.Value.ToArray()),
             Is.EqualTo(["print()"u8.ToArray(), weights.ToBytes().ToArray()]));
-        Assert.That(plan.Job.StartWeights, Is.EqualTo(weights.Hash));
+        Assert.That(plan.Context.StartWeights, Is.EqualTo(weights.Hash));
         Assert.That(plan.Model.Layout.Lines, Is.EqualTo(Layout.Lines));
     }
 
@@ -96,8 +96,8 @@ public sealed class ScriptJobTests : IDisposable
     [Test]
     public void Training_may_take_a_day_if_the_job_does_not_say_otherwise()
     {
-        Assert.That(Read(JobText()).Job.Participation.Deadline, Is.EqualTo(TimeSpan.FromDays(1)));
-        Assert.That(Read(JobText("participation.deadline = 5m")).Job.Participation.Deadline, Is.EqualTo(
+        Assert.That(Read(JobText()).Context.Participation.Deadline, Is.EqualTo(TimeSpan.FromDays(1)));
+        Assert.That(Read(JobText("participation.deadline = 5m")).Context.Participation.Deadline, Is.EqualTo(
             TimeSpan.FromMinutes(5)));
     }
 
@@ -120,7 +120,7 @@ public sealed class ScriptJobTests : IDisposable
     {
         var keys = "model.settings { learning-rate = 5e-3, Epochs = 2, gain = 1.0, flip = on, loss = dice_ce }";
 
-        var plan = TrainKind.Bind(JobContext.Read(Submit(JobText(keys)).Job));
+        var plan = TrainKind.Bind(JobContext.Read(Submit(JobText(keys)).Compiled));
 
         var settings = ScriptSetting.ToJson(plan.Model.Settings);
         Assert.That(settings["Epochs"]!.ToJsonString(), Is.EqualTo("2"));
@@ -156,7 +156,7 @@ public sealed class ScriptJobTests : IDisposable
     [TestCase(ScriptSetting.MaxSettings, "1", true)]
     public void A_hospital_checks_the_settings_of_a_compiled_job_again(int count, string value, bool isAccepted)
     {
-        var job = JobContext.Read(Submit(JobText()).Job);
+        var job = JobContext.Read(Submit(JobText()).Compiled);
         var own = new TrainKind().ReadSettings(job);
         var names = Enumerable.Range(0, count).Select(i => $"s{i:00}={value}");
         var changed = new SmallJob(job.Terms, job.Settings, own)

@@ -164,7 +164,7 @@ public sealed class VerifiedStudyTests
             }
             """;
         var study = MadeUpStudy.Plan([.. Hospitals]);
-        return JobSubmission.Prepare(new JobSource(Text, "job.conf").Open(study), study).Job;
+        return JobSubmission.Prepare(new JobSource(Text, "job.conf").Open(study), study).Compiled;
     }
 
     private void Enrol(string name, Role role)

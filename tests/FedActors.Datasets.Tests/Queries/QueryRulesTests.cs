@@ -324,14 +324,14 @@ public sealed class QueryRulesTests
         var form = trap == "an unlisted value"
             ? PlainForm.Create([old, stage], new TargetPlan { Column = "y", Kind = OutcomeKind.Binary })
             : PlainForm.Create([old], new TargetPlan { Event = "stage", Kind = OutcomeKind.Binary });
-        var job = PrivatePlans.Of(2).Bind();
-        job = job with { Model = job.Model.With(form) };
+        var plan = PrivatePlans.Of(2).Bind();
+        plan = plan with { Model = plan.Model.With(form) };
         async Task<Fault?> AnswerWith(double age)
         {
             var records = new PatientRecords(
                 new Table([new Column("age", [50, age]), new Column("stage", [1, 2]), new Column("y", [0, 1])], 2),
                 [0, 1], [0, 1]);
-            return (await new TabularTrainer(records, records).PrepareAsync(job, default)).Fault;
+            return (await new TabularTrainer(records, records).PrepareAsync(plan, default)).Fault;
         }
 
         Assert.That(await AnswerWith(97), Is.EqualTo(await AnswerWith(60)));

@@ -33,7 +33,7 @@ public sealed class RehearsedJobTests
             training { algorithm = dp-sgd, rounds = 7, l2 = 3 }
             """);
 
-        var training = ReadAtHub(job.Options with { Overrides = [new("job.training.rounds", "4")] }).Training;
+        var training = ReadAtHub(job.Options with { Overrides = [new("job.training.rounds", "4")] }).Algorithm;
 
         Assert.That((training.Rounds, training.Penalty), Is.EqualTo((4, 3.0)));
     }

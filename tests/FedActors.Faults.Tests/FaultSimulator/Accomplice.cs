@@ -47,7 +47,7 @@ internal sealed class Accomplice(FaultSimulator world)
     }
 
     /// <summary>A forger needs the job's state. It would follow from its own forged sums.</summary>
-    public void Follow(JobHistory history) => _histories[(history.Run.Job.Name, history.NextRound)] = history;
+    public void Follow(JobHistory history) => _histories[(history.Run.Context.Name, history.NextRound)] = history;
 
     /// <summary>The offer as the hub sends it; null if the hub has no reason to change it.</summary>
     public Offered? Change(Offered offered)

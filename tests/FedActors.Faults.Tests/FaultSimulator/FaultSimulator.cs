@@ -157,7 +157,7 @@ internal sealed class FaultSimulator : IDisposable
     /// <summary>What the researcher can decrypt of a result; null if she can decrypt nothing.</summary>
     public JobOutcome? Open(ReleasedResult result)
     {
-        if (result.Result.Content is { IsInMemory: false, File: { } name } && Database.Find(name) is { } stored)
+        if (result.Result.Content is { IsInMemory: false, FileHash: { } name } && Database.Find(name) is { } stored)
             result = result with { Result = result.Result with { Content = Payload.Of(new(stored.AsSpan())) } };
         return result.Open(_researcher.Public.Hash, _reader) is var (_, bytes) ? JobOutcome.Parse(bytes) : null;
     }
@@ -175,7 +175,7 @@ internal sealed class FaultSimulator : IDisposable
     {
         var compiled = Scenario.Jobs.Single(one => one.Terms.Name == job);
         var run = Scenario.Open(compiled.Terms.FullName);
-        var needsAll = run.NeedsAll(Scenario.Hospitals) || !run.Job.HasNoise && Scenario.NeedsAll;
+        var needsAll = run.NeedsAll(Scenario.Hospitals) || !run.Context.HasNoise && Scenario.NeedsAll;
         var signed = new SignedJob(Studies[compiled.Terms.Study].Hash, compiled, run.Outline, needsAll, Researcher);
         return new(signed.SignedBy(_researcher), $"{job}.conf");
     }

@@ -166,7 +166,7 @@ public sealed class FaultSimulatorTests
         var run = Run(1, Calm with
         {
             Jobs = [network, Scenario.Exact("table"), Scenario.Train("regression")],
-            LongestWork = job => job.Job.ShortName == "network" ? 600 : 1,
+            LongestWork = job => job.Context.ShortName == "network" ? 600 : 1,
         });
 
         var ends = run.Invariants.Ends;
@@ -185,7 +185,7 @@ public sealed class FaultSimulatorTests
         var run = Run(1, Calm with
         {
             Jobs = [slow, Scenario.Program("quick")],
-            LongestWork = job => job.Job.ShortName == "slow" ? 200 : 1,
+            LongestWork = job => job.Context.ShortName == "slow" ? 200 : 1,
         });
 
         Assert.That(ListRounds(run, "quick").Select(round => round.Included.Length), Is.EqualTo((int[])[4, 4]));
@@ -256,7 +256,7 @@ public sealed class FaultSimulatorTests
         {
             Jobs = [first, Scenario.Noisy("second")],
             Budget = new PrivacyBudget(4.5, 1e-3),
-            LongestWork = job => job.Job.ShortName == "first" ? 9 : 1,
+            LongestWork = job => job.Context.ShortName == "first" ? 9 : 1,
         });
 
         Assert.That(run.Invariants.Failures, Is.Empty);

@@ -53,7 +53,7 @@ internal sealed class HospitalNode : Node, IJobHistoryCache
         _released = new SimulatedChain(() => Releases.Entries.Count);
         _site = new HospitalSite(id, new MadeUpData(id), security, Scenario.Analyse)
         {
-            Releases = Releases,
+            ReleaseRecord = Releases,
             Store = Store,
             SharedHistory = this,
             StoreResult = (job, outcome) => world.Invariants.CheckResult(job, [.. outcome.Result ?? []]),
@@ -172,10 +172,10 @@ internal sealed class HospitalNode : Node, IJobHistoryCache
     {
         switch (effect)
         {
-            case HospitalMachine.StartTrainer start:
+            case HospitalMachine.StartExecutor start:
                 actor.Adopt(start.Child, new Trainer(this, start.Child.Name, actor));
                 break;
-            case HospitalMachine.StartSessions start:
+            case HospitalMachine.StartAggregationWorker start:
                 actor.Adopt(start.Child, new Sessions(this, start.Child.Name, actor));
                 break;
             case HospitalMachine.StartInbox start:
@@ -239,7 +239,7 @@ internal sealed class HospitalNode : Node, IJobHistoryCache
         : Mailbox(hospital, name, agent)
     {
         private readonly StepExecutor _trainer = new(hospital._site, _ => { });
-        private StepExecutor.Train? _task;
+        private StepExecutor.RunStep? _task;
 
         public bool RunsScript => _task is { AsksOnly: false, HasVector: false, Round.Run.Limits.RunsScript: true };
 
@@ -247,7 +247,7 @@ internal sealed class HospitalNode : Node, IJobHistoryCache
         {
             if (message is StepExecutor.CloseExecutor)
                 Stop();
-            if (message is not StepExecutor.Train task)
+            if (message is not StepExecutor.RunStep task)
             {
                 Finish();
                 return;
@@ -257,15 +257,15 @@ internal sealed class HospitalNode : Node, IJobHistoryCache
             var result = _trainer.RunAsync(task).AsTask().Result;
             charges = hospital.Ledger.Charges - charges;
             Invariants.Require(charges == 0 || !task.AsksOnly, $"{hospital} paid for a question.");
-            if (result is StepExecutor.Trained trained)
+            if (result is StepExecutor.Computed trained)
                 hospital.World.Invariants.CheckUpdate(hospital, task, trained.Update, charges);
-            if (result is StepExecutor.Trained && hospital.World.DiesAtWrite())
+            if (result is StepExecutor.Computed && hospital.World.DiesAtWrite())
             {
                 hospital.World.Kill(hospital, "after a write of its release record");
                 return;
             }
 
-            var longest = result is StepExecutor.Trained { Update: not null }
+            var longest = result is StepExecutor.Computed { Update: not null }
                 ? hospital.World.Scenario.LongestWork(task.Round.Run)
                 : 0.1;
             Later(TimeSpan.FromSeconds(longest / 2) + Time.UpTo(longest / 2), () =>
@@ -299,7 +299,7 @@ internal sealed class HospitalNode : Node, IJobHistoryCache
         protected override void Receive(object message, Mailbox? sender) => Later(Time.UpTo(0.03), () =>
         {
             var writes = hospital.Store.Writes;
-            var outcome = ((SessionTask)message).Run();
+            var outcome = ((AggregationTask)message).Run();
             if (hospital.Store.Writes > writes && hospital.World.DiesAtWrite())
             {
                 hospital.World.Kill(hospital, "after a write of a job's file");

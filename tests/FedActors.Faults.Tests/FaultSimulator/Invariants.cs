@@ -102,10 +102,10 @@ internal sealed class Invariants(FaultSimulator world)
     /// <summary>A trainer has answered.</summary>
     /// <param name="update">Null if the hospital has kept its vector from an earlier attempt.</param>
     /// <param name="charges">How many charges the ledger has stored for it.</param>
-    public void CheckUpdate(HospitalNode hospital, StepExecutor.Train task, byte[]? update, int charges)
+    public void CheckUpdate(HospitalNode hospital, StepExecutor.RunStep task, byte[]? update, int charges)
     {
         var id = task.Offer.Id;
-        var job = task.Round.Run.Job;
+        var job = task.Round.Run.Context;
         var price = task.Round.Step.Noise?.Parts ?? 0;
         Require(charges == price, $"Invariant 3: {hospital} made an update for {id} with {charges} charges.");
         Require(update is not null || !job.HasNoise, $"{hospital} sends old noise for {id}.");
@@ -137,7 +137,7 @@ internal sealed class Invariants(FaultSimulator world)
         Require(truth.Round.State.Hash == before.State.Hash, $"Invariant 2: {hospital} folds {id} into another state.");
         Require(sum.Offer.IsGuarded || sum.Contributions.Length == sum.Offer.Invited.Length,
             $"Invariant 2: {hospital} folds a direct sum that lacks a hospital.");
-        var needsAll = !before.Run.Job.HasNoise && world.Scenario.NeedsAll;
+        var needsAll = !before.Run.Context.HasNoise && world.Scenario.NeedsAll;
         Require(!needsAll || sum.ListHospitals().SequenceEqual(world.Scenario.Hospitals),
             $"{hospital} folds a sum without differential privacy that lacks a hospital of the study.");
 
@@ -307,11 +307,11 @@ internal sealed class Invariants(FaultSimulator world)
         hospital.Releases.Entries.Concat(hospital.LostReleases).Where(entry => $"{entry.Study}.{entry.Job}" == job);
 
     // A trainer reads patients. The release itself is checked when it leaves.
-    private void CheckPermit(HospitalNode hospital, StepExecutor.Train task)
+    private void CheckPermit(HospitalNode hospital, StepExecutor.RunStep task)
     {
         var job = task.Offer.Id.Job;
-        Require(task.Authorization.Job.HasValidSignature(world.Identity.Roster)
-            && task.Authorization.Job.Job.Identity == task.Round.Run.Compiled.Identity,
+        Require(task.Authorization.SignedJob.HasValidSignature(world.Identity.Roster)
+            && task.Authorization.SignedJob.Compiled.Identity == task.Round.Run.Compiled.Identity,
             $"Invariant 10: {hospital} computes {job}, which nobody has signed.");
         _snapshots.TryAdd((job, hospital.Id), task.Authorization.Snapshot);
         Require(hospital.Officer.Events.OfType<StudyEvent.JobBegun>().Count(begun => begun.Job == job) == 1,
@@ -338,7 +338,7 @@ internal sealed class Invariants(FaultSimulator world)
         var unasked = studyLog.OfType<StudyEvent.JobBegun>().Select(entry => entry.Job).Except(decided)
             .Where(world.Scenario.IsUnplanned);
         var counts = unasked.Distinct().Where(name => FindTerms(name).Study == plan.Study)
-            .CountBy(name => world.Scenario.Open(name).Job.HasNoise);
+            .CountBy(name => world.Scenario.Open(name).Context.HasNoise);
         Require(counts.All(count => count.Value <= world.Scenario.Allowance),
             $"Invariant 10: {hospital} answers more unplanned jobs than its officer has allowed.");
     }
@@ -346,7 +346,7 @@ internal sealed class Invariants(FaultSimulator world)
     private JobTerms FindTerms(string job) => world.Scenario.Jobs.Single(one => one.Terms.FullName == job).Terms;
 
     private bool IsStored(Payload payload) =>
-        payload.IsInMemory || world.Database.Find(payload.File!.Value) is not null;
+        payload.IsInMemory || world.Database.Find(payload.FileHash!.Value) is not null;
 
     private void CheckCommit(FederationEvent.RoundCommitted committed)
     {
@@ -376,7 +376,7 @@ internal sealed class Invariants(FaultSimulator world)
     private List<Update> ListUpdates(RoundId id, HospitalId hospital)
     {
         var updates = _updates.GetValueOrDefault((id.Job, id.Round, hospital), []);
-        if (updates is [{ Round.Run.Job.HasNoise: true }, ..])
+        if (updates is [{ Round.Run.Context.HasNoise: true }, ..])
             return updates.FindAll(update => update.Attempt == id.Attempt);
         return [.. updates.Where(update => update.Attempt <= id.Attempt).DistinctBy(update => Digest.Of(update.Bytes))];
     }
@@ -407,7 +407,7 @@ internal sealed class Invariants(FaultSimulator world)
             JobStage.Aborted => journal.Events.LastOrDefault(@event =>
                 (@event as SchedulerEvent.AbortAsked)?.Job == ended.Job
                 || (@event as SchedulerEvent.JobSubmitted)?.Job == ended.Job) is SchedulerEvent.AbortAsked,
-            _ => world.Liar.HasLied || IsTrueReason(ended.Fault!.Number, run.Job),
+            _ => world.Liar.HasLied || IsTrueReason(ended.Fault!.Number, run.Context),
         };
         Require(isTrue, $"Job {ended.Job} is {ended.Stage} for a false reason: {ended.Reason}");
     }
@@ -417,7 +417,7 @@ internal sealed class Invariants(FaultSimulator world)
         var rounds = _committed.GetValueOrDefault(job, []);
         if (!rounds.Exists(round => round.Sum.Offer.EndsStage))
             return rounds.Count == run.Limits.MaxRounds;
-        return world.Liar.HasLied || IsTrueReason(PrivacyFaults.GrantExhausted, run.Job);
+        return world.Liar.HasLied || IsTrueReason(PrivacyFaults.GrantExhausted, run.Context);
     }
 
     private bool IsTrueReason(FaultNumber reason, JobContext job)

@@ -104,7 +104,7 @@ internal sealed class SimulatedConnection(HospitalNode hospital, Func<StateMachi
         }
 
         private static Payload.Downloaded Copy(Payload file) =>
-            new Payload.Downloaded(file.Bytes.Span.ToArray(), file.File!.Value);
+            new Payload.Downloaded(file.Bytes.Span.ToArray(), file.FileHash!.Value);
 
         private void Transfer(Lead lead, Action end) => Later(Time.UpTo(0.05), () =>
         {
@@ -116,8 +116,8 @@ internal sealed class SimulatedConnection(HospitalNode hospital, Func<StateMachi
         {
             if (answer.Message is not ICarriesPayload carrier || !carrier.GetPayload().IsLarge)
                 return answer;
-            var file = carrier.GetPayload().Name();
-            _uploads[file.File!.Value] = file;
+            var file = carrier.GetPayload().WithHash();
+            _uploads[file.FileHash!.Value] = file;
             return answer with { Message = carrier.With(file.WithoutBytes()) };
         }
 
@@ -140,7 +140,7 @@ internal sealed class SimulatedConnection(HospitalNode hospital, Func<StateMachi
 
         private void Download(ICarriesPayload message, Delivery delivery)
         {
-            var file = delivery.From.Offered[message.GetPayload().File!.Value];
+            var file = delivery.From.Offered[message.GetPayload().FileHash!.Value];
             hospital.Root!.Post(message.With(Copy(file)), Relay(delivery));
         }
 

@@ -22,7 +22,7 @@ internal sealed class SimulatedGateway(HubNode hub) : SimulatedActor(
     public void TakeFile(HospitalId hospital, Payload file)
     {
         World.Invariants.HubView.Note(file.Bytes.Span);
-        if (Lead!.Awaited.Remove((hospital, file.File!.Value), out var awaited))
+        if (Lead!.Awaited.Remove((hospital, file.FileHash!.Value), out var awaited))
             World.Network.PassUp(World.Hospitals[hospital], Find(awaited.Asker)!, awaited.Message.With(file));
     }
 
@@ -66,12 +66,12 @@ internal sealed class SimulatedGateway(HubNode hub) : SimulatedActor(
                 break;
             case GatewayMachine.OfferFile offer:
                 var payload = offer.Message.GetPayload();
-                if (Lead!.Offered.TryAdd(payload.File!.Value, payload))
+                if (Lead!.Offered.TryAdd(payload.FileHash!.Value, payload))
                     World.Invariants.HubView.Note(payload.Bytes.Span);
                 break;
             case GatewayMachine.AwaitFile file:
                 Lead!.Up[file.Hospital].CheckArrival(Find(file.Asker)!, file.Message);
-                Lead.Awaited[(file.Hospital, file.Message.GetPayload().File!.Value)] = file;
+                Lead.Awaited[(file.Hospital, file.Message.GetPayload().FileHash!.Value)] = file;
                 Lead.Down[file.Hospital].NoteSent(Find(file.Asker)!, new SessionProtocol.FileRequested(default));
                 AnswerAtOnce(new GatewayMachine.FileAwaited(file, IsAllowed: true));
                 break;

@@ -151,7 +151,7 @@ public sealed class ApprovalTests : IDisposable
         var job = Write("planned", Describe);
         var signed = Sign(job);
 
-        Assert.That(Relay(new JobRelayed(signed with { Job = Write("planned", $"{Describe}, seed = 2") })),
+        Assert.That(Relay(new JobRelayed(signed with { Compiled = Write("planned", $"{Describe}, seed = 2") })),
             Is.EqualTo(JobFaults.SignerUnknown));
         Assert.That(Relay(new JobRelayed(signed.SignedBy(_keys["hub"]))),
             Is.EqualTo(JobFaults.SignerUnknown));
@@ -928,7 +928,7 @@ public sealed class ApprovalTests : IDisposable
     private CompiledJob Prepare(string keys)
     {
         var text = $"job {{\nname = other, {SmallFederation.Dictionary}\n{keys}\n}}";
-        return JobSubmission.Prepare(JobFile.FromText(text, "job.conf", [], study: _study.Plan), _study.Plan).Job;
+        return JobSubmission.Prepare(JobFile.FromText(text, "job.conf", [], study: _study.Plan), _study.Plan).Compiled;
     }
 
     // Relays a job of the study's researcher, and returns its hash.

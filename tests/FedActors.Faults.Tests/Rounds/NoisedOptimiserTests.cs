@@ -60,10 +60,10 @@ public sealed class NoisedOptimiserTests : PrivateConsortiumTest
             var sum = new byte[task.Encoding.Bytes];
             foreach (var trainer in trainers)
             {
-                var trained = trainer.RunAsync(new StepExecutor.Train(offer, task, study.Authorization, default))
+                var trained = trainer.RunAsync(new StepExecutor.RunStep(offer, task, study.Authorization, default))
                     .AsTask()
                     .Result;
-                MaskStream.Add(sum, ((StepExecutor.Trained)trained).Update, task.Encoding.RingBits);
+                MaskStream.Add(sum, ((StepExecutor.Computed)trained).Update, task.Encoding.RingBits);
             }
             global = server.Advance(global, task.Encoding.Decode(sum, Participants.Length)!);
         }

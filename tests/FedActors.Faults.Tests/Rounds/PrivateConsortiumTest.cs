@@ -89,7 +89,7 @@ public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon
 
     /// <summary>The weights that the first hospital has signed for the last job.</summary>
     protected Digest ReadModel() =>
-        Digest.Of(_stores[Participants[0]].Read(_authorization!.Job.Job.Terms.FullName, JobFileKind.Model)![0]);
+        Digest.Of(_stores[Participants[0]].Read(_authorization!.Terms.FullName, JobFileKind.Model)![0]);
 
     protected void StopHospital(HospitalId hospital) => Agents[hospital].GracefulStop(TimeSpan.FromMinutes(1)).Wait();
 

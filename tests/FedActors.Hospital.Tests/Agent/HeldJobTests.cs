@@ -13,8 +13,8 @@ public sealed class HeldJobTests : ActorTest
     {
         using var hub = new PlayedHub(TestPlans.Small());
         var book = hub.Approve(0, MadeUpSite.Lenient);
-        var other = hub.Study.Allow(TestPlans.Small(name: "other")).Job;
-        var name = other.Job.Terms.FullName;
+        var other = hub.Study.Allow(TestPlans.Small(name: "other")).SignedJob;
+        var name = other.Compiled.Terms.FullName;
         book.Add(new StudyEvent.JobReceived(default, name, other));
         book.Add(new StudyEvent.JobDecided(default, name, "officer", IsApproved: true, ""));
         var store = new HeldStore(hub.Next.Job);

@@ -73,7 +73,7 @@ public sealed class IncidentTests : IDisposable
         _watch.ReportManipulatedFit(new RoundId("other.fit", 4, 1));
 
         Assert.That(Incidents.Open.Single().ToFault().Number, Is.EqualTo(HospitalFaults.FitSteered));
-        Assert.That(Train(), Is.InstanceOf<StepExecutor.Trained>());
+        Assert.That(Train(), Is.InstanceOf<StepExecutor.Computed>());
 
         _studyLog.Write(_ => new StudyEvent.IncidentAcknowledged(default, 1, "officer", "Explained."));
         _watch.ReportManipulatedFit(new RoundId("other.fit", 5, 1));
@@ -102,7 +102,7 @@ public sealed class IncidentTests : IDisposable
     [Test]
     public void An_error_that_the_book_cannot_take_stops_all_reading_and_is_written_later()
     {
-        Assert.That(Train(), Is.InstanceOf<StepExecutor.Trained>());
+        Assert.That(Train(), Is.InstanceOf<StepExecutor.Computed>());
         _studyLog.IsFull = true;
         _data.OnRead = () => throw new InvalidOperationException();
         Assert.That(Train(), Is.InstanceOf<StepExecutor.StepFailed>());
@@ -150,7 +150,7 @@ public sealed class IncidentTests : IDisposable
     [Test]
     public void A_finished_round_and_a_planned_stop_are_no_crashes()
     {
-        Assert.That(Train(), Is.InstanceOf<StepExecutor.Trained>());
+        Assert.That(Train(), Is.InstanceOf<StepExecutor.Computed>());
         Restart();
         BeginReading("heparin.one");
         _watch.Close();
@@ -184,7 +184,7 @@ public sealed class IncidentTests : IDisposable
         _ = _watch.Begin(new RoundId("heparin.one", 1, 1), _clock.GetUtcNow(), stop.Token);
 
         stop.Cancel();
-        _watch.Check();
+        _watch.RequireNoneOpen();
 
         Assert.That(Incidents.Interruptions, Has.Count.EqualTo(1));
     }
@@ -224,10 +224,10 @@ public sealed class IncidentTests : IDisposable
         Hospital.Restart();
         _watch = new IncidentRecorder(_studyLog, Hospital.Site.Store, _clock, _log.Add);
         _watch.Start();
-        Hospital.Site = Hospital.Site with { Data = _data, Readings = _watch };
+        Hospital.Site = Hospital.Site with { Data = _data, Incidents = _watch };
     }
 
-    private StepExecutor.Result Train(Func<StepExecutor.Train, StepExecutor.Train>? change = null)
+    private StepExecutor.Result Train(Func<StepExecutor.RunStep, StepExecutor.RunStep>? change = null)
     {
         var task = _hub.Study.CreateTask(Job);
         return new StepExecutor(Hospital.Site, _log.Add).RunAsync(change?.Invoke(task) ?? task).AsTask().Result;

@@ -14,7 +14,7 @@ internal sealed class MemoryReleases : IReleaseRecord
 
     public bool IsDamaged { get; set; }
 
-    public void Check()
+    public void RequireWritable()
     {
         if (IsDamaged)
             throw new FaultException(new Fault(HospitalFaults.ReleaseRecordDamaged, "A test.", "/secret/path", ""));

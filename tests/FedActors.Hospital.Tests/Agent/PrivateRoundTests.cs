@@ -39,7 +39,7 @@ public sealed class PrivateRoundTests : IDisposable
         var plan = Plan(mode);
         var ledger = Ledger();
         var random = new Watched(() => ledger.Ledger.Grants.Sum(grant => grant.Charged));
-        Assert.That(Run(plan, Site(ledger, random)), Is.InstanceOf<StepExecutor.Trained>());
+        Assert.That(Run(plan, Site(ledger, random)), Is.InstanceOf<StepExecutor.Computed>());
         Assert.That(random.SeenAtEachDraw, Is.Not.Empty.And.All.EqualTo(1));
     }
 
@@ -52,7 +52,7 @@ public sealed class PrivateRoundTests : IDisposable
         {
             var site = Site(Ledger(), SecureRandomSource.Instance, rows);
             var code = CodeOf(plan);
-            var sum = code.Decode(((StepExecutor.Trained)Run(plan, site)).Update, parties: 1)!;
+            var sum = code.Decode(((StepExecutor.Computed)Run(plan, site)).Update, parties: 1)!;
             Assert.That(sum.TotalWeight, Is.EqualTo(Nominal),
                 "the weight is the public number of patients");
             Assert.That((sum.Shortened, sum.Failed), Is.EqualTo((0, 0)), "no count");
@@ -71,8 +71,8 @@ public sealed class PrivateRoundTests : IDisposable
 
         var answer = Run(plan, site);
 
-        Assert.That(answer, Is.InstanceOf<StepExecutor.Trained>());
-        var sum = CodeOf(plan).Decode(((StepExecutor.Trained)answer).Update, parties: 1)!;
+        Assert.That(answer, Is.InstanceOf<StepExecutor.Computed>());
+        var sum = CodeOf(plan).Decode(((StepExecutor.Computed)answer).Update, parties: 1)!;
         Assert.That(sum.TotalWeight, Is.EqualTo(Nominal));
         Assert.That(sum.Mean, Has.Some.Not.Zero, "noise");
         Assert.That(ledger.Ledger.Grants.Single().Charged, Is.EqualTo(1));
@@ -96,8 +96,8 @@ public sealed class PrivateRoundTests : IDisposable
     {
         var (plan, ledger) = (Plan(PrivacyMode.PatientLocal), Ledger());
         var site = Site(ledger, SecureRandomSource.Instance);
-        var first = ((StepExecutor.Trained)Run(plan, site)).Update;
-        var second = ((StepExecutor.Trained)Run(plan, site)).Update;
+        var first = ((StepExecutor.Computed)Run(plan, site)).Update;
+        var second = ((StepExecutor.Computed)Run(plan, site)).Update;
         Assert.That(second, Is.Not.EqualTo(first));
         Assert.That(ledger.Ledger.Grants.Single().Charged, Is.EqualTo(2));
     }
@@ -108,7 +108,7 @@ public sealed class PrivateRoundTests : IDisposable
         var (plan, ledger) = (Plan(PrivacyMode.PatientLocal, epsilon: 6), Ledger());
         var random = new Watched(() => 0);
         // Going back to round 1 starts a new run of the job. That run needs a new grant, but the budget is spent.
-        Assert.That(Run(plan, Site(ledger, random), round: 2), Is.InstanceOf<StepExecutor.Trained>());
+        Assert.That(Run(plan, Site(ledger, random), round: 2), Is.InstanceOf<StepExecutor.Computed>());
         random.SeenAtEachDraw.Clear();
         var refused = Run(plan, Site(ledger, random), round: 1);
         Assert.That(refused, Is.InstanceOf<StepExecutor.PrivacyRefused>());
@@ -139,7 +139,7 @@ public sealed class PrivateRoundTests : IDisposable
         plan = plan.WithPrivacy(privacy => privacy with { SamplingRate = 0.5 });
         var one = Run(plan, Site(Ledger(), new Counted()));
         var other = Run(plan with { Terms = plan.Terms with { Seed = 99 } }, Site(Ledger(), new Counted()));
-        Assert.That(((StepExecutor.Trained)other).Update, Is.EqualTo(((StepExecutor.Trained)one).Update));
+        Assert.That(((StepExecutor.Computed)other).Update, Is.EqualTo(((StepExecutor.Computed)one).Update));
     }
 
     [Test]

@@ -12,14 +12,14 @@ public sealed class ReleaseTests : IDisposable
     private readonly MemoryReleases _releases = new();
     private readonly HospitalSite _site;
 
-    public ReleaseTests() => _site = _study.CreateSite() with { Releases = _releases };
+    public ReleaseTests() => _site = _study.CreateSite() with { ReleaseRecord = _releases };
 
     public void Dispose() => _study.Dispose();
 
     [Test]
     public async Task An_update_has_its_entry_when_the_trainer_hands_it_over()
     {
-        var trained = (StepExecutor.Trained)await RunAsync(CreateTask(TestPlans.Small(name: "fit").Within("heparin")));
+        var trained = (StepExecutor.Computed)await RunAsync(CreateTask(TestPlans.Small(name: "fit").Within("heparin")));
 
         var entry = _releases.Entries.Single();
         Assert.That((entry.Person, entry.Study, entry.Job), Is.EqualTo(("ada", "heparin", "fit")));
@@ -55,8 +55,8 @@ public sealed class ReleaseTests : IDisposable
         Assert.That(await RunAsync(task), Is.InstanceOf<StepExecutor.NotRecorded>());
     }
 
-    private async Task<StepExecutor.Result> RunAsync(StepExecutor.Train task) =>
+    private async Task<StepExecutor.Result> RunAsync(StepExecutor.RunStep task) =>
         await new StepExecutor(_site, _ => { }).RunAsync(task);
 
-    private StepExecutor.Train CreateTask(SmallJob job) => _study.CreateTask(job, attempt: 2);
+    private StepExecutor.RunStep CreateTask(SmallJob job) => _study.CreateTask(job, attempt: 2);
 }

@@ -16,10 +16,10 @@ public sealed class TrainersTests : IDisposable
     public TrainersTests() => _trainers = new StepExecutors(_study.Roster.Hospitals[0], programsAtOnce: 1, _builder);
 
     private List<Peer.Child> Children =>
-        [.. Collect().OfType<HospitalMachine.StartTrainer>().Select(start => start.Child)];
+        [.. Collect().OfType<HospitalMachine.StartExecutor>().Select(start => start.Child)];
 
-    private List<StepExecutor.Train> Tasks =>
-        [.. Collect().OfType<Effect.Send>().Select(send => send.Message).OfType<StepExecutor.Train>()];
+    private List<StepExecutor.RunStep> Tasks =>
+        [.. Collect().OfType<Effect.Send>().Select(send => send.Message).OfType<StepExecutor.RunStep>()];
 
     public void Dispose() => _study.Dispose();
 

@@ -57,7 +57,7 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
     public void Start_weights_with_another_hash_than_their_name_are_not_delivered()
     {
         var agent = CreateTestProbe();
-        var other = Announced with { Start = Announced.Start with { File = Digest.Of([1]) } };
+        var other = Announced with { Start = Announced.Start with { FileHash = Digest.Of([1]) } };
         Open(agent).Tell(new InboxMessage(1, other));
         var message = agent.ExpectMsg<StartSent>();
 
@@ -142,7 +142,7 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
         var test = TestActor;
 
         for (var sent = 0; sent < 100; sent++)
-            agent.Tell(new StudyProtocol.AnswersRequested(sent, [hub.Authorization.Job.Hash]), test);
+            agent.Tell(new StudyProtocol.AnswersRequested(sent, [hub.Authorization.SignedJob.Hash]), test);
         agent.Tell(new MailboxBackpressure.Receipt(() => test.Tell("confirmed")));
 
         Assert.That(ReceiveN(100), Is.All.InstanceOf<StudyProtocol.Answered>());

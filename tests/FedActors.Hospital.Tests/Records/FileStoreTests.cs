@@ -62,7 +62,7 @@ public sealed class FileStoreTests : IDisposable
 
         var demands = RequiredFiles.List(book, default, _ => true, limit: Bytes.Length);
 
-        Assert.That(demands.Where(demand => demand.IsAboveLimit).Select(demand => demand.Job.Terms.FullName),
+        Assert.That(demands.Where(demand => demand.IsAboveLimit).Select(demand => demand.Compiled.Terms.FullName),
             Is.EqualTo(["b.job", "b.twin"]));
     }
 

@@ -114,10 +114,10 @@ public sealed class HospitalPatientsTests
         Throws.InstanceOf<FaultException>().With.Message.Contains("FA-2041").And.Message.Contains(what)
             .And.Message.Contains(fix);
 
-    private string Start(HospitalNode plan) => HospitalPatients.Load(plan, LoadedTrainer.Load).SaveStartRecord(Data);
+    private string Start(HospitalNode plan) => HospitalPatients.Load(plan, LoadedDatasets.Load).SaveStartRecord(Data);
 
     private static string FaultsOf(HospitalNode plan) =>
-        string.Join('\n', HospitalPatients.Load(plan, LoadedTrainer.Load).Loaded.Datasets.Single().Faults);
+        string.Join('\n', HospitalPatients.Load(plan, LoadedDatasets.Load).Loaded.Datasets.Single().Faults);
 
     // The rows that the hospital trains on.
     private static HashSet<string> Trained(HospitalNode plan)
@@ -128,7 +128,7 @@ public sealed class HospitalPatientsTests
             var rows = DatasetRows.Read(datasets[0].Source, datasets[0].ReadDictionary());
             trained = Snapshot.Take(MadeUpStudy.Plan([]) with { Columns = ["*"] }, rows, key)
                 .HoldOut(KeyedHoldout.DefaultShare).Train;
-            return LoadedTrainer.Load(datasets, runnerOptions, key, snapshots);
+            return LoadedDatasets.Load(datasets, runnerOptions, key, snapshots);
         });
         return [.. trained!.Rows.Select(row =>
             string.Join(' ', trained.Table.Columns.Select(column => column.Text(row))))];

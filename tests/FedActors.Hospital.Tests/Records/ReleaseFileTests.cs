@@ -87,7 +87,7 @@ public sealed class ReleaseFileTests : IDisposable
         Fill(2);
         File.Delete(losesHead ? Record.HeadPath : Record.LinesPath);
         AssertDamaged(() => ReadAll());
-        AssertDamaged(Record.Check);
+        AssertDamaged(Record.RequireWritable);
 
         File.Delete(losesHead ? Record.LinesPath : Record.HeadPath);
         Fill(1);

@@ -54,7 +54,7 @@ public sealed class ClosedJobTests : IDisposable
 
         _hub.Ask(Victim, Closed with { Submission = _hub.Submission });
         Assert.That(OfferAgain(), Is.InstanceOf<Declined>());
-        _hub.Submission = _hub.Authorization.Job.Signature;
+        _hub.Submission = _hub.Authorization.SignedJob.Signature;
         Assert.That(OfferAgain(), Is.InstanceOf<Declined>());
     }
 
@@ -62,10 +62,10 @@ public sealed class ClosedJobTests : IDisposable
     public void The_hub_cannot_make_a_submission_of_its_own()
     {
         _hub.Ask(Victim, Closed);
-        var twin = Negate(_hub.Authorization.Job.Signature);
-        Assert.That((_hub.Authorization.Job with { Signature = twin }).HasValidSignature(_hub.Study.Roster));
+        var twin = Negate(_hub.Authorization.SignedJob.Signature);
+        Assert.That((_hub.Authorization.SignedJob with { Signature = twin }).HasValidSignature(_hub.Study.Roster));
 
-        foreach (var forged in (Signature[])[twin, _hub.Study.Keys[Victim].Sign(_hub.Authorization.Job.Hash)])
+        foreach (var forged in (Signature[])[twin, _hub.Study.Keys[Victim].Sign(_hub.Authorization.SignedJob.Hash)])
         {
             _hub.Submission = forged;
             Assert.That(OfferAgain(), Is.InstanceOf<Declined>());
@@ -108,7 +108,7 @@ public sealed class ClosedJobTests : IDisposable
         return new Signature([.. signature.Span[..Half], .. new byte[Half - digits.Length], .. digits]);
     }
 
-    private Signature SubmitAgain() => _hub.Authorization.Job.SignedBy(_hub.Study.Researcher).Signature;
+    private Signature SubmitAgain() => _hub.Authorization.SignedJob.SignedBy(_hub.Study.Researcher).Signature;
 
     private IWireMessage? OfferAgain()
     {

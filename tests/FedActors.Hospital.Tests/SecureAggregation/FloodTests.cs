@@ -145,9 +145,9 @@ public sealed class FloodTests : IDisposable
             new ResultOffered(id, generation, result),
             new ReleaseRequested(id, default, [], WithModel: true),
             new AttemptClosed(id),
-            new StudyProtocol.JobRelayed(_hub.Authorization.Job),
+            new StudyProtocol.JobRelayed(_hub.Authorization.SignedJob),
             new StudyProtocol.StudyRelayed(_hub.Authorization.Study),
-            new StudyProtocol.AnswersRequested(2, [_hub.Authorization.Job.Hash]),
+            new StudyProtocol.AnswersRequested(2, [_hub.Authorization.SignedJob.Hash]),
             new WitnessProtocol.LedgersAsked(all),
         ];
     }

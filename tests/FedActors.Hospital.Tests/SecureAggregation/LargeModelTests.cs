@@ -49,20 +49,20 @@ public sealed class LargeModelTests : IDisposable
     [Test]
     public void A_hub_that_delays_an_upload_cannot_read_its_memory_in_the_next_round()
     {
-        var delayed = (Payload.Lent)RunRound()[0].Vector.Words;
+        var delayed = (Payload.Leased)RunRound()[0].Vector.Words;
 
         RunRound();
 
-        Assert.That(() => delayed.Loan.Read(() => 0), Throws.InstanceOf<OperationCanceledException>());
+        Assert.That(() => delayed.Lease.Read(() => 0), Throws.InstanceOf<OperationCanceledException>());
     }
 
     [Test]
     public void An_upload_that_is_being_read_keeps_its_bytes()
     {
-        var upload = (Payload.Lent)RunRound()[0].Vector.Words;
+        var upload = (Payload.Leased)RunRound()[0].Vector.Words;
         var before = Digest.Of(upload.Bytes.Span);
 
-        upload.Loan.Read(RunRound);
+        upload.Lease.Read(RunRound);
 
         Assert.That(Digest.Of(upload.Bytes.Span), Is.EqualTo(before));
     }
@@ -73,7 +73,7 @@ public sealed class LargeModelTests : IDisposable
         var uploads = _hub.Ids.Select((_, index) => Answer(_hub[index], offered)).ToList();
         var sum = new VectorSum(uploads[0].Vector.WordBits, (int)uploads[0].Vector.Words.Length);
         foreach (var upload in uploads)
-            sum.Add(((Payload.Lent)upload.Vector.Words).Loan.Read(upload.WithChunkChecksums).Vector);
+            sum.Add(((Payload.Leased)upload.Vector.Words).Lease.Read(upload.WithChunkChecksums).Vector);
         _hub.Sums.Add(new SealedSum(offered.Offer, [.. uploads.Select(one => one.Contribution)], sum.ToVector()));
         return uploads;
     }
@@ -97,7 +97,7 @@ public sealed class LargeModelTests : IDisposable
     {
         var bytes = file.Buffers!.Rent(file.Length);
         words.Bytes.Span.CopyTo(bytes);
-        return file.Message.With(new Payload.Downloaded(bytes, file.Message.GetPayload().File!.Value));
+        return file.Message.With(new Payload.Downloaded(bytes, file.Message.GetPayload().FileHash!.Value));
     }
 
     /// <summary>Allocates nothing, like a program in another process.</summary>

@@ -39,7 +39,7 @@ public sealed class ResultTests : IDisposable
 
         using var key = released.Boxes.Single().Open(_hub.Study.Reader)!;
         var outcome = JobOutcome.Parse(ResultPart.Outcome.Decrypt(key, result.Content.Bytes))!;
-        var claim = outcome.Claim(_hub.Authorization.Study, _hub.Authorization.Job);
+        var claim = outcome.Claim(_hub.Authorization.Study, _hub.Authorization.SignedJob);
         Assert.That(
             verdicts.Select(verdict => verdict.Open(key)!.HasValidSignature(claim, _hub.Study.Roster)), Is.All.True);
         Assert.That($"{Digest.Of(ResultPart.Model.Decrypt(key, released.Model.Bytes))}",
@@ -53,7 +53,7 @@ public sealed class ResultTests : IDisposable
         _hub.RunRounds(Rounds);
         var jobKey = _hub.StealKey(4, _hub.Generation!.KeyId);
         var honest = Propose();
-        var history = _hub.Sums.Aggregate(_hub.Authorization.Job.Job.Hash, JobHistory.Extend);
+        var history = _hub.Sums.Aggregate(_hub.Authorization.SignedJob.Compiled.Hash, JobHistory.Extend);
         using var key = honest.Unwrap(jobKey, history)!;
         var outcome = JobOutcome.Parse(ResultPart.Outcome.Decrypt(key, honest.Content.Bytes))!;
         outcome = changesModel
@@ -202,7 +202,7 @@ public sealed class ResultTests : IDisposable
         var letter = _hub[0].Said.OfType<Reported>().Single().Progress;
 
         using var key = letter.Boxes.Single().Open(_hub.Study.Reader)!;
-        var text = letter.Read(key, _hub.Authorization.Job.Hash, (_, _) => true);
+        var text = letter.Read(key, _hub.Authorization.SignedJob.Hash, (_, _) => true);
         Assert.That(
             JobProgressReport.Parse(text)!.Rounds.Single().TotalWeight, Is.EqualTo(5 * MadeUpData.PatientsEach));
         Assert.That(_hub[1].Said, Has.None.InstanceOf<Reported>());
@@ -252,5 +252,5 @@ public sealed class ResultTests : IDisposable
                 id, new ResultOffered(_hub.Next, _hub.Generation!.Generation, result)).Verdict)];
 
     private ReleaseRequested WantRelease(SealedResult result, ImmutableArray<SealedVerdict> verdicts) =>
-        new(_hub.Next, result.Name(), verdicts, WithModel: true);
+        new(_hub.Next, result.ComputeHash(), verdicts, WithModel: true);
 }

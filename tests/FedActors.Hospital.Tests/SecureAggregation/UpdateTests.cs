@@ -140,7 +140,7 @@ public sealed class UpdateTests : IDisposable
     // The forger needs the state. It follows the job as every hospital does, and plays all hospitals of the offer.
     private SealedSum Forge(RoundOffer offer, SecretKey key)
     {
-        var opened = AnalysisRun.Open(_hub.Authorization.Job.Job, TestPlans.OnlyTraining);
+        var opened = AnalysisRun.Open(_hub.Authorization.SignedJob.Compiled, TestPlans.OnlyTraining);
         var history = JobHistory.Begin(opened, GlobalModel.None, _hub.Ids.Length);
         var first = _hub.Sums[0];
         history =

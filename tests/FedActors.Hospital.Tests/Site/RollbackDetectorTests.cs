@@ -31,7 +31,7 @@ public sealed class RollbackDetectorTests
     {
         LogFile.Write(_ => new StudyEvent.StudyReceived(default, _hub.Authorization.Study, _hub.Ids[0]));
         Approve();
-        Releases.Check();
+        Releases.RequireWritable();
         _copy = Directory.GetFiles(_folder, "*", SearchOption.AllDirectories)
             .ToDictionary(file => file, File.ReadAllBytes);
     }
@@ -241,7 +241,7 @@ public sealed class RollbackDetectorTests
     private HospitalSite CreateSite() => _hub[0].Site with
     {
         Studies = new HospitalStudies(LogFile, new StudyReader(TestPlans.OnlyTraining), TimeProvider.System),
-        Releases = Releases,
+        ReleaseRecord = Releases,
     };
 
     private RollbackDetector Start() => new(CreateSite(), LogFile, Releases, remembered: [], log: _ => { });

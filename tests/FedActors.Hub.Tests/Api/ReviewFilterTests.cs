@@ -12,32 +12,32 @@ public sealed class ReviewFilterTests
     public void A_job_under_review_shows_the_number_of_its_fault_and_no_text_that_can_name_a_round()
     {
         var failed = Describe("The seventh round failed.");
-        var waiting = failed with { Job = failed.Job with { Stage = JobStage.Waiting, Fault = null } };
+        var waiting = failed with { Scheduled = failed.Scheduled with { Stage = JobStage.Waiting, Fault = null } };
 
         var view = ReviewFilter.Apply(failed);
 
-        string[] texts = [view.Job.Reason, $"{view.Job.Fault}", ReviewFilter.Apply(waiting).Job.Reason];
+        string[] texts = [view.Scheduled.Reason, $"{view.Scheduled.Fault}", ReviewFilter.Apply(waiting).Scheduled.Reason];
         Assert.That(texts, Has.None.Contain("seventh"));
-        Assert.That(view.Job.Fault!.Number, Is.EqualTo(JobFaults.JobFailed));
-        Assert.That(view.Progress ?? view.Job.Progress, Is.Null);
+        Assert.That(view.Scheduled.Fault!.Number, Is.EqualTo(JobFaults.JobFailed));
+        Assert.That(view.Progress ?? view.Scheduled.Progress, Is.Null);
     }
 
     [Test]
     public void A_job_that_has_not_begun_says_why_it_waits()
     {
-        var job = Describe("2 are away.").Job with { Stage = JobStage.Waiting, Fault = null, Progress = null };
+        var job = Describe("2 are away.").Scheduled with { Stage = JobStage.Waiting, Fault = null, Progress = null };
 
         var view = ReviewFilter.Apply(new SchedulerProtocol.JobView(job, job.Stage));
 
-        Assert.That(view.Job.Reason, Is.EqualTo(job.Reason));
+        Assert.That(view.Scheduled.Reason, Is.EqualTo(job.Reason));
     }
 
     [Test]
     public void A_released_job_and_a_job_without_a_review_stay_as_they_are()
     {
         var view = Describe("Round 7");
-        var released = view with { Job = view.Job with { Signers = MadeUpStudy.NameHospitals(3) } };
-        var automatic = view with { Job = view.Job with { IsReviewed = false } };
+        var released = view with { Scheduled = view.Scheduled with { Signers = MadeUpStudy.NameHospitals(3) } };
+        var automatic = view with { Scheduled = view.Scheduled with { IsReviewed = false } };
 
         Assert.That(ReviewFilter.Apply(released), Is.SameAs(released));
         Assert.That(ReviewFilter.Apply(automatic), Is.SameAs(automatic));

@@ -135,13 +135,13 @@ public sealed class DirectUploadTests : ActorTest
         {
             _files.OpenDownload(Rome, _files.Offer(Rome, new StartSent(new RoundId("job", 2, 1), sum)));
             _files.CloseHospital(Rome);
-            ((Payload.InSum)sum).Sum.Replace();
+            ((Payload.Accumulated)sum).Sum.Replace();
         }
 
         for (var round = 0; round < 3; round++)
             await RunRoundAsync([Create(Berlin)]);
 
-        Assert.That(Digest.Of(sum.Bytes.Span), Is.EqualTo(sum.File));
+        Assert.That(Digest.Of(sum.Bytes.Span), Is.EqualTo(sum.FileHash));
     }
 
     // SQLite writes a sum to its log, and then to its file.
@@ -161,7 +161,7 @@ public sealed class DirectUploadTests : ActorTest
             var bodies = Array.ConvertAll(uploads, upload => upload.Vector.Words.TakeBytes());
             (allocated, written) = (-GC.GetTotalAllocatedBytes(precise: true), -CountWritten());
             var sum = await RunRoundAsync(uploads, bodies);
-            ((Payload.InSum?)last)?.Sum.Replace();
+            ((Payload.Accumulated?)last)?.Sum.Replace();
             last = sum;
             store.Tell(BlobProtocol.Put.Of(sum, BlobProtocol.OwnedBlobs.Sums("job")), TestActor);
             await ExpectMsgAsync<BlobProtocol.Stored>(TimeSpan.FromMinutes(2));
@@ -194,7 +194,7 @@ public sealed class DirectUploadTests : ActorTest
             .WithChunkChecksums();
     }
 
-    private static Digest Name(Upload upload) => upload.Vector.Words.File!.Value;
+    private static Digest Name(Upload upload) => upload.Vector.Words.FileHash!.Value;
 
     private static SealedVector Add(IReadOnlyCollection<Upload> uploads)
     {
@@ -218,7 +218,7 @@ public sealed class DirectUploadTests : ActorTest
             Expect(upload);
             await SendAsync(upload, from: 0, bodies?[index]);
         }
-        return Add(_delivered.Values).Words.Name();
+        return Add(_delivered.Values).Words.WithHash();
     }
 
     private bool Expect(Upload upload) => _files.TryExpectUpload(

@@ -78,7 +78,7 @@ public sealed class HospitalFilesTests
         Expect("small");
 
         var next = await _files.ReceiveUploadAsync(
-            Berlin, Fill(1).Name().File!.Value, from: 0, new MemoryStream(Fill(sent).TakeBytes()), default);
+            Berlin, Fill(1).WithHash().FileHash!.Value, from: 0, new MemoryStream(Fill(sent).TakeBytes()), default);
 
         Assert.That((next, _delivered.Count), Is.EqualTo(sent == 1 ? ((long?)null, 1) : (-1, 0)));
     }

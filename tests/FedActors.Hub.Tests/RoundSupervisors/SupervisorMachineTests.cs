@@ -185,7 +185,7 @@ public sealed class SupervisorMachineTests : IDisposable
     {
         var offer = new RoundOffer(Id, Generation: default, KeyId: default, Serial: 2, isGuarded, Ids, Ids);
         var order = new SupervisionProtocol.BeginRound(
-            new Offered(offer, OfferStage.Usual), _study.Authorization.Job, Absent: []);
+            new Offered(offer, OfferStage.Usual), _study.Authorization.SignedJob, Absent: []);
         Handle(order with { Previous = previous ?? Ids });
     }
 

@@ -68,12 +68,12 @@ public sealed class UserQuotaTests
     [Test]
     public void The_files_of_planned_jobs_count_until_an_amendment_replaces_them()
     {
-        var full = Study with { Jobs = [Submit("planned", bytes: UserQuota.MaxFileBytes).Signed.Job] };
+        var full = Study with { Jobs = [Submit("planned", bytes: UserQuota.MaxFileBytes).Signed.Compiled] };
         Apply(new SchedulerEvent.StudyProposed(Now, new SignedStudy(default, full, "ada", default)));
         var next = Submit("next", bytes: 1);
 
         Assert.That(Ada.Check(next)?.Number, Is.EqualTo(HubFaults.QuotaReached));
-        Assert.That(Ada.Check(full with { Version = 2, Jobs = [next.Signed.Job] }), Is.Null);
+        Assert.That(Ada.Check(full with { Version = 2, Jobs = [next.Signed.Compiled] }), Is.Null);
     }
 
     private static SchedulerEvent.JobSubmitted Submit(string job, int characters = 1, long bytes = 0)

@@ -215,7 +215,7 @@ public sealed class WireSerializerTests : ActorTest
         var read = (StudyProtocol.JobRelayed)WireSerializer.Read("job-relayed/1", WireSerializer.Write(relayed));
 
         Assert.That(read.Job.Hash, Is.EqualTo(job.Hash));
-        Assert.That(read.Job.Job.IsIntact, Is.True);
+        Assert.That(read.Job.Compiled.IsIntact, Is.True);
     }
 
     [TestCase(999, ExitCode.Failed)]

@@ -32,14 +32,14 @@ public sealed class PrivacyAttackTests
     public void Without_privacy_a_patient_can_be_reconstructed_from_an_update()
     {
         var model = new LinearModel(OutcomeKind.Binary, Features);
-        var training = PrivatePlans.Of(Features, l2: 0, learningRate: 1, steps: 1).Bind().Training;
+        var training = PrivatePlans.Of(Features, l2: 0, learningRate: 1, steps: 1).Bind().Algorithm;
         for (var trial = 0UL; trial < 40; trial++)
         {
             var patients = MadeUpPatients.Of(50, Features, seed: 100 + trial);
             var others = Only(patients, [.. Enumerable.Range(0, 50).Where(row => row != 31)]);
             var parameters = MadeUpPatients.Normals(new SplitMix64(trial), Features + 1);
             var (update, known) = (new double[Features + 1], new double[Features + 1]);
-            LocalTraining.Run((LocalSgdSettings)training, 50, model, parameters, patients, 1, update, new TrainingScratch());
+            TabularClientUpdate.Run((LocalSgdSettings)training, 50, model, parameters, patients, 1, update, new TrainingScratch());
             model.LossAndGradient(parameters, PatientBatch.All(others), known);
             var left = update.Select((u, k) => -50 * u - 49 * known[k]).ToArray();
             Assert.That(left[..^1].Select(value => value / left[^1]),
@@ -85,7 +85,7 @@ public sealed class PrivacyAttackTests
         {
             var (members, strangers) = (Coins(Patients, Wide, 2 * set), Coins(Patients, Wide, 2 * set + 1));
             var update = new double[Wide + 1];
-            LocalTraining.Run(plan.Steps with { LearningRate = 0.5 }, Patients, model, new double[Wide + 1], members,
+            TabularClientUpdate.Run(plan.LocalSgd with { LearningRate = 0.5 }, Patients, model, new double[Wide + 1], members,
                 1, update, new TrainingScratch());
             clear += Advantage(model, update, members, strangers) / Sets;
             Releases.Local(plan, grid, model, new double[Wide + 1], members, Patients, new SeededSource(set),

@@ -122,7 +122,7 @@ public sealed class PrivateTrainingTests
         if (pull > 0)
             plan = plan with
             {
-                Training = ((FedAvgSettings)plan.Steps).As(Algorithm.FedProx, new FurtherKeys(ProximalMu: pull)),
+                Algorithm = ((FedAvgSettings)plan.LocalSgd).As(Algorithm.FedProx, new FurtherKeys(ProximalMu: pull)),
             };
         var (model, grid, patients) = (new LinearModel(OutcomeKind.Binary, 4), Grid(plan, 4), MadeUpPatients.Of(30, 4));
         var parameters = MadeUpPatients.Normals(new SplitMix64(2), 5);

@@ -22,7 +22,7 @@ public class LocalTrainingTests
     public void A_full_batch_step_is_a_step_of_gradient_descent_on_the_penalised_loss()
     {
         var start = MadeUpPatients.Normals(new SplitMix64(5), Features + 1);
-        var plan = FedAvg(steps: 3, batch: null, l2: 2);
+        var settings = FedAvg(steps: 3, batch: null, l2: 2);
         var expected = start.ToArray();
         var gradient = new double[Features + 1];
         for (var step = 0; step < 3; step++)
@@ -31,7 +31,7 @@ public class LocalTrainingTests
             for (var k = 0; k <= Features; k++)
                 expected[k] -= 0.1 * (gradient[k] + (k < Features ? 2.0 / 100 * expected[k] : 0));
         }
-        var (outcome, update) = Run(plan, start, Patients);
+        var (outcome, update) = Run(settings, start, Patients);
         Assert.That(update.Zip(start, (u, w) => u + w), Is.EqualTo(expected).Within(1e-14));
         Assert.That(outcome,
             Is.EqualTo(new TrainingResult(Patients.Rows, Model.Loss(start, PatientBatch.All(Patients)))));
@@ -50,7 +50,7 @@ public class LocalTrainingTests
         var (update, model) = (new double[3], new LinearModel(OutcomeKind.Real, 2));
 
         var outcome =
-            LocalTraining.Run(SameSteps.Take(1, localSteps: 5, learningRate: 0.5, batch, l2: 1).AsLocal(algorithm),
+            TabularClientUpdate.Run(SameSteps.Take(1, localSteps: 5, learningRate: 0.5, batch, l2: 1).AsLocal(algorithm),
             100, model, new double[3], children, 3, update, new TrainingScratch());
 
         var before = model.Loss(new double[3], PatientBatch.All(children));
@@ -65,7 +65,7 @@ public class LocalTrainingTests
     [TestCase(0.5, double.NaN, 1)]
     public void A_step_has_parts_only_if_it_could_diverge_and_its_rate_is_not_absurd(
         double rate, double curvature, int parts) =>
-        Assert.That(LocalStep.Parts(rate, curvature), Is.EqualTo(parts));
+        Assert.That(LocalStep.CountSubsteps(rate, curvature), Is.EqualTo(parts));
 
     [Test]
     public void Every_pass_of_minibatches_sees_every_patient_once()
@@ -74,7 +74,7 @@ public class LocalTrainingTests
         var order = new SplitMix64(9);
         for (var pass = 0; pass < 2; pass++)
             seen.AddRange(order.Permutation(Patients.Rows));
-        var plan = FedAvg(steps: 6, batch: 10, l2: 1);
+        var settings = FedAvg(steps: 6, batch: 10, l2: 1);
         var expected = new double[Features + 1];
         var gradient = new double[Features + 1];
         foreach (var (from, count) in new[] { (0, 10), (10, 10), (20, 3), (23, 10), (33, 10), (43, 3) })
@@ -83,7 +83,7 @@ public class LocalTrainingTests
             for (var k = 0; k <= Features; k++)
                 expected[k] -= 0.1 * (gradient[k] + (k < Features ? 1.0 / 100 * expected[k] : 0));
         }
-        var (outcome, update) = Run(plan, new double[Features + 1], Patients, batchSeed: 9);
+        var (outcome, update) = Run(settings, new double[Features + 1], Patients, batchSeed: 9);
         Assert.That(update, Is.EqualTo(expected).Within(1e-14));
         Assert.That(outcome.HasFailed, Is.False);
         Assert.That(outcome.Loss, Is.EqualTo(Math.Log(2)).Within(1e-12));
@@ -101,14 +101,14 @@ public class LocalTrainingTests
     public void The_same_seed_gives_the_same_bits_with_a_used_scratch()
     {
         var scratch = new TrainingScratch();
-        var plan = FedAvg(7, 4, 1);
+        var settings = FedAvg(7, 4, 1);
         var first = new double[Features + 1];
         var second = new double[Features + 1];
-        LocalTraining.Run(plan, 100, Model, new double[Features + 1], Patients, 3, first, scratch);
-        LocalTraining.Run(
-            plan, 100, new LinearModel(OutcomeKind.Binary, 9), new double[10], MadeUpPatients.Of(50, 9), 4,
+        TabularClientUpdate.Run(settings, 100, Model, new double[Features + 1], Patients, 3, first, scratch);
+        TabularClientUpdate.Run(
+            settings, 100, new LinearModel(OutcomeKind.Binary, 9), new double[10], MadeUpPatients.Of(50, 9), 4,
             new double[10], scratch);
-        LocalTraining.Run(plan, 100, Model, new double[Features + 1], Patients, 3, second, scratch);
+        TabularClientUpdate.Run(settings, 100, Model, new double[Features + 1], Patients, 3, second, scratch);
         Assert.That(second, Is.EqualTo(first));
     }
 
@@ -119,9 +119,9 @@ public class LocalTrainingTests
         Array.Fill(start, 1e300);
         var huge = new PatientTable(
             [.. Enumerable.Range(0, Features).Select(k => $"x{k}")], [.. Enumerable.Repeat(1e300, Features)], [0]);
-        foreach (var plan in new[] { FedAvg(2, null, 1), FedAvg(1, null, 1) })
+        foreach (var settings in new[] { FedAvg(2, null, 1), FedAvg(1, null, 1) })
         {
-            var (outcome, update) = Run(plan, start, huge);
+            var (outcome, update) = Run(settings, start, huge);
             Assert.That(outcome.HasFailed, Is.True);
             Assert.That(update, Is.All.Zero);
         }
@@ -133,11 +133,11 @@ public class LocalTrainingTests
     public void Failed_training_returns_the_update_of_its_last_good_step(Algorithm algorithm, int? batch)
     {
         // Each step makes the weights some 1e30 times larger.
-        var plan = SameSteps.Take(1, localSteps: 37, learningRate: 1e30, batch, l2: 1).AsLocal(algorithm);
+        var settings = SameSteps.Take(1, localSteps: 37, learningRate: 1e30, batch, l2: 1).AsLocal(algorithm);
         var (update, model) = (new double[Features + 1], new LinearModel(OutcomeKind.Real, Features));
 
-        var ended = LocalTraining.RunToLastFinite(
-            plan, 100, model, new double[Features + 1], Numbers, 3, update, new TrainingScratch());
+        var ended = TabularClientUpdate.RunToLastFinite(
+            settings, 100, model, new double[Features + 1], Numbers, 3, update, new TrainingScratch());
 
         Assert.That((ended.HasFailed, ended.Cause), Is.EqualTo((true, (Exception?)null)));
         Assert.That(ended.Loss, Is.EqualTo(model.Loss(new double[Features + 1], PatientBatch.All(Numbers))));
@@ -147,8 +147,8 @@ public class LocalTrainingTests
         Assert.That(steps, Is.InRange(2, 36));
         Assert.That(update, Is.EqualTo(expected).And.Not.All.Zero);
 
-        TrainingResult After(int steps, double[]? into = null) => LocalTraining.Run(
-            plan with { LocalSteps = steps }, 100, model, new double[Features + 1], Numbers, 3,
+        TrainingResult After(int steps, double[]? into = null) => TabularClientUpdate.Run(
+            settings with { LocalSteps = steps }, 100, model, new double[Features + 1], Numbers, 3,
             into ?? new double[Features + 1], new TrainingScratch());
     }
 
@@ -158,11 +158,11 @@ public class LocalTrainingTests
         var huge = new PatientTable(
             [.. Enumerable.Range(0, Features).Select(k => $"x{k}")], [.. Enumerable.Repeat(1e300, Features)], [0]);
         double[] start = [.. Enumerable.Repeat(1e300, Features + 1)];
-        foreach (var plan in new[] { FedAvg(2, null, 1), FedAvg(1, null, 1) })
+        foreach (var settings in new[] { FedAvg(2, null, 1), FedAvg(1, null, 1) })
         {
             double[] update = [.. Enumerable.Repeat(1.0, Model.Layout.Length)];
             Assert.That(
-                LocalTraining.RunToLastFinite(plan, 100, Model, start, huge, 1, update, new TrainingScratch()),
+                TabularClientUpdate.RunToLastFinite(settings, 100, Model, start, huge, 1, update, new TrainingScratch()),
                 Is.EqualTo(new TrainingResult(huge.Rows, double.PositiveInfinity, HasFailed: true)));
             Assert.That(update, Is.All.Zero);
         }
@@ -172,13 +172,13 @@ public class LocalTrainingTests
     public void Training_that_throws_ends_as_if_the_numbers_had_not_been_finite()
     {
         var (update, expected) = (new double[Features + 1], new double[Features + 1]);
-        var ended = LocalTraining.RunToLastFinite(
+        var ended = TabularClientUpdate.RunToLastFinite(
             FedAvg(9, null, 1), 100, new Throwing(Model, MaxSteps: 4), new double[Features + 1], Patients, 1, update,
             new TrainingScratch());
 
         Assert.That(ended.HasFailed, Is.True);
         Assert.That(ended.Cause, Is.InstanceOf<InvalidOperationException>());
-        LocalTraining.Run(FedAvg(4, null, 1), 100, Model, new double[Features + 1], Patients, 1, expected,
+        TabularClientUpdate.Run(FedAvg(4, null, 1), 100, Model, new double[Features + 1], Patients, 1, expected,
             new TrainingScratch());
         Assert.That(update, Is.EqualTo(expected));
     }
@@ -191,10 +191,10 @@ public class LocalTrainingTests
         var (start, update) = (new double[Features + 1], new double[Features + 1]);
         long Allocated(int steps)
         {
-            var plan = FedAvg(steps, 16, 1);
-            LocalTraining.Run(plan, 1000, Model, start, patients, 1, update, scratch);
+            var settings = FedAvg(steps, 16, 1);
+            TabularClientUpdate.Run(settings, 1000, Model, start, patients, 1, update, scratch);
             var before = GC.GetAllocatedBytesForCurrentThread();
-            LocalTraining.Run(plan, 1000, Model, start, patients, 1, update, scratch);
+            TabularClientUpdate.Run(settings, 1000, Model, start, patients, 1, update, scratch);
             return GC.GetAllocatedBytesForCurrentThread() - before;
         }
         Assert.That(Allocated(1000), Is.EqualTo(Allocated(10)));
@@ -216,7 +216,7 @@ public class LocalTrainingTests
     [Test]
     public void An_update_of_the_wrong_length_is_refused() => Assert.That(
         () =>
-            LocalTraining.Run(FedAvg(1, null, 1), 100, Model, new double[Features + 1], Patients, 1,
+            TabularClientUpdate.Run(FedAvg(1, null, 1), 100, Model, new double[Features + 1], Patients, 1,
                 new double[Features], new TrainingScratch()),
         Throws.ArgumentException);
 
@@ -264,10 +264,10 @@ public class LocalTrainingTests
         SameSteps.Take(1, steps, 0.1, batch, l2);
 
     private static (
-        TrainingResult Outcome, double[] Update) Run(FedAvgSettings plan, double[] start, PatientTable patients,
+        TrainingResult Outcome, double[] Update) Run(FedAvgSettings settings, double[] start, PatientTable patients,
         ulong batchSeed = 1)
     {
         var update = new double[Model.Layout.Length];
-        return (LocalTraining.Run(plan, 100, Model, start, patients, batchSeed, update, new TrainingScratch()), update);
+        return (TabularClientUpdate.Run(settings, 100, Model, start, patients, batchSeed, update, new TrainingScratch()), update);
     }
 }

@@ -78,7 +78,7 @@ public class StrategyOracleTests
         var model = GlobalModel.Of([0], [double.MaxValue]);
         var sum = new DecodedSum([double.MaxValue], 10, 2, 0);
         var layout = ModelLayout.Parse(["weight 1"], OutcomeKind.Binary, 1);
-        Assert.That(() => new NextGlobalModel(new ServerMomentum(1e-300, 0.5), layout).Advance(model, sum),
+        Assert.That(() => new ServerUpdate(new ServerMomentum(1e-300, 0.5), layout).Advance(model, sum),
             Throws.InstanceOf<FaultException>().With.Message.Contains("FA-4004"));
         Assert.That(model.State.ToArray(), Is.EqualTo(new[] { double.MaxValue }));
     }
@@ -89,8 +89,8 @@ public class StrategyOracleTests
         Algorithm[] algorithms = [Algorithm.FedAvg, Algorithm.FedAvgM, Algorithm.FedAdam, Algorithm.FedAdagrad];
         foreach (var algorithm in algorithms)
         {
-            var strategy = Plan(algorithm).CreateStrategy();
-            var state = new double[strategy.FirstState(D).Length + 1];
+            var strategy = Plan(algorithm).CreateServerOptimizer();
+            var state = new double[strategy.CreateInitialState(D).Length + 1];
             Assert.That(() => strategy.Next(new double[D], state, new AggregatedUpdate(new double[D], 10, 2)),
                 Throws.ArgumentException, $"{algorithm}");
         }
@@ -110,7 +110,7 @@ public class StrategyOracleTests
 
     // All hospitals train in every round. Their only gradient correction is the proximal pull. The caller supplies the
     // server's step.
-    private static void Compare(FedAvgSettings plan, Action<double[], double[]> server, double pull = 0)
+    private static void Compare(FedAvgSettings settings, Action<double[], double[]> server, double pull = 0)
     {
         var w = new double[D];
         var patients = (double)Hospitals.Sum(hospital => hospital.Rows);
@@ -129,7 +129,7 @@ public class StrategyOracleTests
             }
             server(w, update);
         }
-        Assert.That(Run(plan), Is.EqualTo(w).Within(1e-12));
+        Assert.That(Run(settings), Is.EqualTo(w).Within(1e-12));
     }
 
     // Gradient descent with a correction; the gradient itself from finite sums, not from the model.
@@ -160,10 +160,10 @@ public class StrategyOracleTests
     }
 
     // The library's own path: local training, weighted mean, next global model.
-    private static double[] Run(FedAvgSettings plan)
+    private static double[] Run(FedAvgSettings settings)
     {
         long patients = Hospitals.Sum(hospital => hospital.Rows);
-        var server = new NextGlobalModel(plan.CreateStrategy(), Model.Layout);
+        var server = new ServerUpdate(settings.CreateServerOptimizer(), Model.Layout);
         var model = server.Start(GlobalModel.Of(new double[D]));
         var update = new double[D];
         for (var round = 0; round < Rounds; round++)
@@ -171,7 +171,7 @@ public class StrategyOracleTests
             var mean = new double[D];
             foreach (var hospital in Hospitals)
             {
-                LocalTraining.Run(plan, patients, Model, model.Parameters, hospital, 1, update, new TrainingScratch());
+                TabularClientUpdate.Run(settings, patients, Model, model.Parameters, hospital, 1, update, new TrainingScratch());
                 for (var i = 0; i < D; i++)
                     mean[i] += (double)hospital.Rows / patients * update[i];
             }

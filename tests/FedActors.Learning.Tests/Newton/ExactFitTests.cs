@@ -160,10 +160,10 @@ public sealed class ExactFitTests
     {
         var weights = OneTableFit.Minimise(new LinearModel(OutcomeKind.Binary, 3), PatientTable.Concat(Sick), l2: 0);
         weights[2] += offset;
-        var job = PlanJob(Sick, SameSteps.Take(1, 1, 1, null, l2: 0));
+        var plan = PlanJob(Sick, SameSteps.Take(1, 1, 1, null, l2: 0));
 
         var result =
-            await RunAsync(new AnalysisSequence(new GivenWeights(weights), new TrainedRegression(job, _ => job)), Sick);
+            await RunAsync(new AnalysisSequence(new GivenWeights(weights), new TrainedRegression(plan, _ => plan)), Sick);
 
         Assert.That(result.Converged, Is.EqualTo(isReached));
         Assert.That(result.Terms.Select(term => term.P.HasValue), Is.All.EqualTo(isReached));
@@ -225,8 +225,8 @@ public sealed class ExactFitTests
 
     private static Task<JobResult> FitAsync(PatientTable[] hospitals, double l2 = 0, int rounds = 500)
     {
-        var job = PlanJob(hospitals, SameSteps.Take(rounds, 1, 1, null, l2).As(Algorithm.Newton));
-        return RunAsync(new TrainedRegression(job, _ => job), hospitals);
+        var plan = PlanJob(hospitals, SameSteps.Take(rounds, 1, 1, null, l2).As(Algorithm.Newton));
+        return RunAsync(new TrainedRegression(plan, _ => plan), hospitals);
     }
 
     // The tables are prepared already, so no question reads records.
@@ -248,7 +248,7 @@ public sealed class ExactFitTests
         model = model.WithPlainForm();
         if (!hospitals[0].Outcomes.Entries.IsEmpty)
             model = model.With(model.Design with { Target = model.Design.Target with { Start = "entry" } });
-        return TestPlans.Small(patients: 0).Bind() with { Model = model, Training = training };
+        return TestPlans.Small(patients: 0).Bind() with { Model = model, Algorithm = training };
     }
 
     private sealed class GivenWeights(double[] weights) : IAnalysis

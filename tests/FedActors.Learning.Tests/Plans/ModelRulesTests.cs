@@ -16,10 +16,10 @@ public class ModelRulesTests
     {
         foreach (var outcome in ModelTraits.Of(kind).Outcomes)
         {
-            var job = PlanJob(kind, outcome) with { Evaluation = new EvaluationPlan { Metric = metric.Name } };
+            var plan = PlanJob(kind, outcome) with { Evaluation = new EvaluationPlan { Metric = metric.Name } };
             var fits = metric == Metric.Auto || Metric.ListFor(outcome).Contains(metric);
-            Assert.That(ModelRules.FindFaults(job).Select(fault => fault.Number),
-                Is.EqualTo(fits ? [] : new[] { TrainerFaults.MetricNotOfModel }), $"{outcome}");
+            Assert.That(ModelRules.FindFaults(plan).Select(fault => fault.Number),
+                Is.EqualTo(fits ? [] : new[] { ModelFaults.MetricNotOfModel }), $"{outcome}");
         }
     }
 
@@ -28,7 +28,7 @@ public class ModelRulesTests
     {
         var fault = ModelRules.FindFaults(PlanJob(ModelKind.Cox, OutcomeKind.Real)).Single();
 
-        Assert.That((fault.Number, fault.Where), Is.EqualTo((TrainerFaults.OutcomeNotOfModel, "job.model.kind")));
+        Assert.That((fault.Number, fault.Where), Is.EqualTo((ModelFaults.OutcomeNotOfModel, "job.model.kind")));
         Assert.That(fault.What, Does.Contain("real target").And.Contain("only survival"));
     }
 
@@ -59,7 +59,7 @@ public class ModelRulesTests
         var model = new ModelPlan(kind, []) { Run = "chest.py", Tensors = ["weight 1"] };
         return Job with
         {
-            Job = TestPlans.Small().ForScript("chest", "weight 1").Bind().Job,
+            Context = TestPlans.Small().ForScript("chest", "weight 1").Bind().Context,
             Model = model.With(Job.Model.Design with { Target = target with { Kind = outcome } })
         };
     }

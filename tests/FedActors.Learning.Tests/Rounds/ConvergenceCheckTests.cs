@@ -125,7 +125,7 @@ public sealed class ConvergenceCheckTests
     [TestCase(0.3, true)]
     public void The_noise_of_mini_batches_is_no_divergence_but_a_trend_is(double rise, bool warns)
     {
-        var plan = TestPlans.Small().Bind() with { Training = new FedSgdSettings() };
+        var plan = TestPlans.Small().Bind() with { Algorithm = new FedSgdSettings() };
         for (var seed = 0; seed < 100; seed++)
         {
             var random = new Random(seed);
@@ -140,7 +140,7 @@ public sealed class ConvergenceCheckTests
     [Test]
     public void An_early_explosion_of_mini_batch_losses_is_not_taken_for_a_bad_start()
     {
-        var plan = TestPlans.Small().Bind() with { Training = new FedSgdSettings() };
+        var plan = TestPlans.Small().Bind() with { Algorithm = new FedSgdSettings() };
         double[] losses = [0.69, 1000, 800, 300, .. Enumerable.Repeat(0.9, 196)];
 
         Assert.That(ConvergenceCheck.ListWarnings(plan, Rounds(losses)).Single().Code, Is.EqualTo("FA-4030"));
@@ -157,7 +157,7 @@ public sealed class ConvergenceCheckTests
             Loss = loss,
             TotalWeight = 60,
             Shortened = shortened,
-            TensorsBeyond = shortened > 0 ? ["bias"] : [],
+            OutOfRangeTensors = shortened > 0 ? ["bias"] : [],
         }),
     ];
 }

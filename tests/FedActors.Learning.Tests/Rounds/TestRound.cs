@@ -8,21 +8,21 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Learning.Tests.Rounds;
 
 /// <summary>Round 1 at one hospital, from a model of zeros.</summary>
-internal sealed class TestRound(TrainingPlan job, ITrainer trainer, int hospitals = 5)
+internal sealed class TestRound(TrainingPlan plan, ITrainer trainer, int hospitals = 5)
 {
     /// <summary>The weight of an update if training fails.</summary>
     public const int DefaultPatients = 12;
 
     public TrainingStep Step { get; } =
-        TestPlans.CreateStep(job, round: 1, GlobalModel.Of(new double[job.Model.Layout.Length], element: job.Model.Element));
+        TestPlans.CreateStep(plan, round: 1, GlobalModel.Of(new double[plan.Model.Layout.Length], element: plan.Model.Element));
 
-    public FixedPointEncoding Code => Step.ChooseCode(hospitals);
+    public FixedPointEncoding Code => Step.ChooseEncoding(hospitals);
 
     public async Task<(StepOutcome Outcome, byte[] Encoded)> EncodeAsync(CancellationToken cancellationToken = default)
     {
         var input = new StepInput(new HospitalId("h0"), new TrainerData(trainer), Code, DefaultPatients)
         {
-            Noise = job.HasNoise ? new NoiseSource(new SeededSource(7), NominalPatients: 100) : null,
+            Noise = plan.HasNoise ? new NoiseSource(new SeededSource(7), NominalPatients: 100) : null,
         };
         var encoded = new byte[Code.Bytes];
         return (await Step.AnswerAsync(input, encoded, cancellationToken), encoded);

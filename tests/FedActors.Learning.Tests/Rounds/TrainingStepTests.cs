@@ -14,28 +14,28 @@ public sealed class TrainingStepTests
     public void A_round_of_gradient_steps_names_its_model()
     {
         var small = TestPlans.Small(algorithm: Algorithm.FedAvg);
-        var job = small.Bind();
-        var run = small.Open(_ => TrainKind.CreateRounds(job));
+        var plan = small.Bind();
+        var run = small.Open(_ => TrainKind.CreateRounds(plan));
 
         var step = run.NextStep(run.Start(GlobalModel.None))!;
 
-        Assert.That((step.Iteration, step.Model?.Description), Is.EqualTo((1, job.Description)));
+        Assert.That((step.Iteration, step.Model?.Description), Is.EqualTo((1, plan.Description)));
     }
 
     [Test]
     public async Task Each_step_of_an_exact_search_names_its_model()
     {
         var small = TestPlans.Small(algorithm: Algorithm.Newton);
-        var job = small.Bind();
-        var trainer = new TabularTrainer(TestPlans.Patients(50, job.Model.Features.Length, seed: 1));
+        var plan = small.Bind();
+        var trainer = new TabularTrainer(TestPlans.Patients(50, plan.Model.Features.Length, seed: 1));
         var steps = new List<Step>();
 
         await DirectFederation.RunAsync(
             small.Open(
-                _ => new TrainedRegression(job, _ => job)), [new ModelPatients(null!, null!, trainer)], steps.Add);
+                _ => new TrainedRegression(plan, _ => plan)), [new ModelPatients(null!, null!, trainer)], steps.Add);
 
         var search = steps.FindAll(step => step.Name == "fit");
         Assert.That(search.Select(step => step.Iteration), Is.Not.Empty.And.EqualTo(Enumerable.Range(1, search.Count)));
-        Assert.That(search.Select(step => step.Model?.Description), Is.All.EqualTo(job.Description));
+        Assert.That(search.Select(step => step.Model?.Description), Is.All.EqualTo(plan.Description));
     }
 }

@@ -17,7 +17,7 @@ public sealed class UpdateEncoderTests
             var sum = code.Decode(Encode(code, update, weight: 1), parties: 1)!;
             var largest = update.Max(Math.Abs);
             var factor = Math.Min(1, code.Range / largest);
-            return sum.Shortened == (largest > code.Range ? 1 : 0) && sum.TensorsBeyond.Length == sum.Shortened
+            return sum.Shortened == (largest > code.Range ? 1 : 0) && sum.OutOfRangeTensors.Length == sum.Shortened
                 && update.Zip(sum.Mean).All(pair => Math.Abs(pair.Second - factor * pair.First) < 1e-7 * code.Range);
         });
 

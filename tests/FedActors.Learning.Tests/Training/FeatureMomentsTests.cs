@@ -106,7 +106,7 @@ public class FeatureMomentsTests
     // Mimics a secure sum, which adds whole numbers up to a limit.
     private static ModelDesign Complete(string[] inputs, List<ChangeNote> notes, params PatientRecords[] hospitals)
     {
-        var job = TestPlans.Small().Declare(new("x", ColumnType.Number), new("ill", ColumnType.Boolean)).Bind().Job;
+        var job = TestPlans.Small().Declare(new("x", ColumnType.Number), new("ill", ColumnType.Boolean)).Bind().Context;
         var moments = new FeatureMoments(new ModelDesign(Ill) { Inputs = [.. inputs] }.WithDeclarations(job.Columns));
         var answers = Array.ConvertAll(hospitals, moments.Sum);
         Assert.That(answers.SelectMany(own => own).All(x => double.IsInteger(x) && x >= 0 && x <= SumStep.MaxNumber));

@@ -51,7 +51,7 @@ public sealed class NetworkTrainingTests
             Assert.That(measured[Variance], Is.EqualTo(variance).Within(0.1).Percent);
             Assert.That(measured[Mean], Is.EqualTo(-variance).Within(0.1).Percent);
             Assert.That(measured[Weight], Is.EqualTo(usual[Weight]).And.Positive);
-            Assert.That(sum.TensorsBeyond, Is.Empty);
+            Assert.That(sum.OutOfRangeTensors, Is.Empty);
         }
     }
 
@@ -150,12 +150,12 @@ public sealed class NetworkTrainingTests
     {
         var plan = WithNoise(PrivacyMode.PatientLocal);
         // With such long steps, the noise alone leaves the range.
-        plan = plan with { Training = plan.Steps with { LearningRate = 1e6 } };
+        plan = plan with { Algorithm = plan.LocalSgd with { LearningRate = 1e6 } };
         var round = new TestRound(plan, new Stepper(0, 20, (_, _) => 0));
 
         var (outcome, sum) = await round.RunAsync();
 
-        Assert.That(outcome.TensorBeyond, Is.EqualTo("conv.weight"));
+        Assert.That(outcome.OutOfRangeTensor, Is.EqualTo("conv.weight"));
         Assert.That(round.Code.Words, Is.EqualTo(plan.Model.Layout.Length + 1 + FixedPointEncoding.HiddenCoordinates));
         Assert.That(sum.Shortened, Is.Zero);
     }
@@ -166,9 +166,9 @@ public sealed class NetworkTrainingTests
     {
         var federation = new Federation([8, 8, 16], algorithm, ringBits: ringBits, tensors: ["a 9000", "b 3x7000"]);
         var steps = Enumerable.Range(0, 30_000).Select(i => i % 97 / 64.0).ToArray();
-        var strategy = federation.Plan.Steps.CreateStrategy();
+        var strategy = federation.Plan.LocalSgd.CreateServerOptimizer();
         var expected = federation.Model.Parameters.ToArray();
-        var state = strategy.FirstState(steps.Length);
+        var state = strategy.CreateInitialState(steps.Length);
 
         for (var round = 1; round <= 2; round++)
         {
@@ -199,8 +199,8 @@ public sealed class NetworkTrainingTests
 
     private static TrainingPlan WithNoise(PrivacyMode mode)
     {
-        var job = new Federation([20, 20, 20]).Plan;
-        return job with { Job = job.Job.With(new PrivacyPlan(mode) { NoiseMultiplier = 1 }) };
+        var plan = new Federation([20, 20, 20]).Plan;
+        return plan with { Context = plan.Context.With(new PrivacyPlan(mode) { NoiseMultiplier = 1 }) };
     }
 
     /// <summary>Hospitals and hub without actors and masks.</summary>
@@ -258,7 +258,7 @@ public sealed class NetworkTrainingTests
                 Iteration = _records.Count + 1,
                 TotalWeight = sum.TotalWeight,
                 Shortened = sum.Shortened,
-                TensorsBeyond = step.NameTensorsBeyond(sum),
+                OutOfRangeTensors = step.ListOutOfRangeTensors(sum),
             });
             return sum;
         }

@@ -58,11 +58,11 @@ public sealed class PrivacyForecastTests
     public void Epsilon_grows_to_the_enforced_value()
     {
         var forecast = PrivacyForecast.Of(Plan.Open(), null);
-        Assert.That(forecast.Course.Select(point => point.Rounds), Is.EqualTo(new[] { 1, 5, 10, 20, 22 }));
-        Assert.That(forecast.Course.Select(point => point.Epsilon), Is.Ordered);
-        Assert.That(forecast.Course[^1].Epsilon, Is.EqualTo(forecast.Enforced.Epsilon));
+        Assert.That(forecast.EpsilonByRound.Select(point => point.Rounds), Is.EqualTo(new[] { 1, 5, 10, 20, 22 }));
+        Assert.That(forecast.EpsilonByRound.Select(point => point.Epsilon), Is.Ordered);
+        Assert.That(forecast.EpsilonByRound[^1].Epsilon, Is.EqualTo(forecast.Enforced.Epsilon));
         Assert.That((forecast.SignalToNoise, forecast.Dropouts.IsEmpty), Is.EqualTo(((double?)null, true)));
-        Assert.That(forecast.Found, Is.InRange(0.01, 0.1));
-        Assert.That(forecast.Meaning, Does.Contain("1 in 100").And.Contain("patients who did"));
+        Assert.That(forecast.TruePositiveRate, Is.InRange(0.01, 0.1));
+        Assert.That(forecast.DescribeProtection, Does.Contain("1 in 100").And.Contain("patients who did"));
     }
 }

@@ -134,7 +134,7 @@ public sealed class DatasetTests : IDisposable
     }
 
     private IHospitalData Start() =>
-        HospitalPatients.Load(HospitalNode.Read(In("node.conf")), LoadedTrainer.Load).Loaded.Data;
+        HospitalPatients.Load(HospitalNode.Read(In("node.conf")), LoadedDatasets.Load).Loaded.Data;
 
     private AnalysisRun Job(string keys)
     {
@@ -144,7 +144,7 @@ public sealed class DatasetTests : IDisposable
     }
 
     private async Task<JobPatients> Open(IHospitalData node, string keys = "") =>
-        (JobPatients)await node.OpenAsync(new("own"), Job(keys), Approve(Job(keys).Job.Settings.Dataset), default);
+        (JobPatients)await node.OpenAsync(new("own"), Job(keys), Approve(Job(keys).Context.Settings.Dataset), default);
 
     private string Refusal(IHospitalData node, string keys = "") =>
         Assert.ThrowsAsync<FaultException>(() => Open(node, keys))!.Message;

@@ -51,7 +51,7 @@ public sealed class DoctorTests : IAsyncDisposable
 
         var away = Of(await Examine(file), "access to the hub");
         Assert.That(
-            Code(await new Doctor(new OffClock(TimeSpan.FromMinutes(2)), LoadedTrainer.Load).ExamineAsync(file),
+            Code(await new Doctor(new OffClock(TimeSpan.FromMinutes(2)), LoadedDatasets.Load).ExamineAsync(file),
                 "connection to the hub"),
             Is.EqualTo("warn FA-7101"));
 
@@ -131,7 +131,7 @@ public sealed class DoctorTests : IAsyncDisposable
     {
         var clock = new FakeTimeProvider(TimeProvider.System.GetUtcNow().AddDays(days));
 
-        Assert.That(Code(await new Doctor(clock, LoadedTrainer.Load).ExamineAsync(Hub()), check),
+        Assert.That(Code(await new Doctor(clock, LoadedDatasets.Load).ExamineAsync(Hub()), check),
             Is.EqualTo(expected));
     }
 
@@ -153,7 +153,7 @@ public sealed class DoctorTests : IAsyncDisposable
     {
         await _federation.StartHub("");
 
-        var findings = await new Doctor(new OffClock(TimeSpan.FromMinutes(minutes)), LoadedTrainer.Load)
+        var findings = await new Doctor(new OffClock(TimeSpan.FromMinutes(minutes)), LoadedDatasets.Load)
             .ExamineAsync(_federation.WriteHospital("berlin"));
 
         Assert.That(Code(findings, "clock against the hub's"), Is.EqualTo(expected));
@@ -204,7 +204,7 @@ public sealed class DoctorTests : IAsyncDisposable
         Assert.That(well.What, Does.StartWith("PostgreSQL ").And.EndWith("database 'hub', every commit is flushed"));
         Assert.That(Code(await Examine(file), "clock against the database's"), Is.EqualTo("ok"));
         Assert.That(
-            Code(await new Doctor(new OffClock(TimeSpan.FromHours(2)), LoadedTrainer.Load).ExamineAsync(file),
+            Code(await new Doctor(new OffClock(TimeSpan.FromHours(2)), LoadedDatasets.Load).ExamineAsync(file),
             "clock against the database's"), Is.EqualTo("fail FA-7099"));
         Assert.That(Code(await Examine(_federation.WriteHub("", server.Section("none"))), "journal"),
             Is.EqualTo("fail FA-7132"));
@@ -235,7 +235,7 @@ public sealed class DoctorTests : IAsyncDisposable
     private string Hub() => _federation.Office.NodeFile("hub", "hub { }");
 
     private static Task<IReadOnlyList<DoctorFinding>> Examine(string file, string? mark = null) =>
-        new Doctor(TimeProvider.System, LoadedTrainer.Load) { ClockMark = mark ?? "/nowhere" }.ExamineAsync(file);
+        new Doctor(TimeProvider.System, LoadedDatasets.Load) { ClockMark = mark ?? "/nowhere" }.ExamineAsync(file);
 
     private static DoctorFinding Of(IEnumerable<DoctorFinding> findings, string check) =>
         findings.First(finding => finding.Check == check);

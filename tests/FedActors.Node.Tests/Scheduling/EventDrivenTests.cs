@@ -122,7 +122,7 @@ public sealed class EventDrivenTests : IAsyncDisposable
                 await Scheduler.Ask<SchedulerProtocol.JobUpdates>(
                     new SchedulerProtocol.UpdatesRequested(name), Timeout);
                 var view = await Scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewRequested(), Timeout);
-                job = view.Jobs.Single(one => one.Job.Name == name).Job;
+                job = view.Jobs.Single(one => one.Scheduled.Name == name).Scheduled;
             }
             while (!job.Stage.IsOver());
             Assert.That(job.Stage, Is.EqualTo(JobStage.Done), job.Reason);

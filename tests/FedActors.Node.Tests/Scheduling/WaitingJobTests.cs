@@ -46,7 +46,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
         await SubmitAsync("exact", "analysis = describe, patients = 0");
         await LookAsync();
         // The coordinator reads its journal on another thread, and then reports whom it needs.
-        Assert.That(() => Jobs()[0].Job.Reason, Does.Contain("rome (offline)").After(60_000, 50));
+        Assert.That(() => Jobs()[0].Scheduled.Reason, Does.Contain("rome (offline)").After(60_000, 50));
         await LookAsync();
         Assert.That(Jobs()[0].Stage, Is.EqualTo(JobStage.Waiting));
 
@@ -54,7 +54,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
         await LookAsync();
 
         Assert.That(Jobs()[0].Stage, Is.EqualTo(JobStage.Failed));
-        Assert.That(Jobs()[0].Job.Reason,
+        Assert.That(Jobs()[0].Scheduled.Reason,
             Does.Match(@"rome[a-z, ]* \(offline\)").And.Contain("job.participation.timeout"));
     }
 
@@ -65,7 +65,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
 
         Assert.That(accepted.Notice, Does.Contain("all hospitals of the study").And.Contain("rome (offline)"));
         await LookAsync();
-        Assert.That(Jobs()[0].Job.Reason, Does.Contain("rome (offline)"));
+        Assert.That(Jobs()[0].Scheduled.Reason, Does.Contain("rome (offline)"));
     }
 
     [Test]
@@ -90,7 +90,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
         Receive();
         await LookAsync();
         Assert.That(Jobs()[0].Stage, Is.EqualTo(JobStage.Waiting));
-        Assert.That(Jobs()[0].Job.Reason, Does.Contain("It waits for the officer"));
+        Assert.That(Jobs()[0].Scheduled.Reason, Does.Contain("It waits for the officer"));
 
         _answer = (_, approval) => approval;
         for (var look = 0; look < 5; look++)
@@ -120,14 +120,14 @@ public sealed class WaitingJobTests : VirtualTimeTest
 
         var job = Jobs()[0];
         Assert.That(job.Stage, Is.EqualTo(JobStage.Failed));
-        Assert.That(job.Job.Reason, Does.Contain("requires 'rome'").And.Contain("start-from = small"));
+        Assert.That(job.Scheduled.Reason, Does.Contain("requires 'rome'").And.Contain("start-from = small"));
     }
 
     private async Task BeginsAsync(string job)
     {
         await LookAsync();
         await LookAsync();
-        Assert.That(Jobs().Single(one => one.Stage == JobStage.Running).Job.Name, Is.EqualTo($"study.{job}"));
+        Assert.That(Jobs().Single(one => one.Stage == JobStage.Running).Scheduled.Name, Is.EqualTo($"study.{job}"));
     }
 
     private async Task LookAsync()

@@ -20,7 +20,7 @@ public sealed class FileTransferTests : ActorTest
 
     private static readonly HospitalId Berlin = new("berlin");
     private static readonly RoundId Round = new("small", 1, 1);
-    private static readonly Payload Noise = Payload.Of(new(RandomNumberGenerator.GetBytes(Bytes))).Name();
+    private static readonly Payload Noise = Payload.Of(new(RandomNumberGenerator.GetBytes(Bytes))).WithHash();
 
     private readonly Office _office = new("berlin", "paris");
     private readonly HospitalFiles _files = new(Path.GetTempPath());
@@ -44,9 +44,9 @@ public sealed class FileTransferTests : ActorTest
         Expect();
         using var half = new MemoryStream(Noise.Bytes.Span[..(Bytes / 2)].ToArray());
         Assert.ThrowsAsync<EndOfStreamException>(
-            () => _files.ReceiveUploadAsync(Berlin, Noise.File!.Value, 0, half, default));
+            () => _files.ReceiveUploadAsync(Berlin, Noise.FileHash!.Value, 0, half, default));
 
-        await SendAsync("berlin", Noise.File!.Value);
+        await SendAsync("berlin", Noise.FileHash!.Value);
 
         Assert.That(_clock.Timers, Is.Positive);
     }
@@ -69,7 +69,7 @@ public sealed class FileTransferTests : ActorTest
         var link = await Listen(cutAt: Bytes / 2);
         Expect();
 
-        await SendAsync("berlin", Noise.File!.Value);
+        await SendAsync("berlin", Noise.FileHash!.Value);
 
         Assert.That(ExpectMsg<ICarriesPayload>().GetPayload().Bytes.Span.SequenceEqual(Noise.Bytes.Span));
         AssertBytesSent(link, Bytes);
@@ -83,7 +83,7 @@ public sealed class FileTransferTests : ActorTest
         var file = DownloadOf(Offer());
 
         Assert.That(async () => await ClientOf("paris").FetchAsync(file, CancellationToken.None), Refuses);
-        Assert.That(async () => await SendAsync("paris", Noise.File!.Value), Refuses);
+        Assert.That(async () => await SendAsync("paris", Noise.FileHash!.Value), Refuses);
         Assert.That(async () => await SendAsync("berlin", Digest.Of("another file"u8)), Refuses);
         ExpectNoMsg(TimeSpan.Zero);
     }

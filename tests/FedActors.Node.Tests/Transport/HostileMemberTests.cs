@@ -156,7 +156,7 @@ public sealed class HostileMemberTests : IAsyncDisposable
     {
         _federation.Study.Approve(file);
         var log = new LogListener(line => Interlocked.Add(ref _loggedCharacters, line.Length));
-        return NodeHost.StartAsync(NodeFile.Read(file), TimeProvider.System, LoadedTrainer.Load, log);
+        return NodeHost.StartAsync(NodeFile.Read(file), TimeProvider.System, LoadedDatasets.Load, log);
     }
 
     private async Task FinishJob()

@@ -155,11 +155,11 @@ public sealed class HubPortTests : ActorTest
     [Test]
     public async Task A_revoked_hospital_gets_no_more_of_a_model_that_is_on_its_way_and_no_other_answer()
     {
-        var model = Payload.Of(ByteString.Own(new byte[32_000_000])).Name();
+        var model = Payload.Of(ByteString.Own(new byte[32_000_000])).WithHash();
         _files.Offer(new HospitalId("berlin"), new RoundProtocol.StartSent(new RoundId("small", 1, 1), model));
         await using SslStream reading = await Connect("berlin"), waiting = await Connect("berlin");
         await AssertServed(waiting);
-        await reading.WriteAsync(Encoding.ASCII.GetBytes($"GET /v1/files/{model.File} HTTP/1.1\r\nHost: hub\r\n\r\n"));
+        await reading.WriteAsync(Encoding.ASCII.GetBytes($"GET /v1/files/{model.FileHash} HTTP/1.1\r\nHost: hub\r\n\r\n"));
         Assert.That(await ReadSome(reading), Does.StartWith("HTTP/1.1 206"));
 
         _office.Federation.Revoke("berlin");

@@ -42,7 +42,7 @@ public sealed class WrappedKeyTests : IDisposable
     [Test]
     public void A_letter_has_a_fixed_length_and_holds_only_for_its_job_round_and_hospital()
     {
-        var job = _study.Authorization.Job.Hash;
+        var job = _study.Authorization.SignedJob.Hash;
         var (author, other) = (_study.Roster.Hospitals[0], _study.Roster.Hospitals[1]);
         using var writer = new ProgressEncryptor(job, author, _study.Roster.People, Random);
         var letter = writer.Write(round: 3, "loss 0.5"u8, length: 2000, _study.Keys[author]);

@@ -16,7 +16,7 @@ public sealed class ResultEvidenceTests : IDisposable
     private readonly ResultClaim _claim;
 
     public ResultEvidenceTests() =>
-        _claim = new ResultClaim(_study.Authorization.Study, _study.Authorization.Job, Digest.Of([1]), Digest.Of([2]));
+        _claim = new ResultClaim(_study.Authorization.Study, _study.Authorization.SignedJob, Digest.Of([1]), Digest.Of([2]));
 
     public void Dispose() => _study.Dispose();
 
@@ -129,8 +129,8 @@ public sealed class ResultEvidenceTests : IDisposable
     {
         var plan = _claim.Study.Plan with { Hospitals = [.. MadeUpStudy.NameHospitals(hospitals).Order()] };
         var participants = new ParticipationRules { Minimum = minimum, Require = plan.Hospitals[..required] };
-        var compiled = _claim.Job.Job with { Terms = _claim.Job.Job.Terms with { Participation = participants } };
-        var job = _claim.Job with { Job = compiled, NeedsAll = needsAll };
+        var compiled = _claim.Job.Compiled with { Terms = _claim.Job.Terms with { Participation = participants } };
+        var job = _claim.Job with { Compiled = compiled, NeedsAll = needsAll };
         var claim = _claim with { Study = _claim.Study with { Plan = plan }, Job = job };
 
         Assert.That($"{new ResultEvidence(claim, [], []).FindLackOfSigners()}", Does.Contain($"It needs {signers}."));

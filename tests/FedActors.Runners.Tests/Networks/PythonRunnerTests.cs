@@ -104,7 +104,7 @@ public sealed class PythonRunnerTests : IDisposable
         Assert.That(await CountSumsAsync(runner, cancellationToken), Is.EqualTo(1));
         var nobody = MadeUpColumns.RecordsOf(0);
         var records = new HospitalRecords(new("own"), nobody, nobody);
-        var trainer = new NetworkTrainer(runner, ((ITableModel)TestPlans.Small().Bind()).Facts, records);
+        var trainer = new NetworkTrainer(runner, ((ITableModel)TestPlans.Small().Bind()).Metadata, records);
         IJobData patients = new ModelPatients(nobody, nobody, trainer);
         Task<GpuLock> other;
         using (await patients.ReserveAsync(cancellationToken))

@@ -319,12 +319,12 @@ public sealed class ScriptIsolationTests : IDisposable
         return new ScriptTrainer(site, new PatientFolder(records, records with { Rows = [], Patients = [] }, source));
     }
 
-    private async Task<double> RunAsync(ITrainer trainer, TrainingPlan job, CancellationToken cancellationToken)
+    private async Task<double> RunAsync(ITrainer trainer, TrainingPlan plan, CancellationToken cancellationToken)
     {
-        Assert.That((await trainer.PrepareAsync(job, cancellationToken)).Fault, Is.Null);
+        Assert.That((await trainer.PrepareAsync(plan, cancellationToken)).Fault, Is.Null);
         var update = new byte[sizeof(double)];
         await trainer.TrainAsync(
-            new TrainingTask(job, ++_round, new byte[sizeof(double)], 7), update, cancellationToken);
+            new TrainingTask(plan, ++_round, new byte[sizeof(double)], 7), update, cancellationToken);
         return MemoryMarshal.Read<double>(update);
     }
 }

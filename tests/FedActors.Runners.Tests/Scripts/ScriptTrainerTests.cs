@@ -100,10 +100,10 @@ public sealed class ScriptTrainerTests
         await using var trainer = Trainer("predicts");
         var form = new ModelDesign(new TargetPlan { Column = "sick", Kind = OutcomeKind.Binary });
         var script = Plan.Model;
-        var job = Plan with { Model = script.With(form) };
-        await trainer.PrepareAsync(job, cancellationToken);
+        var plan = Plan with { Model = script.With(form) };
+        await trainer.PrepareAsync(plan, cancellationToken);
         var (model, update) = (BytesOf(1, 2, 3, 4), new byte[4 * sizeof(double)]);
-        await trainer.TrainAsync(new TrainingTask(job, 1, model, 7), update, cancellationToken);
+        await trainer.TrainAsync(new TrainingTask(plan, 1, model, 7), update, cancellationToken);
         var predictions = await trainer.PredictAsync(model, cancellationToken);
         Assert.That(predictions.Values.ToArray(), Is.EqualTo(new double[] { 0.4, 0.5 }));
         Assert.That(predictions.Truth.Labels.ToArray(), Is.EqualTo(new double[] { 1, 0 }));

@@ -235,35 +235,35 @@ public sealed class SeveralJobsTests
     }
 
     private async Task<JobPatients> OpenAsync(
-        HospitalDatasets node, TrainingPlan job, CancellationToken cancellationToken)
+        HospitalDatasets node, TrainingPlan plan, CancellationToken cancellationToken)
     {
-        var rows = _disk.Query($"SELECT range AS age FROM range({(job.Job.Settings.Dataset == "small" ? 20 : 50)})");
+        var rows = _disk.Query($"SELECT range AS age FROM range({(plan.Context.Settings.Dataset == "small" ? 20 : 50)})");
         var study = MadeUpStudy.Plan(MadeUpStudy.NameHospitals(3));
         using var draft = Snapshots.Write(Snapshot.Take(study, DatasetRows.Read(rows, Dictionary), new byte[32]));
         draft.Publish();
 
-        var run = AnalysisRun.Open(job.Job.Compile(), AnalysisCatalog.BuiltIn.Create);
+        var run = AnalysisRun.Open(plan.Context.Compile(), AnalysisCatalog.BuiltIn.Create);
         var data = (JobPatients)await node.OpenAsync(new HospitalId("own"), run, draft.Hash, cancellationToken);
-        Assert.That((await data.Trainer.PrepareAsync(job, cancellationToken)).Fault, Is.Null);
+        Assert.That((await data.Trainer.PrepareAsync(plan, cancellationToken)).Fault, Is.Null);
         return data;
     }
 
     private static async Task<double> TrainAsync(
-        JobPatients data, TrainingPlan job, int round, CancellationToken cancellationToken,
+        JobPatients data, TrainingPlan plan, int round, CancellationToken cancellationToken,
         IProgress<StepProgress>? progress = null)
     {
         var update = new byte[4 * sizeof(double)];
-        var task = new TrainingTask(job, round, new byte[update.Length], 7) { Progress = progress };
+        var task = new TrainingTask(plan, round, new byte[update.Length], 7) { Progress = progress };
         await data.Trainer.TrainAsync(task, update, cancellationToken);
         return MemoryMarshal.Read<double>(update);
     }
 
     private static async Task<Task> BeginEndlessRoundAsync(
-        JobPatients data, TrainingPlan job, CancellationToken cancellationToken)
+        JobPatients data, TrainingPlan plan, CancellationToken cancellationToken)
     {
         var begun = new TaskCompletionSource();
         var progress = new Progress<StepProgress>(_ => begun.TrySetResult());
-        var training = TrainAsync(data, job, EndlessRound, cancellationToken, progress);
+        var training = TrainAsync(data, plan, EndlessRound, cancellationToken, progress);
         await begun.Task.WaitAsync(cancellationToken);
         return training;
     }
@@ -272,13 +272,13 @@ public sealed class SeveralJobsTests
     private static NUnit.Framework.Constraints.RangeConstraint HasRows(double patients) =>
         Is.InRange(0.55 * patients, patients);
 
-    private string FindFolder(TrainingPlan job) =>
-        Path.Combine(_disk.Folder, "trainers", "default", WorkFolder.Name(job.Hash));
+    private string FindFolder(TrainingPlan plan) =>
+        Path.Combine(_disk.Folder, "trainers", "default", WorkFolder.Name(plan.Hash));
 
     private string[] FindCopies() => Directory.GetFiles(_disk.Folder, "patients.csv", SearchOption.AllDirectories);
 
-    private bool IsRunning(TrainingPlan job) => ScriptProcess.Find(FindFolder(job)) is not null;
+    private bool IsRunning(TrainingPlan plan) => ScriptProcess.Find(FindFolder(plan)) is not null;
 
-    private int CountStarts(TrainingPlan job) =>
-        File.ReadLines(Path.Combine(FindFolder(job), ScriptProcess.LogFile)).Count(line => line == "started");
+    private int CountStarts(TrainingPlan plan) =>
+        File.ReadLines(Path.Combine(FindFolder(plan), ScriptProcess.LogFile)).Count(line => line == "started");
 }

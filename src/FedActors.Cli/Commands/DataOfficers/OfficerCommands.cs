@@ -153,7 +153,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             Snapshot = review.SnapshotState,
             review.Plan.Ends,
             WaitingJobs = ListWaitingJobs(review),
-            WaitingResults = review.HeldJobs.Select(job => job.Signed.Job.Terms.Name).ToList(),
+            WaitingResults = review.HeldJobs.Select(job => job.Signed.Terms.Name).ToList(),
         }).ToList();
         var rows = documents.Select(document => (string[])
             [document.Study, document.Verdict, document.Access, document.Author, PageSection.Clean(document.Dataset),
@@ -318,7 +318,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     }
 
     private static List<string> ListWaitingJobs(StudyReview review) =>
-        [.. review.WaitingJobs.Select(job => job.Signed.Job.Terms.Name)];
+        [.. review.WaitingJobs.Select(job => job.Signed.Terms.Name)];
 
     private DataOfficer CreateDataOfficer(ParseResult parsed) =>
         Open(parsed.GetValue(_config)!, RequireText(parsed, _officer));

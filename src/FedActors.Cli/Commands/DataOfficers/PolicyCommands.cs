@@ -70,7 +70,7 @@ internal static class PolicyCommands
         var access = StudyAccess.Derive(plan, planned, rules.Updates!.MinimumCount);
         var refusal = access.Check(rules.Updates.MaximumAccess);
         var warnings = planned.SelectMany(job => PolicyTest.ListRefusals(rules, job, plan.Hospitals.Length)
-            .Select(reason => $"The hospital would decline job {job.Job.ShortName}. {reason}")).ToList();
+            .Select(reason => $"The hospital would decline job {job.Context.ShortName}. {reason}")).ToList();
         var document = new
         {
             Allowed = refusal is null,
@@ -93,7 +93,7 @@ internal static class PolicyCommands
         {
             ["allowed"] = isAllowed,
             ["scope"] = rules.Scope,
-            ["job"] = plan.Job.Name,
+            ["job"] = plan.Context.Name,
             ["access"] = EnumText.Of(access.Level),
             ["planHash"] = plan.Hash.ToString(),
             ["rules"] = new JsonArray([.. verdicts.Select(Document)]),
@@ -121,8 +121,8 @@ internal static class PolicyCommands
             output.WriteLine(firstRefusal);
         var violations = verdicts.Count(verdict => verdict.Refusal is not null);
         output.WriteLine(isAllowed
-            ? $"'{rules.Scope}' would take part in '{plan.Job.Name}'."
-            : $"'{rules.Scope}' would decline '{plan.Job.Name}': {violations} of {verdicts.Count} rules "
+            ? $"'{rules.Scope}' would take part in '{plan.Context.Name}'."
+            : $"'{rules.Scope}' would decline '{plan.Context.Name}': {violations} of {verdicts.Count} rules "
                 + $"{(violations == 1 ? "is" : "are")} violated.");
         output.WriteLine($"plan hash {plan.Hash}. The hash changes when the job is put into a study.");
     }

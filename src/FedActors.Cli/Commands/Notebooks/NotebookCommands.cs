@@ -66,10 +66,10 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
             if (request.Study is null)
                 return ToDocument(await SimulateAsync(request, cancellationToken));
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
-            var study = new NotebookStudy(endpoint, Progress);
-            var job = await study.SubmitAsync(request, cancellationToken);
+            var study = new RemoteStudy(endpoint, Progress);
+            var submitted = await study.SubmitAsync(request, cancellationToken);
             return ToDocument(
-                await ResearcherCommands.AwaitHubWorkAsync(job.Job, study.FetchAsync(job, request, cancellationToken)));
+                await ResearcherCommands.AwaitHubWorkAsync(submitted.Job, study.FetchAsync(submitted, request, cancellationToken)));
         });
     }
 
@@ -80,7 +80,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
         return WithHandler(command, async (request, parsed, cancellationToken) =>
         {
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
-            return (await new NotebookStudy(endpoint, Progress).ProposeAsync(request, cancellationToken)).ToJson();
+            return (await new RemoteStudy(endpoint, Progress).ProposeAsync(request, cancellationToken)).ToJson();
         });
     }
 
@@ -96,7 +96,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
                     request, new StudyDraft(request.Study, person: null), request.ReadDictionary().Entries);
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             var draft = new StudyDraft(request.Study, endpoint.RequirePerson().Name);
-            var columns = await new NotebookStudy(endpoint, Progress)
+            var columns = await new RemoteStudy(endpoint, Progress)
                 .FetchColumnsAsync(draft.WithoutJobs, cancellationToken);
             return WriteStudyFiles(request, draft, columns);
         });
@@ -120,7 +120,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
         {
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             var name = $"{request.Study}";
-            var folder = new NotebookStudy(endpoint, Progress).GetResultFolder(request, name);
+            var folder = new RemoteStudy(endpoint, Progress).GetResultFolder(request, name);
             var run = new StudyRun(endpoint, Progress).RunAsync(name, folder, cancellationToken);
             var outcomes = await ResearcherCommands.AwaitHubWorkAsync(name, run);
             return new
@@ -157,7 +157,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
         return WithHandler(command, async (request, parsed, cancellationToken) =>
         {
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
-            return await new NotebookStudy(endpoint, Progress).FetchDictionaryAsync(request.Dataset, cancellationToken);
+            return await new RemoteStudy(endpoint, Progress).FetchDictionaryAsync(request.Dataset, cancellationToken);
         });
     }
 
@@ -177,7 +177,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
                 return terms.Describe(plan ?? request.ReadDefinitions(), request.ReadDictionary().Entries);
             }
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
-            return await new NotebookStudy(endpoint, Progress).DescribeAsync(terms, cancellationToken);
+            return await new RemoteStudy(endpoint, Progress).DescribeAsync(terms, cancellationToken);
         });
     }
 
@@ -202,7 +202,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
         // As in the report, the simulation's own test set comes first.
         if (result.Summary is { Federated.Failed: null } summary)
         {
-            var nouns = CaseNouns.Choose(DataDescription.None, result.Result.ModelFacts, result.Result.Label);
+            var nouns = CaseNouns.Choose(DataDescription.None, result.Result.ModelMetadata, result.Result.Label);
             ComparisonText.PrintComparison(console, summary, nouns);
             console.WriteLine();
             console.WriteLine("Only a simulation has the exact figures above. Real hospitals would report this:");

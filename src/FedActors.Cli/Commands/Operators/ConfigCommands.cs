@@ -27,7 +27,7 @@ internal static class ConfigCommands
             "fedactors doctor --config /etc/fedactors/node.conf") { config, set };
         command.SetAction(async (parsed, _) =>
         {
-            var findings = await new Doctor(terminal.Clock, LoadedTrainer.Load)
+            var findings = await new Doctor(terminal.Clock, LoadedDatasets.Load)
                 .ExamineAsync(parsed.GetValue(config)!, parsed.GetValue(set) ?? []);
             var isReady = findings.All(finding => finding.Health != Health.Fail);
             var shown = findings.Select(finding =>

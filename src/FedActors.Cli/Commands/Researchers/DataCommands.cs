@@ -108,7 +108,7 @@ internal static class DataCommands
             var model = ResultFolder.ReadModel(parsed.GetValue(result)!);
             var dataPaths = parsed.GetValue(data) ?? [];
             var reportPath = parsed.GetValue(report);
-            if (reportPath is not null && model.Facts.Network?.Mask is not null)
+            if (reportPath is not null && model.Metadata.Network?.Mask is not null)
                 throw new FaultException(new Fault(InputFaults.Usage, "The page cannot show masks.", report.Name,
                     "Leave out the option. --out FILE.csv also writes the masks."));
             var predictor = Predict(
@@ -145,7 +145,7 @@ internal static class DataCommands
 
     private static string ToJson(TrainedModel model, TablePredictor predictor)
     {
-        var classes = model.Facts.Outcome == OutcomeKind.Class ? model.Facts.Classes.ToArray() : null;
+        var classes = model.Metadata.Outcome == OutcomeKind.Class ? model.Metadata.Classes.ToArray() : null;
         return JsonSerializer.Serialize(new
         {
             Predictions = predictor.ListPredictions(),
@@ -166,7 +166,7 @@ internal static class DataCommands
         var mayHaveImages = readsTarget || !model.Design.Files.IsEmpty;
         var files = Array.FindAll(dataPaths, path => !(mayHaveImages && Directory.Exists(path)));
         var source = TableFiles.ChooseSource(files, query);
-        if (model.Facts.Network is not null)
+        if (model.Metadata.Network is not null)
             source = source with { Folders = ListImageFolders(dataPaths) };
         return new TablePredictor(model, source, files, readsTarget, cancellationToken);
     }

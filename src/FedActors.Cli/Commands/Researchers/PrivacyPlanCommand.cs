@@ -36,13 +36,13 @@ internal static class PrivacyPlanCommand
             var sizedJob = jobOptions.Read(parsed, file, cancellationToken);
             var plan = sizedJob.Run;
             var size = sizedJob.Size;
-            if (plan.Job.Privacy.Mode == PrivacyMode.Off)
+            if (plan.Context.Privacy.Mode == PrivacyMode.Off)
                 throw new FaultException(new Fault(InputFaults.MissingKey,
                     "The job has no privacy guarantee to plan, because its privacy mode is off.",
                     $"{file}: job.privacy.mode",
                     "Give the job an epsilon, for example with --set job.privacy.epsilon=2, and remove any "
                         + "mode = off."));
-            var forecast = PrivacyForecast.Of(plan, size) with { Need = sizedJob.Need };
+            var forecast = PrivacyForecast.Of(plan, size) with { RequiredSampleSize = sizedJob.Need };
             terminal.Answer(parsed.GetValue(json), ToJson(plan, size, forecast),
                 () => Print(terminal.OutputText, plan, size, forecast));
             return Task.FromResult((int)ExitCode.Done);
@@ -54,8 +54,8 @@ internal static class PrivacyPlanCommand
 
     private static JsonObject ToJson(AnalysisRun plan, JobSize? size, PrivacyForecast forecast) => new()
     {
-        ["job"] = plan.Job.Name,
-        ["mode"] = EnumNames.Of(plan.Job.Privacy.Mode),
+        ["job"] = plan.Context.Name,
+        ["mode"] = EnumNames.Of(plan.Context.Privacy.Mode),
         ["unit"] = PrivacyUnit,
         ["neighbours"] = "add or remove",
         ["noiseMultiplier"] = forecast.NoiseMultiplier,
@@ -66,7 +66,7 @@ internal static class PrivacyPlanCommand
         ["releases"] = GetMainNoise(plan).Budget.Releases,
         ["mostSums"] = plan.Limits.MaxRounds,
         ["stepsPerRound"] = GetMainNoise(plan).SumsPerRound,
-        ["epsilonAfter"] = new JsonArray([.. forecast.Course.Select(point =>
+        ["epsilonAfter"] = new JsonArray([.. forecast.EpsilonByRound.Select(point =>
             new JsonObject { ["rounds"] = point.Rounds, ["epsilon"] = point.Epsilon })]),
         ["hospitals"] = size?.Hospitals,
         ["mayBeMissing"] = size is { } known ? plan.Quorum.CountMayBeMissing(known.Hospitals) : null,
@@ -74,17 +74,17 @@ internal static class PrivacyPlanCommand
         ["parameters"] = size?.Parameters,
         ["signalToNoise"] = forecast.SignalToNoise,
         ["patientsSuffice"] = forecast.Sufficiency is { } verdict ? EnumNames.Of(verdict) : null,
-        ["patientsNeeded"] = forecast.Supply?.Enough ?? (long?)forecast.Need?.Patients,
-        ["eventsNeeded"] = (long?)forecast.Need?.Events,
+        ["patientsNeeded"] = forecast.TrainingSampleSize?.Enough ?? (long?)forecast.RequiredSampleSize?.Patients,
+        ["eventsNeeded"] = (long?)forecast.RequiredSampleSize?.Events,
         ["verdict"] = forecast.Verdict,
         ["dropouts"] = new JsonArray([.. forecast.Dropouts.Select(dropout => new JsonObject
         {
             ["share"] = dropout.Share, ["hospitals"] = dropout.Hospitals, ["signalToNoise"] = dropout.SignalToNoise,
             ["moreNoise"] = dropout.MoreNoise,
         })]),
-        ["falseAlarms"] = PrivacyForecast.FalseAlarms,
-        ["found"] = forecast.Found,
-        ["meaning"] = forecast.Meaning,
+        ["falseAlarms"] = PrivacyForecast.FalsePositiveRate,
+        ["found"] = forecast.TruePositiveRate,
+        ["meaning"] = forecast.DescribeProtection,
     };
 
     private static long CountRounds(AnalysisRun plan) =>
@@ -98,7 +98,7 @@ internal static class PrivacyPlanCommand
         if (size is { Hospitals: var invited })
             return $"{plan.Quorum.CountMayBeMissing(invited)} of the {invited} hospitals in a round";
         if (plan.Quorum.Noise is not { SurvivorShare: > 0 and var share })
-            return $"all but {plan.Quorum.CountNeeded(plan.Job.Participation.CountMin())} of the hospitals in a round";
+            return $"all but {plan.Quorum.CountNeeded(plan.Context.Participation.CountMin())} of the hospitals in a round";
         return $"at most {NumberText.Of(100 * (1 - share), 4)}% of the hospitals in a round, rounded down";
     }
 
@@ -109,12 +109,12 @@ internal static class PrivacyPlanCommand
 
         var openEnd = TrainableModel.Find(plan.Model)?.Schedule.OpenEnd;
         PrintLine("job",
-            $"{plan.Job.Name}, {openEnd ?? Plural(CountRounds(plan), "round")} and "
+            $"{plan.Context.Name}, {openEnd ?? Plural(CountRounds(plan), "round")} and "
                 + $"{plan.Outline.SpareReleases} spare, "
                 + $"{Plural(GetMainNoise(plan).SumsPerRound, "noisy sum")} each");
         if (plan.Limits.MaxRounds - CountRounds(plan) is > 0 and var otherSums)
             PrintLine("other sums", $"at most {otherSums}, within the same epsilon");
-        PrintLine("mode", EnumNames.Of(plan.Job.Privacy.Mode));
+        PrintLine("mode", EnumNames.Of(plan.Context.Privacy.Mode));
         PrintLine("protects", $"{PrivacyUnit}, added or removed");
         var atLeast = openEnd is null ? "" : "at least ";
         PrintLine("noise",
@@ -124,7 +124,7 @@ internal static class PrivacyPlanCommand
         PrintLine("epsilon",
             $"{ResultText.PrivacyBound(forecast.Enforced.Epsilon)} at delta {NumberText.Of(forecast.Enforced.Delta)} "
                 + "is charged to each hospital");
-        foreach (var (rounds, epsilon) in forecast.Course)
+        foreach (var (rounds, epsilon) in forecast.EpsilonByRound)
             PrintLine($"  after {Plural(rounds, "round")}", ResultText.PrivacyBound(epsilon));
         if (DescribeMissingHospitals(plan, size) is { } missing)
             PrintLine("may be missing", missing);
@@ -138,14 +138,14 @@ internal static class PrivacyPlanCommand
             foreach (var dropout in forecast.Dropouts)
                 PrintLine($"  {Format(100 * dropout.Share)} % drop out", DescribeDropout(dropout));
         }
-        else if (forecast.Need is null)
+        else if (forecast.RequiredSampleSize is null)
             PrintLine("signal to noise", "unknown, because the job's data are not there");
         output.WriteLine();
         if (forecast.Verdict is { } verdict)
             output.WriteLine(verdict);
         output.WriteLine("The clip is the most that one patient can add to a sum. Spare rounds pay for "
             + "attempts that fail. If the signal to noise is below 1, the noise outweighs the data in each step.");
-        output.WriteLine(forecast.Meaning);
+        output.WriteLine(forecast.DescribeProtection);
         output.WriteLine(
             "Not covered: patients of several hospitals (their epsilons add up), facts about whole groups of patients, "
                 + "the timing of messages, and people inside a hospital.");

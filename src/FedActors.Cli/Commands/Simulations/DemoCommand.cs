@@ -92,11 +92,11 @@ internal static class DemoCommand
                     ["permit"] = "Demo Data Access Board, permit 42",
                     ["contact"] = "prognosis@example.org",
                 },
-                ["columns"] = HoconWriter.CreateList(job.Job.Dictionary.Select(column => column.Name)),
+                ["columns"] = HoconWriter.CreateList(job.Context.Dictionary.Select(column => column.Name)),
                 ["privacy"] = new JsonObject
                 {
-                    ["epsilon"] = job.Job.Privacy.Epsilon,
-                    ["delta"] = job.Job.Privacy.Delta,
+                    ["epsilon"] = job.Context.Privacy.Epsilon,
+                    ["delta"] = job.Context.Privacy.Delta,
                 },
             },
         };

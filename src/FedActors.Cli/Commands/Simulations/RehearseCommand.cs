@@ -47,7 +47,7 @@ internal static class RehearseCommand
             {
                 var study = RehearsedStudy.Load(options, RehearsalMemory.MeasureFreeBytes(), cancellationToken);
                 terminal.Notes(study.Jobs.SelectMany(job => job.Notes).Distinct());
-                var name = study.IsFromFile ? study.Name : study.Setup.Job.ShortName;
+                var name = study.IsFromFile ? study.Name : study.Setup.Context.ShortName;
                 var path = options.OutDirectory ?? Path.Combine("out", $"{name}.rehearsal");
                 using var folder = RehearsalFolder.Open(path);
                 await using var rehearsal = new Rehearsal(study, path, parsed.GetValue(port), terminal.ToProgress())

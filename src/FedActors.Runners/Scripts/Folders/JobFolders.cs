@@ -13,41 +13,41 @@ namespace FedActors.Runners.Scripts.Folders;
 /// <summary>Keeps one writable folder for each job of a training script.</summary>
 internal static class JobFolders
 {
-    /// <summary>The folder in the trainer's folder that holds the folders of all jobs.</summary>
+    /// <summary>The folder in the workspace that holds the folders of all jobs.</summary>
     public const string Jobs = "jobs";
 
     private const string Used = ".used";
 
-    /// <summary>The job's folder, relative to the trainer's folder.</summary>
+    /// <summary>The job's folder, relative to the workspace.</summary>
     public static string Name(ITableModel job)
     {
-        var name = HospitalId.IsPlain(job.Job.Name) ? job.Job.Name : "job";
+        var name = HospitalId.IsPlain(job.Context.Name) ? job.Context.Name : "job";
         return $"{Jobs}/{name}-{job.Hash}";
     }
 
-    /// <summary>When the last task in a trainer's folder began, in UTC; null if there was none.</summary>
-    public static DateTime? FindLastUse(string trainer)
+    /// <summary>When the last task in a workspace began, in UTC; null if there was none.</summary>
+    public static DateTime? FindLastUse(string workspace)
     {
-        var jobs = new DirectoryInfo(Path.Combine(trainer, Jobs));
+        var jobs = new DirectoryInfo(Path.Combine(workspace, Jobs));
         if (!jobs.Exists)
             return null;
         return jobs.GetFiles($"*{Used}").Max(mark => (DateTime?)mark.LastWriteTimeUtc);
     }
 
     /// <summary>Creates the job's folder if necessary, and keeps it for 30 more days.</summary>
-    public static void Use(string trainer, string name, DateTimeOffset now)
+    public static void Use(string workspace, string name, DateTimeOffset now)
     {
-        var folder = Path.Combine(trainer, name);
+        var folder = Path.Combine(workspace, name);
         Directory.CreateDirectory(folder);
         File.WriteAllBytes(folder + Used, []);
         File.SetLastWriteTimeUtc(folder + Used, now.UtcDateTime);
     }
 
-    /// <summary>Replaces a folder with a new trainer's folder that has only the lasting files of another one.</summary>
-    public static async Task CopyAsync(string trainer, string copy)
+    /// <summary>Replaces a folder with a new workspace that has only the lasting files of another one.</summary>
+    public static async Task CopyAsync(string workspace, string copy)
     {
         await UntrustedFiles.RenewFolderAsync(copy);
-        var jobs = Directory.CreateDirectory(Path.Combine(trainer, Jobs));
+        var jobs = Directory.CreateDirectory(Path.Combine(workspace, Jobs));
         await Task.Run(() => UntrustedFiles.CopyFolder(jobs.FullName, Path.Combine(copy, Jobs)));
     }
 }

@@ -4,7 +4,7 @@ using FedActors.Runners.Scripts.Tasks;
 namespace FedActors.Runners.Scripts.Folders;
 
 /// <summary>The copies of a job's patients in the script's folder: one to train on, and one to test with.</summary>
-/// <param name="folder">The trainer's folder.</param>
+/// <param name="folder">The workspace.</param>
 internal sealed class PatientTables(string folder)
 {
     private readonly Dictionary<string, WrittenTable> _written = [];            // by the name of their folder
@@ -36,6 +36,6 @@ internal sealed class PatientTables(string folder)
     /// <summary>The next task writes its table again.</summary>
     public void Forget() => _written.Clear();
 
-    /// <param name="Folder">Relative to the trainer's folder.</param>
+    /// <param name="Folder">Relative to the workspace.</param>
     internal sealed record WrittenTable(TaskKind Kind, bool Validates, string Folder, Digest Hash);
 }

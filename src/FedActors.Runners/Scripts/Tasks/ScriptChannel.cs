@@ -43,7 +43,7 @@ internal sealed class ScriptChannel : IDisposable
     private (string Id, byte[] Message)? _task;
     private ScriptMessage? _progress;
 
-    /// <param name="folder">The trainer's folder. It exists.</param>
+    /// <param name="folder">The workspace. It exists.</param>
     /// <exception cref="IOException">The socket cannot be created.</exception>
     public ScriptChannel(string folder)
     {

@@ -1,7 +1,7 @@
 //  The socket that a script connects to
-//      Linux:  a Unix socket in the trainer's folder, which a sandboxed script cannot change. A socket's address holds
+//      Linux:  a Unix socket in the workspace, which a sandboxed script cannot change. A socket's address holds
 //              only 107 bytes, so the node opens the folder and binds /proc/self/fd/N/socket, at any path length.
-//      Others: a loopback port, whose number is in the trainer's folder. These systems have neither /proc nor a
+//      Others: a loopback port, whose number is in the workspace. These systems have neither /proc nor a
 //              sandbox, and Python has no Unix sockets on Windows.
 
 using System.Net;
@@ -23,7 +23,7 @@ internal sealed class ScriptListener : IDisposable
 
     private SafeFileHandle? _folder;
 
-    /// <param name="folder">The trainer's folder. It exists.</param>
+    /// <param name="folder">The workspace. It exists.</param>
     /// <exception cref="IOException">The socket cannot be created.</exception>
     public ScriptListener(string folder)
     {

@@ -21,7 +21,7 @@ using FedActors.Statistics.Evaluation;
 namespace FedActors.Runners.Scripts.Tasks;
 
 /// <summary>The files of one task.</summary>
-/// <param name="Root">The trainer's folder.</param>
+/// <param name="Root">The workspace.</param>
 internal sealed record TaskFiles(string Root, string Id)
 {
     private const string WeightsFile = "weights.safetensors";

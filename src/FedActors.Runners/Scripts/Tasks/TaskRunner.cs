@@ -20,7 +20,7 @@ internal sealed class TaskRunner : IAsyncDisposable
 {
     private readonly ScriptWorkspace _workspace;
     private readonly ScriptFaults _faults;
-    private readonly ScriptSession _session;
+    private readonly ScriptHost _host;
     private readonly PatientTables _tables;
     private readonly ITimer _idleTimer;
     private readonly ITimer _retentionTimer;
@@ -31,11 +31,11 @@ internal sealed class TaskRunner : IAsyncDisposable
     {
         _workspace = workspace;
         _faults = faults;
-        _session = new ScriptSession(workspace, faults);
+        _host = new ScriptHost(workspace, faults);
         _tables = new PatientTables(workspace.Folder);
         Gpus = new GpuHandover(workspace.Environment, workspace.Gpus, EndScriptAsync);
         _idleTimer =
-            workspace.Clock.CreateTimer(_ => _session.BeginStop("There is no further task."), null, Never, Never);
+            workspace.Clock.CreateTimer(_ => _host.BeginStop("There is no further task."), null, Never, Never);
         _retentionTimer = workspace.Clock.CreateTimer(_ => _ = RestAsync(), null, GetRemainingRetention(), Never);
     }
 
@@ -44,8 +44,8 @@ internal sealed class TaskRunner : IAsyncDisposable
     /// <summary>Each task reserves the GPUs. Tasks that need the same process also reserve them together.</summary>
     public GpuHandover Gpus { get; }
 
-    /// <inheritdoc cref="ScriptSession.WasRestarted"/>
-    public bool WasRestarted => _session.WasRestarted;
+    /// <inheritdoc cref="ScriptHost.WasRestarted"/>
+    public bool WasRestarted => _host.WasRestarted;
 
     /// <summary>Does a task, unless it is done already, and reads the script's result.</summary>
     /// <exception cref="HospitalFailedException">The task has failed, or the folder cannot be used.</exception>
@@ -88,14 +88,14 @@ internal sealed class TaskRunner : IAsyncDisposable
     public void ForgetPatients() => _tables.Forget();
 
     /// <summary>Ends the script until there is a task again. Its patients and its last result stay.</summary>
-    public Task EndScriptAsync() => CleanAsync(() => _session.StopAsync("Another job needs the machine."));
+    public Task EndScriptAsync() => CleanAsync(() => _host.StopAsync("Another job needs the machine."));
 
     /// <summary>Drops the timers and the channel but leaves the script running, as a crash of the node would.</summary>
     public void Abandon()
     {
         _idleTimer.Dispose();
         _retentionTimer.Dispose();
-        _session.Disconnect();
+        _host.Disconnect();
     }
 
     /// <inheritdoc cref="ScriptTrainer.RestAsync"/>
@@ -109,7 +109,7 @@ internal sealed class TaskRunner : IAsyncDisposable
         using var lease = await SemaphoreLease.TakeAsync(_taskLock, CancellationToken.None);
         await _idleTimer.DisposeAsync();
         await _retentionTimer.DisposeAsync();
-        await _session.CloseAsync("The node stops.");
+        await _host.CloseAsync("The node stops.");
     }
 
     private async Task<T> TryTwiceAsync<T>(ScriptTask task, Func<Task<T>> attempt)
@@ -139,13 +139,13 @@ internal sealed class TaskRunner : IAsyncDisposable
         var table = _tables.Find(task) ?? await WriteTableAsync(task, patients);
         JobFolders.Use(_workspace.Folder, task.Job.Folder, _workspace.Clock.GetUtcNow());
         var files = new TaskFiles(_workspace.Folder, task.ComputeId(table.Hash));
-        _session.Adopt(files);
+        _host.Adopt(files);
         try
         {
             if (!files.IsDone)
-                await _session.WorkAsync(task, table.Folder, files, cancellationToken);
+                await _host.WorkAsync(task, table.Folder, files, cancellationToken);
             var result = read(files);
-            _session.Commit(task, files.Id);
+            _host.Commit(task, files.Id);
             return result;
         }
         catch (FaultException)
@@ -176,14 +176,14 @@ internal sealed class TaskRunner : IAsyncDisposable
 
     private async Task DiscardAsync(TaskFiles task)
     {
-        await _session.KillAsync();
+        await _host.KillAsync();
         await task.DeleteAsync();
     }
 
     // Ends the script, and deletes all that it could pass on to the next job.
     private async Task ForgetJobAsync()
     {
-        await _session.ClearAsync("The job has no further task.");
+        await _host.ClearAsync("The job has no further task.");
         _tables.Forget();
         await WorkFolder.DeletePatientsAsync(_workspace.Folder);
     }

@@ -32,7 +32,7 @@ public sealed record NoisyOutcome(double[] Patients, double Noise)
         this with { Centre = (low + high) / 2, LargestError = high - low };
 }
 
-/// <summary>The part of a <see cref="NoisyTest"/> for one group of patients, and its metrics. Each kind of outcome has
+/// <summary>The part of a <see cref="PrivateEvaluation"/> for one group of patients, and its metrics. Each kind of outcome has
 /// its own.</summary>
 public abstract class NoisyEvaluation
 {

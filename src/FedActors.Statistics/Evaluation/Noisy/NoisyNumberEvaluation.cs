@@ -41,15 +41,15 @@ public sealed class NoisyNumberEvaluation(double heldOut, double centre, double 
 
     public override JobResult Publish(double[] totals, double noise, JobResult result)
     {
-        var (patients, ofModel, squares) = ReadErrors(totals, noise);
+        var (patients, modelMse, squares) = ReadErrors(totals, noise);
         var distance = totals[DistanceAt] / DistanceWeight / patients;
-        var ofMean = totals[SquareAt] / SquareWeight / patients - distance * distance;
+        var baselineMse = totals[SquareAt] / SquareWeight / patients - distance * distance;
         var noiseOfMean = noise / SquareWeight / patients;
         var largest = NumberText.Of(_cap * _unit, 3);
         result = result.WithMetrics(new EvaluatedMetrics
         {
             N = (long)Math.Round(patients),
-            Rmse = ToError(ofModel),
+            Rmse = ToError(modelMse),
             RmseInterval = new Interval(ToError(squares.Low), ToError(squares.High)),
         }).Explain(
             $"The RMSE comes from a sum with noise. An error counts up to {largest}, so the true RMSE can be "
@@ -59,11 +59,11 @@ public sealed class NoisyNumberEvaluation(double heldOut, double centre, double 
                 result.Warn(AnalysisFaults.NoiseCaveat, Invariant($"About {totals[BeyondAt] / CountWeight:#,0} errors ")
                 + $"exceed {largest}, and were cut there. So the RMSE and its interval are only lower bounds.");
 
-        var gain = ofMean - ofModel;
+        var gain = baselineMse - modelMse;
         var errorOfGain = Math.Sqrt(2 * noiseOfMean * noiseOfMean + Math.Abs(gain) / patients);
         return Interval.Wald(gain, errorOfGain).Low > 0
             ? result
-            : WarnOfChance(result, $"the mean of all patients has an RMSE of {NumberText.Of(ToError(ofMean), 3)}");
+            : WarnOfChance(result, $"the mean of all patients has an RMSE of {NumberText.Of(ToError(baselineMse), 3)}");
     }
 
     public override IEnumerable<PerformanceRow> Summarise(PerformanceRow group, double[] totals, double noise)

@@ -125,7 +125,7 @@ public sealed class OperatorCommandsTests
 
         var view = await hub.Scheduler.Ask<SchedulerProtocol.View>(
             new SchedulerProtocol.ViewRequested(), TimeSpan.FromSeconds(30));
-        var training = TrainKind.Bind(JobContext.Read(view.Jobs[0].Job.Signed.Job));
+        var training = TrainKind.Bind(JobContext.Read(view.Jobs[0].Scheduled.Signed.Compiled));
         Assert.That(training.Model.Design.Inputs.Single(), Is.EqualTo("größe (m.)"));
     }
 

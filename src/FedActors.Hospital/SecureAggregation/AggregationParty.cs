@@ -17,10 +17,10 @@ namespace FedActors.Hospital.SecureAggregation;
 /// The client side of the round protocol and of secure aggregation, for one job. It exchanges keys, and replays the
 /// aggregates of earlier rounds to derive the next step itself, so that it need not trust the hub. It then masks the
 /// hospital's update, and at the end signs the job's result. It sees no patient. Its calls take long and wait for the
-/// disk, so only the <see cref="SessionWorker"/> makes them. Not thread-safe.
+/// disk, so only the <see cref="AggregationWorker"/> makes them. Not thread-safe.
 /// </summary>
-/// <param name="buffers">The job's large arrays. The session shares them with the trainer and the connection.</param>
-internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) : IDisposable
+/// <param name="buffers">The job's large arrays. The party shares them with the executor and the connection.</param>
+internal sealed class AggregationParty(ISumProtection protection, JobBuffers buffers) : IDisposable
 {
     private readonly JobReplay _replay = new(protection, buffers);
     private readonly ProgressReporter _reporter = new();
@@ -38,7 +38,7 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
     private int _maskedIteration;
 
     /// <summary>Handles a request, and adds the answers to the call's effects. It never throws.</summary>
-    public void Handle(object request, SessionContext context)
+    public void Handle(object request, AggregationContext context)
     {
         var question = FindQuestion(request, context);
         try
@@ -76,19 +76,19 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
     }
 
     // The question that a refusal answers; null if nobody waits.
-    private Question? FindQuestion(object request, SessionContext context) => request switch
+    private Question? FindQuestion(object request, AggregationContext context) => request switch
     {
         RoundProtocol.Sums or RoundProtocol.StartSent => _pendingRequest,
         RoundProtocol.AttemptClosed or RoundProtocol.JobClosed => null,
         IRoundMessage message => new Question(message, context.Sender),
-        SessionRequest.Mask mask =>
+        AggregationRequest.Mask mask =>
             new Question(new RoundProtocol.Offered(mask.Offer, OfferStage.Usual), context.Sender),
-        SessionRequest.Repeat repeat =>
+        AggregationRequest.Repeat repeat =>
             new Question(new RoundProtocol.Offered(repeat.Offer, OfferStage.Usual), context.Sender),
         _ => null,
     };
 
-    private void Dispatch(object request, SessionContext context)
+    private void Dispatch(object request, AggregationContext context)
     {
         var isClosing = request is RoundProtocol.AttemptClosed or RoundProtocol.JobClosed;
         if (request is IRoundMessage && !isClosing)
@@ -128,35 +128,35 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
             case RoundProtocol.JobClosed closed:
                 EndJob(closed, context);
                 break;
-            case SessionRequest sessionRequest:
-                Dispatch(sessionRequest, context);
+            case AggregationRequest local:
+                Dispatch(local, context);
                 break;
         }
     }
 
-    private void Dispatch(SessionRequest request, SessionContext context)
+    private void Dispatch(AggregationRequest request, AggregationContext context)
     {
         switch (request)
         {
-            case SessionRequest.Mask mask:
+            case AggregationRequest.Mask mask:
                 Mask(mask, context);
                 break;
-            case SessionRequest.Repeat repeat when _lastAnswer?.Offer == repeat.Offer.Hash:
+            case AggregationRequest.Repeat repeat when _lastAnswer?.Offer == repeat.Offer.Hash:
                 context.Reply(_lastAnswer.Answer);
                 break;
-            case SessionRequest.Repeat:
+            case AggregationRequest.Repeat:
                 throw new RoundRefusedException(
                     DropReason.NeedsKeys, SumFaults.SecaggSecretsLost,
                     "The hospital does not have its answer any more.");
-            case SessionRequest.Decline decline:
+            case AggregationRequest.Decline decline:
                 EndAttempt(decline.Id);
                 var refusal = decline.IsSealed ? EncryptReason(decline, context) : decline.Refusal;
                 context.Reply(refusal.ToMessage(decline.Id, context.Hospital));
                 break;
-            case SessionRequest.Store:
+            case AggregationRequest.Store:
                 _replay.Store(context);
                 break;
-            case SessionRequest.CloseSession:
+            case AggregationRequest.CloseParty:
                 Close(context);
                 break;
         }
@@ -164,7 +164,7 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
 
     // Applies the aggregates of earlier rounds, or first requests their download. A file of an unexpected length is not
     // downloaded, and its aggregate then fails verification.
-    private void ApplySums(RoundProtocol.Sums sums, Question waiting, SessionContext context)
+    private void ApplySums(RoundProtocol.Sums sums, Question waiting, AggregationContext context)
     {
         var payload = sums.GetPayload();
         var expectedLength = payload.IsInMemory ? null : _replay.GetSumLength(sums.Rounds[0]);
@@ -179,7 +179,7 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
     }
 
     // Begins the replay from the job's starting model, or first requests its download.
-    private void ApplyStart(RoundProtocol.StartSent start, Question waiting, SessionContext context)
+    private void ApplyStart(RoundProtocol.StartSent start, Question waiting, AggregationContext context)
     {
         var key = protection.RequireGeneration(waiting.Generation, context);
         var payload = start.Start;
@@ -196,7 +196,7 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
 
     // An offer or a request for the result needs the state after all earlier rounds. If the hospital lacks any of their
     // sums, it asks the hub for them, and the question waits.
-    private void Answer(Question question, SessionContext context)
+    private void Answer(Question question, AggregationContext context)
     {
         var message = question.Message;
         var key = protection.RequireGeneration(question.Generation, context);
@@ -221,18 +221,18 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
             SignResult(question, history, key, context);
     }
 
-    // Each request can add an entry to the release record. The count comes from the record and not from this session,
-    // because the hub could reset a session's count by ending the session.
-    private static void RequireRecordCapacity(SessionContext context)
+    // Each request can add an entry to the release record. The count comes from the record and not from this party,
+    // because the hub could reset a party's count by ending the party.
+    private static void RequireRecordCapacity(AggregationContext context)
     {
-        var last = context.UseDisk(() => context.Site.Releases?.FindLast(context.JobName));
+        var last = context.UseDisk(() => context.Site.ReleaseRecord?.FindLast(context.JobName));
         if (last is { IsFull: true })
             throw new RoundRefusedException(DropReason.Refused, HospitalFaults.TooManyAttempts,
                 $"The hub has repeated its questions so often that the job has {last.Entries} entries in this "
                     + "hospital's release record.");
     }
 
-    private void SignResult(Question question, JobHistory history, SecretKey key, SessionContext context)
+    private void SignResult(Question question, JobHistory history, SecretKey key, AggregationContext context)
     {
         object answer = question.Message switch
         {
@@ -245,10 +245,10 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
         };
         context.Effects.Send(question.Sender, answer);
         if (_replay.HasHeads)
-            context.Tell(new SessionNotification.StorageDue());
+            context.Tell(new AggregationNotification.StorageDue());
     }
 
-    private void DeriveStep(RoundProtocol.Offered offered, JobHistory history, Peer sender, SessionContext context)
+    private void DeriveStep(RoundProtocol.Offered offered, JobHistory history, Peer sender, AggregationContext context)
     {
         var offer = offered.Offer;
         if (history.NextStep is null)
@@ -262,7 +262,7 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
         var step = round.Step;
 
         // With client sampling, the hub must have drawn the hospitals for this very step.
-        var samplesHospitals = context.Job.DrawsHospitals && step.FullWeight is not null;
+        var samplesHospitals = context.SignedJob.DrawsHospitals && step.FullWeight is not null;
         var draw = samplesHospitals ? step.Iteration : 0;
         if (offer.Draw != draw)
             throw new RoundRefusedException(
@@ -272,10 +272,10 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
         if (last.Round == offer.Id.Round && ShouldCacheUpdate(context))
             _cachedUpdate ??= CachedVector.Read(context);
         var hasVector = _cachedUpdate?.Plan == history.GetSumShape(round).Plan;
-        context.Tell(new SessionNotification.StepDerived(offered, round, hasVector, sender));
+        context.Tell(new AggregationNotification.StepDerived(offered, round, hasVector, sender));
     }
 
-    private void Mask(SessionRequest.Mask mask, SessionContext context)
+    private void Mask(AggregationRequest.Mask mask, AggregationContext context)
     {
         var history = _replay.History!;
         if (!ReferenceEquals(history.State, mask.Round.State))
@@ -324,11 +324,11 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
         if (!words.IsLarge || !protection.RepeatsAnswers)
             return upload;
         _leasedUpload ??= new LentWords(words.Bytes, new BufferLease());
-        var lent = new Payload.Lent(words.Length, words.Bytes, words.File, _leasedUpload.Loan);
+        var lent = new Payload.Leased(words.Length, words.Bytes, words.FileHash, _leasedUpload.Loan);
         return upload with { Vector = upload.Vector with { Words = lent } };
     }
 
-    private IRoundAnswer Send(IRoundAnswer answer, SessionContext context)
+    private IRoundAnswer Send(IRoundAnswer answer, AggregationContext context)
     {
         if (answer is RoundProtocol.Upload upload)
         {
@@ -337,11 +337,11 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
         }
         context.Reply(answer);
         if (answer is RoundProtocol.Upload && _replay.IsStorageDue)
-            context.Tell(new SessionNotification.StorageDue());
+            context.Tell(new AggregationNotification.StorageDue());
         return answer;
     }
 
-    private RoundRefusal EncryptReason(SessionRequest.Decline decline, SessionContext context)
+    private RoundRefusal EncryptReason(AggregationRequest.Decline decline, AggregationContext context)
     {
         if (IsUnreviewed(_replay.History!, context))
             context.Reply(new RoundProtocol.Reported(decline.Id, _reporter.Explain(decline.Refusal, context)));
@@ -349,10 +349,10 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
             "Its reason follows from the job's sums, so only the researchers can read it.", SumFaults.ReasonSealed);
     }
 
-    private bool IsUnreviewed(JobHistory history, SessionContext context) =>
+    private bool IsUnreviewed(JobHistory history, AggregationContext context) =>
         protection.ChooseReleaseRule(history, context).Reviewers.IsEmpty;
 
-    private void Decline(Question? question, RoundRefusal refusal, SessionContext context)
+    private void Decline(Question? question, RoundRefusal refusal, AggregationContext context)
     {
         if (question is null)
             return;
@@ -389,11 +389,11 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
     }
 
     // With differential privacy, each attempt has a new update and a new charge.
-    private bool ShouldCacheUpdate(SessionContext context) =>
-        !context.Job.Outline.HasNoise && protection.RepeatsAnswers;
+    private bool ShouldCacheUpdate(AggregationContext context) =>
+        !context.SignedJob.Outline.HasNoise && protection.RepeatsAnswers;
 
-    // The hub can end a session in many ways. The kept update must survive each of them.
-    private void Close(SessionContext context)
+    // The hub can end a party in many ways. The kept update must survive each of them.
+    private void Close(AggregationContext context)
     {
         var modelBytes = _replay.GetModelLength();
         try
@@ -407,7 +407,7 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
         }
     }
 
-    private void EndJob(RoundProtocol.JobClosed closed, SessionContext context)
+    private void EndJob(RoundProtocol.JobClosed closed, AggregationContext context)
     {
         // The keys must be deleted even if the disk is full.
         try
@@ -421,7 +421,7 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
         }
     }
 
-    private void DeleteFiles(SessionContext context) => context.UseDisk(() =>
+    private void DeleteFiles(AggregationContext context) => context.UseDisk(() =>
     {
         ClearCachedUpdate();
         context.Site.Store.Delete(context.JobName, JobFileKind.Vector);

@@ -3,7 +3,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Learning.Plans;
 
 /// <summary>The faults of a model that does not fit its target or its metric.</summary>
-internal static class TrainerFaults
+internal static class ModelFaults
 {
     /// <summary>The evaluation metric does not apply to this kind of model. For example, a yes/no model has no
     /// C-index.</summary>

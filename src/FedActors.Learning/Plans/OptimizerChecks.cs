@@ -6,7 +6,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Learning.Plans;
 
 /// <summary>Checks that every strategy needs for its input and its result.</summary>
-internal static class StrategyChecks
+internal static class OptimizerChecks
 {
     public static void CheckLengths(
         ReadOnlySpan<double> parameters, ReadOnlySpan<double> state, AggregatedUpdate sum, int stateLength)

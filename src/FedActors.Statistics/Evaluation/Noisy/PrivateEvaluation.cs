@@ -12,75 +12,75 @@ namespace FedActors.Statistics.Evaluation.Noisy;
 
 /// <summary>The one question of a test with differential privacy. It depends only on the job and on earlier noisy
 /// sums.</summary>
-public sealed class NoisyTest
+public sealed class PrivateEvaluation
 {
     private const string MixedAuroc = "The AUROC also compares patients of different hospitals. So it can reward "
         + "differences between hospitals, such as their case mix or their scanners, and can be lower at each single "
         + "one. A test by hospital shows this.";
 
     private readonly EvaluationSubgroups _subgroups;
-    private readonly NoisyEvaluation _ofAll;
-    private readonly NoisyEvaluation _ofLevel;
-    private readonly double _weightOfAll;
-    private readonly double _weightOfLevel;
+    private readonly NoisyEvaluation _overall;
+    private readonly NoisyEvaluation _byLevel;
+    private readonly double _overallWeight;
+    private readonly double _levelWeight;
 
     /// <exception cref="NotSupportedException">No proof covers this outcome.</exception>
-    public NoisyTest(EvaluationGoal goal, NoisyOutcome outcome, EvaluationSubgroups subgroups)
+    public PrivateEvaluation(EvaluationGoal goal, NoisyOutcome outcome, EvaluationSubgroups subgroups)
     {
         _subgroups = subgroups;
-        _weightOfAll = subgroups.Variables.IsEmpty ? 1 : Math.Sqrt(0.5);
-        _weightOfLevel = Math.Sqrt(0.5 / Math.Max(1, subgroups.Variables.Length));
-        _ofAll = Plan(goal, outcome with { Noise = outcome.Noise / _weightOfAll });
-        _ofLevel = Plan(goal, outcome with { Noise = double.PositiveInfinity });
-        Needed = _ofAll.PatientsPerNoise * outcome.Noise / _weightOfAll;
+        _overallWeight = subgroups.Variables.IsEmpty ? 1 : Math.Sqrt(0.5);
+        _levelWeight = Math.Sqrt(0.5 / Math.Max(1, subgroups.Variables.Length));
+        _overall = Plan(goal, outcome with { Noise = outcome.Noise / _overallWeight });
+        _byLevel = Plan(goal, outcome with { Noise = double.PositiveInfinity });
+        Needed = _overall.PatientsPerNoise * outcome.Noise / _overallWeight;
     }
 
     /// <summary>The numbers in the sum.</summary>
-    public int Length => _ofAll.Length + _subgroups.Levels * _ofLevel.Length;
+    public int Length => _overall.Length + _subgroups.Levels * _byLevel.Length;
 
     /// <inheritdoc cref="NoisyEvaluation.Patients"/>
-    public double Patients => _ofAll.Patients;
+    public double Patients => _overall.Patients;
 
     /// <summary>The test needs so many such <see cref="Patients"/>.</summary>
     public double Needed { get; }
 
     /// <inheritdoc cref="NoisyEvaluation.NameOfPatients"/>
-    public string NameOfPatients => _ofAll.NameOfPatients;
+    public string NameOfPatients => _overall.NameOfPatients;
 
     /// <summary>The largest <see cref="Length"/>, whatever the earlier sums are.</summary>
     public static long MeasureMaxLengths(EvaluationGoal goal, EvaluationSubgroups subgroups)
     {
         double[] many = [.. Enumerable.Repeat(1e12, NoisyOutcome.CountOutcomes(goal.Target))];
-        var finest = new NoisyTest(goal, new NoisyOutcome(many, Noise: 1).Within(0, 1), subgroups);
-        return finest._ofAll.Length + (long)subgroups.Levels * finest._ofLevel.Length;
+        var finest = new PrivateEvaluation(goal, new NoisyOutcome(many, Noise: 1).Within(0, 1), subgroups);
+        return finest._overall.Length + (long)subgroups.Levels * finest._byLevel.Length;
     }
 
     /// <summary>An upper limit for the noise of the number of tested patients.</summary>
     /// <param name="noise">The standard deviation of each total.</param>
-    public double MeasureNoiseOfCount(double noise) => 2 * noise / _weightOfAll * Math.Sqrt(_ofAll.Length);
+    public double MeasureNoiseOfCount(double noise) => 2 * noise / _overallWeight * Math.Sqrt(_overall.Length);
 
     /// <summary>What each patient contributes. Her rows begin with the values of
     /// <see cref="EvaluationSubgroups.BindPlaces"/>.</summary>
-    public TestQuery CreateQuery(IRowPredictor predictor)
+    public EvaluationQuery CreateQuery(IRowPredictor predictor)
     {
         var levels = _subgroups.Variables.Select(variable => variable.Levels.Length);
-        return new TestQuery(predictor, _ofAll, _weightOfAll, _ofLevel, _weightOfLevel, [.. levels]);
+        return new EvaluationQuery(predictor, _overall, _overallWeight, _byLevel, _levelWeight, [.. levels]);
     }
 
     /// <summary>Adds the metrics and the table <c>performance</c>, and warns of a useless model.</summary>
     /// <param name="noise">The standard deviation of each total.</param>
     public JobResult Publish(double[] totals, double noise, JobResult result)
     {
-        var ofAll = Divide(totals[.._ofAll.Length], _weightOfAll);
-        result = _ofAll.Publish(ofAll, noise / _weightOfAll, result);
+        var ofAll = Divide(totals[.._overall.Length], _overallWeight);
+        result = _overall.Publish(ofAll, noise / _overallWeight, result);
         var all = new PerformanceRow(PerformanceRow.All, Level: "", Class: "", PublishedCount.Hidden);
-        List<PerformanceRow> rows = [.. _ofAll.Summarise(all, ofAll, noise / _weightOfAll)];
+        List<PerformanceRow> rows = [.. _overall.Summarise(all, ofAll, noise / _overallWeight)];
         var levels = _subgroups.Variables.SelectMany(
             variable => variable.Levels, (variable, level) => all with { Subgroup = variable.Name, Level = level });
         foreach (var (index, level) in levels.Index())
         {
-            var own = Divide(totals[Locate(index)..Locate(index + 1)], _weightOfLevel);
-            var found = _ofLevel.Summarise(level, own, noise / _weightOfLevel).ToList();
+            var own = Divide(totals[Locate(index)..Locate(index + 1)], _levelWeight);
+            var found = _byLevel.Summarise(level, own, noise / _levelWeight).ToList();
             // Most variables have no missing values.
             if (level.Level != SubgroupVariable.Missing || found[0].Patients > 0)
                 rows.AddRange(found);
@@ -103,5 +103,5 @@ public sealed class NoisyTest
         return totals;
     }
 
-    private int Locate(int level) => _ofAll.Length + level * _ofLevel.Length;
+    private int Locate(int level) => _overall.Length + level * _byLevel.Length;
 }

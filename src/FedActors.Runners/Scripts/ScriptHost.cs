@@ -7,7 +7,7 @@ using FedActors.Runners.Scripts.Tasks;
 namespace FedActors.Runners.Scripts;
 
 /// <summary>The process of a job's script, and the line to it.</summary>
-internal sealed class ScriptSession(ScriptWorkspace workspace, ScriptFaults faults)
+internal sealed class ScriptHost(ScriptWorkspace workspace, ScriptFaults faults)
 {
     // A script that is asked to end may still save its own files.
     private static readonly TimeSpan ShutdownMessage = TimeSpan.FromSeconds(2);

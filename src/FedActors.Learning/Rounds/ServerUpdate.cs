@@ -12,14 +12,14 @@ namespace FedActors.Learning.Rounds;
 /// double precision and in a fixed order, so that all hospitals get the same bytes. The optimiser works on one block at
 /// a time, to avoid a copy of a large model in doubles. The running statistics of batch normalisation bypass it.
 /// </summary>
-/// <param name="strategy">The server optimiser. It turns the mean update into the next weights.</param>
+/// <param name="optimizer">The server optimiser. It turns the mean update into the next weights.</param>
 /// <param name="layout">The tensors of the model.</param>
-internal sealed class NextGlobalModel(IAggregationStrategy strategy, ModelLayout layout)
+internal sealed class ServerUpdate(IServerOptimizer optimizer, ModelLayout layout)
 {
     private const int BlockSize = 1 << 13;
 
     // The initial value of each state vector of the optimiser, such as momentum. Each is as long as an update.
-    private readonly double[] _initialState = strategy.FirstState(1);
+    private readonly double[] _initialState = optimizer.CreateInitialState(1);
 
     /// <summary>The length of a differentially private sum, which ends with the count of dropped patients.</summary>
     public int? NoisyLength { get; init; }
@@ -106,9 +106,9 @@ internal sealed class NextGlobalModel(IAggregationStrategy strategy, ModelLayout
                 Element.Read(content[LocateState(vector, offset, length)], state.Slice(vector * length, length));
 
             var update = new AggregatedUpdate(mean, sum.TotalWeight, sum.Parties) { Offset = offset };
-            strategy.Move(weights, state, update);
+            optimizer.Move(weights, state, update);
             if (!ModelBound.Holds(weights, state))
-                throw StrategyChecks.NotFinite();
+                throw OptimizerChecks.NotFinite();
 
             Element.Write(weights, stored);
             for (var vector = 0; vector < _initialState.Length; vector++)

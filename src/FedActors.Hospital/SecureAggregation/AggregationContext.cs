@@ -11,20 +11,20 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.SecureAggregation;
 
-/// <summary>What a session may use while it handles one request.</summary>
+/// <summary>What a party may use while it handles one request.</summary>
 /// <param name="Site">With the members for which the job is approved.</param>
 /// <param name="Witness">The heads of the other hospitals' ledgers that the journal holds.</param>
 /// <param name="Sender">Gets the answer.</param>
-public sealed record SessionContext(
+public sealed record AggregationContext(
     HospitalSite Site, JobAuthorization Authorization, LedgerWitness Witness, Peer Sender, DateTimeOffset Now)
 {
     public ReactionBuilder Effects { get; } = new();
 
     public HospitalId Hospital => Site.Hospital;
 
-    public SignedJob Job => Authorization.Job;
+    public SignedJob SignedJob => Authorization.SignedJob;
 
-    public string JobName => Job.Job.Terms.FullName;
+    public string JobName => SignedJob.Terms.FullName;
 
     public Roster Roster => Site.Security.Roster;
 
@@ -44,7 +44,7 @@ public sealed record SessionContext(
 
     public void Reply(IWireMessage message) => Effects.Send(Sender, message);
 
-    public void Tell(SessionNotification notification) => Effects.Send(Peer.Self, notification);
+    public void Tell(AggregationNotification notification) => Effects.Send(Peer.Self, notification);
 
     /// <summary>Uses the release record or the job's files.</summary>
     /// <exception cref="RoundRefusedException">They cannot be used.</exception>

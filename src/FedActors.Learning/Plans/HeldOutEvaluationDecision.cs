@@ -6,11 +6,11 @@ namespace FedActors.Learning.Plans;
 /// <summary>The state part which says that the held-out patients are enough for a test with differential privacy. Only
 /// the job and their noisy count decide this.</summary>
 [StatePart("test-follows")]
-internal sealed record HeldOutTestDecision(bool IsSo)
+internal sealed record HeldOutEvaluationDecision(bool IsSo)
 {
-    public static bool Read(AnalysisState state) => state.Find<HeldOutTestDecision>() is { IsSo: true };
+    public static bool Read(AnalysisState state) => state.Find<HeldOutEvaluationDecision>() is { IsSo: true };
 
     /// <summary>The patients that the sums of a training with differential privacy read.</summary>
-    public static PatientSets ChooseTraining(TrainingPlan job, AnalysisState state) =>
-        job.Evaluation.AlwaysHoldOut || Read(state) ? PatientSets.Training : PatientSets.All;
+    public static PatientSets ChooseTraining(TrainingPlan plan, AnalysisState state) =>
+        plan.Evaluation.AlwaysHoldOut || Read(state) ? PatientSets.Training : PatientSets.All;
 }

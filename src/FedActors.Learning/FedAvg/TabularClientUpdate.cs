@@ -17,7 +17,7 @@ namespace FedActors.Learning.FedAvg;
 
 /// <summary>The local SGD of FedAvg and FedProx at one hospital, without differential privacy. It is a pure function:
 /// the same plan, model, patients and seed give the same bits.</summary>
-internal static class LocalTraining
+internal static class TabularClientUpdate
 {
     /// <summary>Trains on one hospital's patients.</summary>
     /// <param name="totalPatients">Training patients over all hospitals, <see cref="TrainingPlan.Patients"/>.</param>
@@ -31,7 +31,7 @@ internal static class LocalTraining
     /// <returns>The loss of the incoming model. If the loss, a gradient or a weight is not finite, the training has
     /// failed, and the update is all zeros.</returns>
     public static TrainingResult Run(
-        LocalSgdSettings plan,
+        LocalSgdSettings settings,
         long totalPatients,
         IModel model,
         ReadOnlySpan<double> parameters,
@@ -44,7 +44,7 @@ internal static class LocalTraining
         if (update.Length != model.Layout.Length)
             throw new ArgumentException(
                 $"The update has {update.Length} coordinates instead of {model.Layout.Length}.", nameof(update));
-        var loss = RunSgd(plan, totalPatients, model, parameters, patients, batchSeed, update, scratch, onStep);
+        var loss = RunSgd(settings, totalPatients, model, parameters, patients, batchSeed, update, scratch, onStep);
         if (double.IsFinite(loss) && TensorPrimitives.IsFiniteAll<double>(update))
             return new TrainingResult(patients.Rows, loss);
         update.Clear();
@@ -58,7 +58,7 @@ internal static class LocalTraining
     /// all zeros.
     /// </summary>
     public static TrainingResult RunToLastFinite(
-        LocalSgdSettings plan,
+        LocalSgdSettings settings,
         long totalPatients,
         IModel model,
         ReadOnlySpan<double> parameters,
@@ -72,14 +72,14 @@ internal static class LocalTraining
         Exception? cause = null;
         // The largest number of steps known to succeed, and the smallest known to fail.
         var maxGood = 0;
-        var minBad = plan.LocalSteps + 1;
-        var steps = plan.LocalSteps;
+        var minBad = settings.LocalSteps + 1;
+        var steps = settings.LocalSteps;
         while (steps > 0)
         {
             try
             {
-                var isShortened = steps < plan.LocalSteps;
-                var trial = isShortened ? plan with { LocalSteps = steps } : plan;
+                var isShortened = steps < settings.LocalSteps;
+                var trial = isShortened ? settings with { LocalSteps = steps } : settings;
                 var result = Run(trial, totalPatients, model, parameters, patients, batchSeed, update, scratch, onStep);
                 if (result.HasFailed)
                 {
@@ -110,7 +110,7 @@ internal static class LocalTraining
     }
 
     private static double RunSgd(
-        LocalSgdSettings plan,
+        LocalSgdSettings settings,
         long totalPatients,
         IModel model,
         ReadOnlySpan<double> parameters,
@@ -122,7 +122,7 @@ internal static class LocalTraining
     {
         var local = scratch.Parameters(parameters.Length);
         parameters.CopyTo(local);
-        var batches = new BatchOrder(patients, plan.Batch, batchSeed, scratch.Rows(patients.Rows), onStep);
+        var batches = new BatchOrder(patients, settings.MiniBatchSize, batchSeed, scratch.Rows(patients.Rows), onStep);
         var incomingLoss = double.NaN;
         // The output buffer holds gradients until the end. This saves one vector, which matters for large models.
         var gradient = update;
@@ -130,13 +130,13 @@ internal static class LocalTraining
         var isCentred = model is LinearModel { Layout.Outcome: OutcomeKind.Binary };
         var shares = isCentred ? patients.BinaryFeatureProportions.AsSpan() : [];
         var prevalence = isCentred ? patients.OutcomePrevalence : null;
-        var speedUp = LocalStep.SpeedUp(plan, parameters, shares, prevalence);
+        var biasRateFactor = LocalStep.ComputeBiasRateFactor(settings, parameters, shares, prevalence);
         if (!batches.IsFull)
             incomingLoss = model.Loss(parameters, PatientBatch.All(patients));
-        var substeps = CountSubsteps(plan, model, patients);
+        var substeps = CountSubsteps(settings, model, patients);
         if (substeps > 1)
-            plan = plan with { LearningRate = plan.LearningRate / substeps };
-        for (var step = 0; step < plan.LocalSteps; step++)
+            settings = settings with { LearningRate = settings.LearningRate / substeps };
+        for (var step = 0; step < settings.LocalSteps; step++)
         {
             var batch = batches.Next();
             for (var substep = 0; substep < substeps; substep++)
@@ -144,7 +144,7 @@ internal static class LocalTraining
                 var loss = model.LossAndGradient(local, batch, gradient);
                 if (step == 0 && substep == 0 && batches.IsFull)
                     incomingLoss = loss;
-                LocalStep.Take(plan, totalPatients, model.Layout, parameters, local, gradient, shares, speedUp);
+                LocalStep.Take(settings, totalPatients, model.Layout, parameters, local, gradient, shares, biasRateFactor);
             }
         }
         TensorPrimitives.Subtract(local, parameters, update);
@@ -152,11 +152,11 @@ internal static class LocalTraining
     }
 
     // A linear regression divides each step into smaller ones if the whole step would diverge.
-    private static int CountSubsteps(LocalSgdSettings plan, IModel model, PatientTable patients)
+    private static int CountSubsteps(LocalSgdSettings settings, IModel model, PatientTable patients)
     {
         var isLinearRegression = model is LinearModel { Layout.Outcome: OutcomeKind.Real };
-        if (!isLinearRegression || plan.LocalSteps <= 1)
+        if (!isLinearRegression || settings.LocalSteps <= 1)
             return 1;
-        return LocalStep.Parts(plan.LearningRate, patients.LargestCurvature);
+        return LocalStep.CountSubsteps(settings.LearningRate, patients.LargestCurvature);
     }
 }

@@ -17,7 +17,7 @@ namespace FedActors.Client.Notebooks;
 /// <summary>A researcher's work in a federation, from Python, R or C#. A job here needs no name and no dictionary.
 /// </summary>
 /// <param name="catalog">Null for the built-in analyses.</param>
-public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress, AnalysisCatalog? catalog = null)
+public sealed class RemoteStudy(HubEndpoint hub, ProgressLog progress, AnalysisCatalog? catalog = null)
 {
     private readonly Researcher _researcher = new(hub, progress) { Analyses = catalog ?? AnalysisCatalog.BuiltIn };
 
@@ -40,7 +40,7 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress, Analysi
         var columns = source.Has(DictionaryFile.Key) ? [] : await FetchColumnsAsync(plan, cancellationToken);
         var completedSource = PlanCompiler.Complete(source, columns);
         var submission = await _researcher.PrepareAsync(completedSource, study, cancellationToken);
-        var job = PlanCompiler.Trim(submission.Job, source, plan, Analyses);
+        var job = PlanCompiler.Trim(submission.Compiled, source, plan, Analyses);
         var namedJob = ContentBasedName.Give(job);
         // An amendment can plan a job that the hub has already. A second run would spend its budget again.
         var mayHaveRun = job.Terms.Name == ContentBasedName.None
@@ -50,19 +50,19 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress, Analysi
             : ContentBasedName.FindPlanned(
                 WithPlannedModelReference(job, completedSource, source, plan), plan, Analyses);
         job = planned ?? namedJob;
-        return (await _researcher.SubmitAsync(study, submission with { Job = job }, source.Path, cancellationToken))
+        return (await _researcher.SubmitAsync(study, submission with { Compiled = job }, source.Path, cancellationToken))
             .Document;
     }
 
     /// <summary>Waits for a job's end, and fetches its result.</summary>
     /// <exception cref="FaultException">The fault with which the job has failed.</exception>
     public async Task<NotebookResult> FetchAsync(
-        JobAccepted job, NotebookRequest request, CancellationToken cancellationToken)
+        JobAccepted submitted, NotebookRequest request, CancellationToken cancellationToken)
     {
-        await _researcher.AwaitAsync(job, cancellationToken);
-        var folder = GetResultFolder(request, job.Job);
+        await _researcher.AwaitAsync(submitted, cancellationToken);
+        var folder = GetResultFolder(request, submitted.Job);
         return new NotebookResult(
-            await ResultExport.ExportAsync(hub, job.Job, folder, progress, cancellationToken), folder);
+            await ResultExport.ExportAsync(hub, submitted.Job, folder, progress, cancellationToken), folder);
     }
 
     /// <summary>The folder for a job or a study. Two federations can have the same names, so each has a folder.
@@ -131,7 +131,7 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress, Analysi
             return job;
         var linked = completedSource.Set(JobSource.ModelKey, HoconWriter.FormatText(sourceJob));
         var file = linked.OpenPlanned(plan, Analyses);
-        return PlanCompiler.Trim(JobSubmission.Prepare(file, plan).Job, source, plan, Analyses);
+        return PlanCompiler.Trim(JobSubmission.Prepare(file, plan).Compiled, source, plan, Analyses);
     }
 
     private async Task<ImmutableArray<DeclaredColumn>> FetchColumnsAsync(

@@ -11,35 +11,35 @@ using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Evaluation;
 
-/// <summary>The hospitals test a model between two rounds of training, in one sum. See InterimTest.md.</summary>
-/// <param name="job">With its inputs decided.</param>
-internal sealed class InterimTest(TrainingPlan job, GlobalModel weights) : ITableQuestion
+/// <summary>The hospitals test a model between two rounds of training, in one sum. See InterimEvaluation.md.</summary>
+/// <param name="plan">With its inputs decided.</param>
+internal sealed class InterimEvaluation(TrainingPlan plan, GlobalModel weights) : ITableQuestion
 {
     private const int FailuresAt = 0, PatientsAt = 1, OwnAt = 2;
 
     // Null for a job without a target.
     private readonly Evaluator? _evaluator =
-        job.Model.Outcome == OutcomeKind.Nothing ? null : Evaluator.Create(job.Goal);
+        plan.Model.Outcome == OutcomeKind.Nothing ? null : Evaluator.Create(plan.Goal);
 
     public int Length => TallyAt + (_evaluator?.CreateInterimSumVector().Length ?? 0);
 
-    private int TallyAt => OwnAt + MetricSums.Length * job.OwnMetricSums.Length;
+    private int TallyAt => OwnAt + MetricSums.Length * plan.CustomMetricSums.Length;
 
     /// <summary>Whether a hospital in the sum could not apply the model.</summary>
     public static bool HasFailed(ReadOnlySpan<double> totals) => totals[FailuresAt] > 0;
 
-    public ValueTask<Readiness> PrepareAsync(IJobData data) => data.Trainer.PrepareAsync(job, default);
+    public ValueTask<Readiness> PrepareAsync(IJobData data) => data.Trainer.PrepareAsync(plan, default);
 
     public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken cancellationToken) =>
         AnswerAsync(patients.Trainer, answer, cancellationToken);
 
     public async ValueTask AnswerAsync(ITrainer trainer, Memory<double> answer, CancellationToken cancellationToken)
     {
-        var model = weights.As(job.Model.Layout).ParameterBytes();
+        var model = weights.As(plan.Model.Layout).ParameterBytes();
         try
         {
             // The test patients must have no say in the choice of a model.
-            var rows = job.Evaluation.Selects
+            var rows = plan.Evaluation.Selects
                 ? trainer.ValidateAsync(model, cancellationToken)
                 : trainer.PredictAsync(model, cancellationToken);
             Count(await rows, answer.Span);
@@ -69,9 +69,9 @@ internal sealed class InterimTest(TrainingPlan job, GlobalModel weights) : ITabl
         if (HasFailed(totals))
             return null;
         Metrics? metrics = null;
-        if (_evaluator is not null && totals[PatientsAt] >= job.Evaluation.MinimumPatients)
+        if (_evaluator is not null && totals[PatientsAt] >= plan.Evaluation.MinimumPatients)
             metrics = _evaluator.ReadInterim(totals[TallyAt..]) with { Hospitals = hospitals };
-        var sums = MetricSums.Read(job.OwnMetricSums, totals[OwnAt..]);
-        return Metrics.WithCustomMetrics(metrics, sums, job.MinEvaluatedPatients, job.Job.MinimumCount);
+        var sums = MetricSums.Read(plan.CustomMetricSums, totals[OwnAt..]);
+        return Metrics.WithCustomMetrics(metrics, sums, plan.MinEvaluatedPatients, plan.Context.MinimumCount);
     }
 }

@@ -14,10 +14,10 @@ public interface IRowPredictor
     ReadOnlySpan<double> Predict(PatientRow row, Span<double> scratch);
 }
 
-/// <summary>What a patient adds to a <see cref="NoisyTest"/>.</summary>
+/// <summary>What a patient adds to a <see cref="PrivateEvaluation"/>.</summary>
 /// <param name="Levels">The number of levels of each variable of the subgroups.</param>
-public sealed record TestQuery(
-    IRowPredictor Predictor, NoisyEvaluation OfAll, double WeightOfAll, NoisyEvaluation OfLevel, double WeightOfLevel,
+public sealed record EvaluationQuery(
+    IRowPredictor Predictor, NoisyEvaluation Overall, double OverallWeight, NoisyEvaluation ByLevel, double LevelWeight,
     ImmutableArray<int> Levels) : IPatientQuery
 {
     public int ScratchLength => Predictor.ScratchLength;
@@ -31,13 +31,13 @@ public sealed record TestQuery(
     private void Add(PatientRow row, Span<double> scratch, Span<double> vector)
     {
         var prediction = Predictor.Predict(row, scratch);
-        OfAll.Add(prediction, row.Outcome, row.Weight * WeightOfAll, vector[..OfAll.Length]);
-        var start = OfAll.Length;
+        Overall.Add(prediction, row.Outcome, row.Weight * OverallWeight, vector[..Overall.Length]);
+        var start = Overall.Length;
         for (var k = 0; k < Levels.Length; k++)
         {
-            var cells = vector.Slice(start + (int)row.Values[k] * OfLevel.Length, OfLevel.Length);
-            OfLevel.Add(prediction, row.Outcome, row.Weight * WeightOfLevel, cells);
-            start += Levels[k] * OfLevel.Length;
+            var cells = vector.Slice(start + (int)row.Values[k] * ByLevel.Length, ByLevel.Length);
+            ByLevel.Add(prediction, row.Outcome, row.Weight * LevelWeight, cells);
+            start += Levels[k] * ByLevel.Length;
         }
     }
 }

@@ -14,7 +14,7 @@ using FedActors.TestKit.Tables;
 
 namespace FedActors.Learning.Tests.Evaluation;
 
-public class InterimTestTests
+public class InterimEvaluationTests
 {
     private static readonly string[] Models = [.. MadeUpOutcomes.Models];
 
@@ -164,7 +164,7 @@ public class InterimTestTests
     public string Only_a_job_that_chooses_its_model_tests_the_first_and_the_last_one(ModelChoice keep, int rounds)
     {
         var plan = Plan() with { Evaluation = new EvaluationPlan { Keep = keep } };
-        plan = plan with { Training = plan.Training with { Rounds = rounds } };
+        plan = plan with { Algorithm = plan.Algorithm with { Rounds = rounds } };
         return string.Join(' ', Enumerable.Range(0, rounds + 1).Where(plan.IsEvaluatedAfter));
     }
 
@@ -175,7 +175,7 @@ public class InterimTestTests
     [TestCase(PrivacyMode.PatientDistributed)]
     public void Under_differential_privacy_nothing_is_counted(PrivacyMode mode)
     {
-        var plan = Plan() with { Job = Plan().Job.With(new PrivacyPlan(mode, Epsilon: 1)) };
+        var plan = Plan() with { Context = Plan().Context.With(new PrivacyPlan(mode, Epsilon: 1)) };
         Assert.That(plan.HospitalsEvaluate, Is.False);
         Assert.That(Enumerable.Range(1, 20).Any(plan.IsEvaluatedAfter), Is.False);
     }
@@ -198,7 +198,7 @@ public class InterimTestTests
 
     private static TrainingPlan Plan(
         OutcomeKind outcome = OutcomeKind.Binary, int minimum = 5) => new(
-        TestPlans.Small(patients: 100).Bind().Job,
+        TestPlans.Small(patients: 100).Bind().Context,
         new ModelPlan(ModelKind.Mlp, ["x"])
         {
             Outcome = outcome,
@@ -212,7 +212,7 @@ public class InterimTestTests
 
     private static Metrics? FiguresOf(TrainingPlan plan, params Predictions[] hospitals)
     {
-        var test = new InterimTest(plan, GlobalModel.None);
+        var test = new InterimEvaluation(plan, GlobalModel.None);
         var totals = new double[test.Length];
         foreach (var predictions in hospitals)
         {

@@ -6,7 +6,7 @@
 //      of patients.
 //  Source:   Abadi et al., "Deep learning with differential privacy", CCS 2016, Algorithm 1;
 //            Kairouz, Liu, Steinke, ICML 2021.
-//  Output:   the noisy sums and what follows from them, no loss, norm or batch size. Proof: PrivateTraining.md
+//  Output:   the noisy sums and what follows from them, no loss, norm or batch size. Proof: DpSgd.md
 
 using System.Numerics.Tensors;
 using FedActors.Core.Noise;
@@ -25,7 +25,7 @@ namespace FedActors.Learning.DpSgd;
 /// </summary>
 /// <param name="sums">Makes the sums of this round, with the noise of the job.</param>
 /// <param name="random">The operating system's generator.</param>
-internal sealed class PrivateTraining(TrainingPlan job, NoisySum sums, IRandomSource random)
+internal sealed class DpSgdClientUpdate(TrainingPlan plan, NoisySum sums, IRandomSource random)
 {
     /// <summary>The fixed-point grid to which sums are rounded before noise is added.</summary>
     public QuantizationGrid Grid => sums.Grid;
@@ -40,37 +40,37 @@ internal sealed class PrivateTraining(TrainingPlan job, NoisySum sums, IRandomSo
         Func<ReadOnlyMemory<double>, CancellationToken, ValueTask<IPatientVectors>> splitGradients,
         long nominalPatients, ReadOnlyMemory<double> model, Memory<double> update, CancellationToken cancellationToken)
     {
-        var perPatient = 1 / (job.Privacy.SamplingRate * nominalPatients);
+        var perPatient = 1 / (plan.Privacy.SamplingRate * nominalPatients);
         // The output buffer holds the local weights until the end.
         model.CopyTo(update);
         var totals = new double[Grid.Dimension - model.Length];
         using var noise = Grid.OpenNoiseStream(random);
-        for (var step = 0; step < job.Steps.LocalSteps; step++)
+        for (var step = 0; step < plan.LocalSgd.LocalSteps; step++)
         {
             var gradients = await splitGradients(update, cancellationToken);
             var sum = await sums.DrawAndAddAsync(gradients, noise, cancellationToken);
             TakeStep(sum, update.Span, model.Span, perPatient, noise);
             // The coordinates after the gradient are totals. This call adds their noisy values to the earlier ones.
-            Grid.Step(sum, model.Length, job.SecureAggregation.WeightCap, noise, totals, keep: 1, rate: -1);
+            Grid.Step(sum, model.Length, plan.SecureAggregation.WeightCap, noise, totals, keep: 1, rate: -1);
         }
         TensorPrimitives.Subtract(update.Span, model.Span, update.Span);
         if (!TensorPrimitives.IsFiniteAll<double>(update.Span))
             update.Span.Clear();
-        return Array.ConvertAll(totals, total => total / Grid.Clip / job.Steps.LocalSteps);
+        return Array.ConvertAll(totals, total => total / Grid.Clip / plan.LocalSgd.LocalSteps);
     }
 
     // Takes one step with the noisy sum. FedProx's proximal term pulls the weights back to the global model.
     private void TakeStep(
         ClippedSum sum, Span<double> weights, ReadOnlySpan<double> start, double perPatient, NoiseStream noise)
     {
-        var training = job.Steps;
-        var proximal = training.LearningRate * training.Pull;
-        foreach (var tensor in job.Model.Layout.Tensors)
+        var training = plan.LocalSgd;
+        var proximal = training.LearningRate * training.ProximalWeight;
+        foreach (var tensor in plan.Model.Layout.Tensors)
         {
-            var decay = tensor.IsRegularized ? training.LearningRate * training.L2 / job.Patients : 0;
+            var decay = tensor.IsRegularized ? training.LearningRate * training.L2 / plan.Patients : 0;
             var tensorWeights = weights.Slice(tensor.Offset, tensor.Length);
             Grid.Step(
-                sum, tensor.Offset, job.SecureAggregation.WeightCap, noise, tensorWeights,
+                sum, tensor.Offset, plan.SecureAggregation.WeightCap, noise, tensorWeights,
                 keep: 1 - decay - proximal, rate: training.LearningRate * perPatient);
         }
         if (proximal > 0)

@@ -6,9 +6,9 @@ using Microsoft.AspNetCore.Authentication.Cookies;
 namespace FedActors.Web.Server;
 
 /// <summary>Gives each login a number of its own, so that a logout also ends every copy of its cookie.</summary>
-internal sealed class LoginSessions : CookieAuthenticationEvents
+internal sealed class LoginCookies : CookieAuthenticationEvents
 {
-    private const string Number = "session";
+    private const string Number = "login";
 
     private static readonly TimeSpan MaxClockSkew = TimeSpan.FromDays(30);
 

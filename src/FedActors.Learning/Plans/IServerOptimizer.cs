@@ -17,18 +17,18 @@ public sealed record AggregatedUpdate(ReadOnlyMemory<double> Mean, long Weight, 
 /// <remarks>The object itself has no changing state. The state from earlier rounds is a vector that is stored with the
 /// model. Unless its caller arranges otherwise, a strategy gets a model block by block, and so must treat each
 /// coordinate alone.</remarks>
-public interface IAggregationStrategy
+public interface IServerOptimizer
 {
     /// <summary>
     /// The state before the first round: momentum or second moments. Empty for most strategies.
     /// It consists of vectors of d equal numbers.
     /// </summary>
     /// <param name="parameters">d: the number of the model's parameters.</param>
-    double[] FirstState(int parameters) => [];
+    double[] CreateInitialState(int parameters) => [];
 
     /// <summary>Calculates the next model.</summary>
     /// <param name="parameters">The model that the hospitals trained on.</param>
-    /// <param name="state">The same length as <see cref="FirstState"/>. Overwritten with the state for the next
+    /// <param name="state">The same length as <see cref="CreateInitialState"/>. Overwritten with the state for the next
     /// round.</param>
     /// <returns>A new vector with the length of <paramref name="parameters"/>. All numbers are finite.</returns>
     /// <exception cref="ArgumentException">A length is wrong.</exception>

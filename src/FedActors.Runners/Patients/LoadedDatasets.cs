@@ -9,7 +9,7 @@ namespace FedActors.Runners.Patients;
 
 /// <summary>A hospital's datasets, checked and ready for jobs.</summary>
 /// <param name="Datasets">What a check of each dataset has found.</param>
-public sealed record LoadedTrainer(IHospitalData Data, ImmutableArray<CheckedDataset> Datasets)
+public sealed record LoadedDatasets(IHospitalData Data, ImmutableArray<CheckedDataset> Datasets)
 {
     /// <summary>The training patients of the largest dataset; 0 if no dataset can be used.</summary>
     public int Trained => Datasets.Select(dataset => dataset.Trained).DefaultIfEmpty().Max();
@@ -19,8 +19,8 @@ public sealed record LoadedTrainer(IHospitalData Data, ImmutableArray<CheckedDat
     public ImmutableArray<string> Notes { get; init; } = [];
 
     /// <summary>Checks a hospital's datasets, and prepares to open jobs on them.</summary>
-    /// <inheritdoc cref="TrainerFactory" path="/param"/>
-    public static LoadedTrainer Load(
+    /// <inheritdoc cref="DatasetLoader" path="/param"/>
+    public static LoadedDatasets Load(
         ImmutableArray<DatasetOptions> datasets, RunnerOptions runnerOptions, byte[] holdoutKey,
         SnapshotFolder snapshots)
     {
@@ -29,7 +29,7 @@ public sealed record LoadedTrainer(IHospitalData Data, ImmutableArray<CheckedDat
         var notes = new List<string>();
         var checks = datasets.Select(dataset => HospitalDatasets.Check(dataset, holdoutKey, notes)).ToImmutableArray();
         notes.AddRange(runnerOptions.Environments.SelectMany(HospitalTrainers.Describe));
-        return new LoadedTrainer(data, checks) { Notes = [.. notes] };
+        return new LoadedDatasets(data, checks) { Notes = [.. notes] };
     }
 }
 
@@ -42,5 +42,5 @@ public sealed record CheckedDataset(string Name, int Trained, int HeldOut, Immut
 /// <param name="runnerOptions">What the node needs to run scripts and networks.</param>
 /// <param name="holdoutKey">Decides which patients are held out.</param>
 /// <param name="snapshots">The folder of the studies' snapshots.</param>
-public delegate LoadedTrainer TrainerFactory(
+public delegate LoadedDatasets DatasetLoader(
     ImmutableArray<DatasetOptions> datasets, RunnerOptions runnerOptions, byte[] holdoutKey, SnapshotFolder snapshots);
