@@ -105,7 +105,7 @@ public sealed class AnalysisCatalog
         if (kind.Revision < 1)
             return "Its revision must be at least 1.";
         var summary = kind.Summary;
-        if (summary is not { Length: >= 1 and <= MaxSummaryLength } || UntrustedText.Safe(summary) != summary)
+        if (summary is not { Length: >= 1 and <= MaxSummaryLength } || UntrustedText.Sanitize(summary) != summary)
             return $"Its summary must be one line of 1 to {MaxSummaryLength} visible characters.";
         return null;
     }

@@ -7,7 +7,7 @@ using FedActors.Simulation.Runs;
 using var interrupted = new CancellationTokenSource();
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
-var terminal = Passphrase.HideFromChildren(Terminal.OfProcess());
+var terminal = Passphrase.HideFromChildren(Terminal.CreateForProcess());
 return await new AllCommands(terminal, SimulationRun.RunAsync).RunAsync(args, interrupted.Token);
 
 // The first signal cancels the command, which then says what it kept. A second signal ends the process at once. After

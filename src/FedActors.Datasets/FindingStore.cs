@@ -6,7 +6,7 @@ using FedActors.Tables.Questions;
 namespace FedActors.Datasets;
 
 /// <summary>A data officer's word that some findings are no faults. It stays at the hospital.</summary>
-/// <param name="Texts">The <see cref="LocalFinding.Text"/> of each finding that she has read.</param>
+/// <param name="Texts">The <see cref="LocalFinding.Text"/> of each finding that they have read.</param>
 public sealed record FindingDismissal(DateTimeOffset At, string Officer, string Reason, ImmutableArray<string> Texts);
 
 /// <summary>All that the jobs have found in one column of one snapshot.</summary>

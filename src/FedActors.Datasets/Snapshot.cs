@@ -61,7 +61,7 @@ public sealed class Snapshot
             study.Name, rows.Dictionary.Entries, source.Query, source.Where, source.Folders,
             defaultSplit.HasPatientIds);
         var records = defaultSplit.Hospitals[0].Select(patientRecords => patientRecords, table);
-        return new Snapshot(header, records, allRecords with { Table = table }, defaultSplit.Places?.Value)
+        return new Snapshot(header, records, allRecords with { Table = table }, defaultSplit.HoldoutRanks?.Value)
         {
             Fingerprints = PatientFingerprints.Compute(allRecords),
         };

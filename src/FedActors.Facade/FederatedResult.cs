@@ -135,7 +135,7 @@ public sealed class FederatedResult
     {
         if (_files.TryGetValue(ResultFolder.OutdatedMarkerFile, out var outdated))
             yield return $"{StudyFaults.ResultOutdated.Code()}: The unsigned file {ResultFolder.OutdatedMarkerFile} "
-                + $"says: {UntrustedText.Safe(Encoding.UTF8.GetString(outdated).Trim())}";
+                + $"says: {UntrustedText.Sanitize(Encoding.UTF8.GetString(outdated).Trim())}";
         foreach (var warning in Details.Warnings)
             yield return $"{warning}";
         foreach (var warning in summary?.Warnings ?? [])

@@ -43,7 +43,7 @@ public sealed record HospitalDecision(string Hospital, ApprovalStatus Status, st
             "ended" or "retracted" => ApprovalStatus.Ended,
             _ => ApprovalStatus.Pending,
         };
-        return new HospitalDecision(approval.Hospital, status, UntrustedText.Safe(approval.Reason ?? ""));
+        return new HospitalDecision(approval.Hospital, status, UntrustedText.Sanitize(approval.Reason ?? ""));
     }
 
     /// <returns>False if it is worth waiting for more decisions.</returns>

@@ -84,7 +84,7 @@ public sealed class Study
             }
             catch (FaultException e) when (e.ExitCode is ExitCode.CannotConnect or ExitCode.NotReady)
             {
-                _client.Log.Say($"{e.Faults[0].What} Trying again.");
+                _client.Log.WriteLine($"{e.Faults[0].What} Trying again.");
             }
             await Task.Delay(interval, _client.Log.Clock, cancellationToken);
         }

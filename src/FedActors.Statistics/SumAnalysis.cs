@@ -152,7 +152,7 @@ public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings>, ISumAnal
         SumAnalysis<TSettings> analysis, TSettings settings, SumPlan plan, QueryColumns columns, Selection selection)
         : Sums(analysis, settings, plan)
     {
-        public override MaxVectorLengths MaxVectorLengths => MaxVectorLengths.OfReals(Plan.Length);
+        public override MaxVectorLengths MaxVectorLengths => MaxVectorLengths.ForReals(Plan.Length);
 
         protected override SumStep Ask(Func<IPatientQuery> createQuery)
         {
@@ -200,7 +200,7 @@ public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings>, ISumAnal
 
         public override JobResult Finish(AnalysisState state, JobResult result) => base.Finish(state, result.Explain(
             $"Each patient's vector was clipped to a norm of {NumberText.Of(MaxNorm, 4)}. The noise in each total had "
-            + $"a standard deviation of at most {NumberText.Above(MaxNorm * Read(state).Noise, 3)}."));
+            + $"a standard deviation of at most {NumberText.RoundUp(MaxNorm * Read(state).Noise, 3)}."));
 
         protected override SumStep Ask(Func<IPatientQuery> createQuery)
         {

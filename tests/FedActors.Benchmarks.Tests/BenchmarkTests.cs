@@ -117,8 +117,8 @@ public sealed class BenchmarkTests
         using var output = new StringWriter();
         using var error = new StringWriter();
         var terminal = new Terminal(
-            Terminal.ConsoleOn(output, plain: true, colours: false),
-            Terminal.ConsoleOn(error, plain: true, colours: false), IsLive: false, _ => null, TimeProvider.System);
+            Terminal.CreateConsole(output, plain: true, colours: false),
+            Terminal.CreateConsole(error, plain: true, colours: false), IsLive: false, _ => null, TimeProvider.System);
         var benchmarks = only is null ? BenchmarkCommands.All : [only];
         var exit = await BenchmarkCommands.RunAsync(terminal, benchmarks, command.Split(' '));
         return new Run(exit, output.ToString(), error.ToString());

@@ -24,7 +24,7 @@ internal sealed record Benchmark(
         {
             var result =
                 JsonSerializer.SerializeToNode(await Run(parsed, cancellationToken), ResultJson.Indented)!.AsObject();
-            terminal.Answer(parsed.GetValue(json), result, () => Print(terminal.OutputText, result, ""));
+            terminal.WriteResult(parsed.GetValue(json), result, () => Print(terminal.OutputText, result, ""));
         });
         return command;
     }

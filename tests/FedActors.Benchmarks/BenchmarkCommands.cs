@@ -20,7 +20,7 @@ internal static class BenchmarkCommands
     /// <returns>The exit code.</returns>
     public static Task<int> RunAsync(Terminal terminal, IEnumerable<Benchmark> benchmarks, IReadOnlyList<string> args)
     {
-        var json = CommandShell.Json();
+        var json = CommandShell.CreateJsonOption();
         var root = new RootCommand("Measures the speed of this machine.") { json };
         foreach (var benchmark in benchmarks)
             root.Add(benchmark.ToCommand(terminal, json));

@@ -5,4 +5,4 @@ using FedActors.Cli.Shell;
 // A benchmark starts its floor as a process of this program.
 if (args is [FloorProcess.Command, .. var floor])
     return await FloorProcess.RunAsync(floor);
-return await BenchmarkCommands.RunAsync(Terminal.OfProcess(), BenchmarkCommands.All, args);
+return await BenchmarkCommands.RunAsync(Terminal.CreateForProcess(), BenchmarkCommands.All, args);

@@ -55,10 +55,11 @@ internal sealed class SecureAggregationBench
     private SecureAggregationBench(int hospitals, int parameters, long seed)
     {
         _ids = [.. Enumerable.Range(1, hospitals).Select(number => new HospitalId($"h{number:000}"))];
-        var consortium = EphemeralKeys.Of(_ids);
+        var consortium = EphemeralKeys.Create(_ids);
         _signers = _ids.ToDictionary(
             id => id, id => new Signer(
-                id, consortium.SecurityOf(id).Key, consortium.Hub.Roster, SecureRandomSource.Instance));
+                id, consortium.GetSecureAggregationOptions(id)
+                    .Key, consortium.Hub.Roster, SecureRandomSource.Instance));
         _keys = _ids.ToDictionary(id => id, _ => new JobKeys());
         _shape = new SumShape(WordBits, parameters, Thresholds.For(hospitals), Plan: default);
         _seed = seed;

@@ -89,7 +89,8 @@ public static class SimulationBench
         var milliseconds = CpuClock.Medians(() =>
         {
             foreach (var patients in hospitals)
-                TabularClientUpdate.Run(plan.Training, plan.Patients, model, start, patients, batchSeed: 1, update, scratch);
+                TabularClientUpdate.Run(
+                    plan.Training, plan.Patients, model, start, patients, batchSeed: 1, update, scratch);
         });
         return 1000 * hospitals.Length / milliseconds[0];
     }

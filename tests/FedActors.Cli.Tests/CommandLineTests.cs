@@ -98,7 +98,7 @@ public sealed class CommandLineTests
     {
         var one = MadeUpRun.Summary.Alone.ByHospital[0] with { TrainedOn = 12_345, AurocInterval = new(0.1, 0.9) };
         var alone = Enumerable.Range(0, hospitals).Select(k => one with { Hospital = $"{k}{new string('x', 60)}" });
-        var summary = MadeUpRun.Summary with { Alone = AloneSummary.Of([.. alone]), WithoutNoise = one };
+        var summary = MadeUpRun.Summary with { Alone = AloneSummary.Create([.. alone]), WithoutNoise = one };
         var console = AnsiConsole.Create(new AnsiConsoleSettings
         {
             Out = new AnsiConsoleOutput(_output),
@@ -363,10 +363,10 @@ public sealed class CommandLineTests
                     Ansi = AnsiSupport.Yes,
                     Interactive = InteractionSupport.Yes
                 })
-            : Terminal.ConsoleOn(_progress, plain: true, colours: false);
+            : Terminal.CreateConsole(_progress, plain: true, colours: false);
         progress.Profile.Width = 160;
         var terminal = new Terminal(
-            Terminal.ConsoleOn(_output, plain: true, colours: false), progress, live, name =>
+            Terminal.CreateConsole(_output, plain: true, colours: false), progress, live, name =>
                 _variables.GetValueOrDefault(name), _clock);
         return await new AllCommands(
             terminal,

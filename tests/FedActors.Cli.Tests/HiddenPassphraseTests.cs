@@ -13,7 +13,7 @@ public sealed class HiddenPassphraseTests
     [TestCase(Passphrase.NewVariable)]
     public void A_command_reads_the_variable_and_no_child_process_inherits_it(string variable)
     {
-        var console = Terminal.ConsoleOn(TextWriter.Null, plain: true, colours: false);
+        var console = Terminal.CreateConsole(TextWriter.Null, plain: true, colours: false);
         var terminal = new Terminal(
             console, console, IsLive: false, Environment.GetEnvironmentVariable, TimeProvider.System);
         Environment.SetEnvironmentVariable(variable, "secret");

@@ -99,7 +99,7 @@ public sealed partial class ReferenceTests
 
     private static RootCommand CreateCommands()
     {
-        var console = Terminal.ConsoleOn(TextWriter.Null, plain: true, colours: false);
+        var console = Terminal.CreateConsole(TextWriter.Null, plain: true, colours: false);
         var terminal = new Terminal(console, console, IsLive: false, _ => null, TimeProvider.System);
         return new AllCommands(terminal, SimulationRun.RunAsync).Root;
     }

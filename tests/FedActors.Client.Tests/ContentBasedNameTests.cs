@@ -59,7 +59,7 @@ public sealed class ContentBasedNameTests
         ContentBasedName.FindPlanned(job, study, AnalysisCatalog.BuiltIn);
 
     private static string Name(string job, string columns) =>
-        ContentBasedName.Give(UsedColumns.Keep(Compile(job, columns), Study, AnalysisCatalog.BuiltIn)).Terms.Name;
+        ContentBasedName.Apply(UsedColumns.Keep(Compile(job, columns), Study, AnalysisCatalog.BuiltIn)).Terms.Name;
 
     private static CompiledJob Compile(string job, string columns)
     {

@@ -107,8 +107,8 @@ public sealed class JobProgressTests
         var filter = new JobWatchFilter(new ProgressLog(lines.Add, TimeProvider.System));
         var progress = new JobProgressTracker().Add(Train(1, round: 1));
 
-        filter.Tell(progress, Commit(1, round: 1));
-        filter.Tell(progress with { TimeLeft = null }, Commit(1, round: 1));
+        filter.Report(progress, Commit(1, round: 1));
+        filter.Report(progress with { TimeLeft = null }, Commit(1, round: 1));
 
         Assert.That(lines, Has.Count.EqualTo(2).And.ItemAt(0).Contains("unverified"));
         Assert.That(lines[1], Is.EqualTo($"{progress}"));

@@ -21,11 +21,11 @@ public sealed class WaitingForHubTests
         var news = new JobWatchFilter(new ProgressLog(lines.Add, TimeProvider.System) { IsBrief = isBrief });
         var failure = new FailedAttempt("job", 1, 1, "FA-5001", "", []);
 
-        news.Tell(failure, "old");
-        news.Tell(new JobWaiting("job", Waiting: true, ""), "waits");
-        news.Tell(failure, "new");
+        news.Report(failure, "old");
+        news.Report(new JobWaiting("job", Waiting: true, ""), "waits");
+        news.Report(failure, "new");
         // After a lost connection, the hub tells the past again.
-        news.Tell(failure, "old");
+        news.Report(failure, "old");
 
         Assert.That(lines.Select(line => line.Split(' ')[^1]), Is.EqualTo(shown.Split(' ')));
     }
@@ -47,7 +47,7 @@ public sealed class WaitingForHubTests
         }
 
         var fault = Assert.ThrowsAsync<FaultException>(() => command)!.Faults.Single();
-        Assert.That(fault.Number, Is.EqualTo(RuntimeFaults.EndpointUnreachable));
+        Assert.That(fault.Number, Is.EqualTo(InfrastructureFaults.EndpointUnreachable));
         Assert.That(fault.What, Does.EndWith("the connection was closed before the answer was complete."));
     }
 }

@@ -103,7 +103,11 @@ internal sealed class PlayedHub : IDisposable
     }
 
     public KeyProtocol.AnnouncementRequested WantAnnouncement() =>
-        new(Next, ++_tickets, Authorization.SignedJob.Hash, NominalPatients: 0, Ledgers: []) { Submission = Submission };
+        new(Next, ++_tickets, Authorization.SignedJob.Hash, NominalPatients: 0, Ledgers: [])
+        {
+            Submission =
+            Submission
+        };
 
     public void BeginGeneration(params ImmutableArray<HospitalId> members)
     {
@@ -166,7 +170,7 @@ internal sealed class PlayedHub : IDisposable
     {
         var words = sum.Vector.Words.TakeBytes();
         words[0] ^= 1;
-        return sum.With(Payload.Of(ByteString.Own(words)));
+        return sum.With(Payload.Of(ByteString.Wrap(words)));
     }
 
     /// <summary>What any hospital of the study can do, and so a hub that it helps.</summary>
@@ -190,7 +194,9 @@ internal sealed class PlayedHub : IDisposable
     private HospitalSite CreateSite(HospitalId id)
     {
         var site = Study.CreateSite(hospital: id) with { FixedAuthorization = Authorization };
-        return Authorization.SignedJob.Outline.HasNoise ? site with { Privacy = CreatePrivacy(MadeUpSite.Lenient) } : site;
+        return Authorization.SignedJob.Outline.HasNoise
+            ? site with { Privacy = CreatePrivacy(MadeUpSite.Lenient) }
+            : site;
     }
 
     private static HospitalPrivacyOptions CreatePrivacy(HospitalPolicy policy)

@@ -19,7 +19,7 @@ internal sealed class MadeUpHub(ImmutableArray<HospitalId> hospitals) : IHospita
 
     /// <summary>A job for tests that check no signature.</summary>
     public static SignedJob SignJob(ParticipationRules participation) => MadeUpStudy.Wrap(
-        CompiledJob.Seal(MadeUpStudy.Job.Terms with { Participation = participation }, "{}"), author: "rita");
+        CompiledJob.Create(MadeUpStudy.Job.Terms with { Participation = participation }, "{}"), author: "rita");
 
     public static HubServices CreateServices(MadeUpStudy study, IActorRef blobs, TimeProvider clock)
     {

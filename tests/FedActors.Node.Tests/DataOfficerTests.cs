@@ -70,7 +70,7 @@ public sealed class DataOfficerTests : IDisposable
     {
         Receive("noisy", plan => plan with { Budget = new PrivacyBudget(1, 1e-6) });
         File.AppendAllText(In("node.conf"), $"node.hospital {{ {SmallFederation.PrivacySection} }}");
-        HoldoutKeyFile.Write(HoldoutKeyFile.BesideLedger(In("ward.ledger")), HoldoutKeyFile.Draw());
+        HoldoutKeyFile.Write(HoldoutKeyFile.BesideLedger(In("ward.ledger")), HoldoutKeyFile.GenerateKey());
 
         Declare(6);
         Assert.That(FindRefusal(() => Officer.Decisions.Approve("noisy")),
@@ -167,7 +167,8 @@ public sealed class DataOfficerTests : IDisposable
         WritePatients(125);
 
         Officer.Decisions.Renew("trial");
-        Assert.That(await ReadInboxAsync(), Does.Contain("Exploring in study trial").And.Not.Contain("Nothing needs your attention"));
+        Assert.That(await ReadInboxAsync(), Does.Contain("Exploring in study trial")
+            .And.Not.Contain("Nothing needs your attention"));
 
         ApproveVersion("trial", 2);
         Assert.That(await ReadInboxAsync(), Does.Contain("Nothing needs your attention").And.Not.Contain("Exploring"));
@@ -237,7 +238,7 @@ public sealed class DataOfficerTests : IDisposable
         Receive("small", plan => plan with { Budget = new PrivacyBudget(1, 1e-5) });
         var study = Officer.Decisions.Approve("small").Study.Signed;
         var keys = FormattableString.Invariant($"privacy {{ mode = patient-local, epsilon = {epsilon} }}");
-        var job = JobFile.FromText(SmallFederation.JobText("extra", keys), "job.conf", []).Compile().Within("small");
+        var job = JobFile.FromText(SmallFederation.JobText("extra", keys), "job.conf", []).Compile().WithStudy("small");
         var signed = PaperStudy.Wrap(job, study, study.Author) with { Signature = Unchecked };
         Add(new StudyEvent.JobReceived(Now, "small.extra", signed));
 
@@ -531,7 +532,8 @@ public sealed class DataOfficerTests : IDisposable
               {{SmallFederation.Dictionary}} }
             """;
         Receive(
-            "second", plan => plan with { Jobs = [JobSubmission.Prepare(JobFile.FromText(text, "j", []), plan).Compiled] });
+            "second", plan =>
+                plan with { Jobs = [JobSubmission.Prepare(JobFile.FromText(text, "j", []), plan).Compiled] });
 
         var page = PageSection.Clean($"{ApprovalPage.Create(Officer.Review("second"))}");
 
@@ -643,7 +645,7 @@ public sealed class DataOfficerTests : IDisposable
     }
 
     private static CompiledJob Compile(string study, string job, string keys) =>
-        JobFile.FromText(SmallFederation.JobText(job, keys), "job.conf", []).Compile().Within(study);
+        JobFile.FromText(SmallFederation.JobText(job, keys), "job.conf", []).Compile().WithStudy(study);
 
     private DateTimeOffset Now => _clock.GetUtcNow();
 

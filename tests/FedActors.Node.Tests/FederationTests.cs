@@ -301,7 +301,7 @@ public sealed class FederationTests : IAsyncDisposable
         await using var berlin = await SmallFederation.StartNode(NodeFile.Read(_federation.WriteHospital("berlin")),
             clock);
 
-        var told = LogLine.Of(berlin.System, RuntimeFaults.MembersFileExpiresSoon.Code());
+        var told = LogLine.Of(berlin.System, InfrastructureFaults.MembersFileExpiresSoon.Code());
         clock.Advance(TimeSpan.FromDays(1));
 
         await told;

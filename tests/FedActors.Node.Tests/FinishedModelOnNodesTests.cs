@@ -22,7 +22,7 @@ public sealed class FinishedModelOnNodesTests : StudyFixture
 
         // A forger also corrects the hash in the result.
         trained.Model!["design"]!["features"]![0]!["scale"] = -4;
-        var forged = ModelHash.Of(ModelJson.Read(trained.Model), Digest.Parse(trained.WeightsSha256!));
+        var forged = ModelHash.Compute(ModelJson.Read(trained.Model), Digest.Parse(trained.WeightsSha256!));
         await File.WriteAllBytesAsync(In("fit/result.json"), (trained with { ModelSha256 = $"{forged}" }).ToBytes());
         Research($"job run {WriteTest("test-2")} --study trial --out {In("test-2")}");
 

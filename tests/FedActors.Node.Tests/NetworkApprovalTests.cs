@@ -142,7 +142,7 @@ public sealed class NetworkApprovalTests : IDisposable
         var graph = job.Terms.FindFile(AttachedFile.Network)!;
         var content = graph.FindContent()?.ToArray();
         await new FileStore(node.Data).ReceiveAsync(Plan.Name, graph, _ => Task.FromResult(content));
-        var lie = CompiledJob.Seal(job.Terms, job.Settings.Replace("[1,8,8]", "[1,4,4]", StringComparison.Ordinal));
+        var lie = CompiledJob.Create(job.Terms, job.Settings.Replace("[1,8,8]", "[1,4,4]", StringComparison.Ordinal));
         var readiness = new NetworkReadiness(node, default) { OnChecked = () => { } };
 
         Assert.That(readiness.CheckDescription(job), Is.Null);

@@ -23,8 +23,8 @@ public sealed class NodeFileTests
 
     private static IEnumerable<TestCaseData> WrongFiles()
     {
-        yield return Case("{", RuntimeFaults.NodeFileUnreadable, "line 1");
-        yield return Case("node { role = [", RuntimeFaults.NodeFileUnreadable, "line 1");
+        yield return Case("{", InfrastructureFaults.NodeFileUnreadable, "line 1");
+        yield return Case("node { role = [", InfrastructureFaults.NodeFileUnreadable, "line 1");
         yield return Case("job { }", InputFaults.UnknownKey, "job");
         yield return Case("akka { remote { untrusted-mode = off } }", InputFaults.UnknownKey, "akka");
         yield return Case("", InputFaults.MissingKey, "node.role");
@@ -44,7 +44,7 @@ public sealed class NodeFileTests
         yield return Case("node { role = hub, storage { postgresql { password = x } } }", InputFaults.UnknownKey,
             "node.storage.postgresql.password");
         yield return Case("node { role = hub, storage { postgresql { host = \"u:secret@db\" } } }",
-            RuntimeFaults.AddressMalformed, "node.storage.postgresql.host");
+            InfrastructureFaults.AddressMalformed, "node.storage.postgresql.host");
         yield return Case("node { role = hub, storage { postgresql { host = \"\" } } }", InputFaults.MissingKey,
             "node.storage.postgresql.host");
         yield return Case("node { role = hub, storage { postgresql { port = 0 } } }", InputFaults.ValueOutOfRange,
@@ -52,37 +52,38 @@ public sealed class NodeFileTests
         yield return Case("node { role = hub, storage { postgresql { tls = maybe } } }", InputFaults.WrongType,
             "node.storage.postgresql.tls");
         yield return Case("node { role = hub, storage { postgresql { host = db.example.org, tls = off } } }",
-            RuntimeFaults.DatabaseUnencrypted, "node.storage.postgresql.tls");
+            InfrastructureFaults.DatabaseUnencrypted, "node.storage.postgresql.tls");
         yield return Case("node { role = hub, storage.postgresql { host = \"/run,db.example.org\", tls = off } }",
-            RuntimeFaults.DatabaseUnencrypted, "node.storage.postgresql.tls");
-        yield return Case(Hub("nodes = [\"a:1\", \"b:1\"], self = \"a:1\""), RuntimeFaults.HubOfTwoNodes,
+            InfrastructureFaults.DatabaseUnencrypted, "node.storage.postgresql.tls");
+        yield return Case(Hub("nodes = [\"a:1\", \"b:1\"], self = \"a:1\""), InfrastructureFaults.HubOfTwoNodes,
             "node.hub.cluster.nodes");
-        yield return Case(Hub("self = \"a:1\""), RuntimeFaults.HubOfTwoNodes, "node.hub.cluster.nodes");
+        yield return Case(Hub("self = \"a:1\""), InfrastructureFaults.HubOfTwoNodes, "node.hub.cluster.nodes");
         yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", roles = []"), InputFaults.MissingKey,
             "node.hub.cluster.roles");
         yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", roles = [coordinator, observer]"),
             InputFaults.UnknownName, "node.hub.cluster.roles");
         yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", roles = coordinator"), InputFaults.WrongType,
             "node.hub.cluster.roles");
-        yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", roles = [aggregator]"), RuntimeFaults.NodeOfItsOwn,
+        yield return Case(
+            Hub("nodes = [\"a:1\"], self = \"a:1\", roles = [aggregator]"), InfrastructureFaults.NodeOfItsOwn,
             "node.hub.cluster.self");
-        yield return Case(Hub("nodes = [\"a:1\"], roles = [aggregator]"), RuntimeFaults.NodeOfItsOwn,
+        yield return Case(Hub("nodes = [\"a:1\"], roles = [aggregator]"), InfrastructureFaults.NodeOfItsOwn,
             "node.hub.cluster.self");
         yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", hospitals = [\"a b\"]"),
             InputFaults.ValueOutOfRange, "node.hub.cluster.hospitals");
         yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", hospitals = [rome, rome]"),
             InputFaults.DuplicateName, "node.hub.cluster.hospitals");
         yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", listen = \"0.0.0.0:1\""),
-            RuntimeFaults.AddressMalformed, "node.hub.cluster.listen");
+            InfrastructureFaults.AddressMalformed, "node.hub.cluster.listen");
         yield return Case(Hospital("", "attachment = inside"), InputFaults.UnknownName, "node.hospital.attachment");
         yield return Case(Hospital("", "attachment = member"), InputFaults.MissingKey, "node.hospital.cluster.nodes");
-        yield return Case(Member("nodes = [\"a:1\"]"), RuntimeFaults.NodeOfItsOwn, "node.hospital.cluster.self");
-        yield return Case(Member("nodes = [\"a:1\"], self = \"a:1\""), RuntimeFaults.NodeOfItsOwn,
+        yield return Case(Member("nodes = [\"a:1\"]"), InfrastructureFaults.NodeOfItsOwn, "node.hospital.cluster.self");
+        yield return Case(Member("nodes = [\"a:1\"], self = \"a:1\""), InfrastructureFaults.NodeOfItsOwn,
             "node.hospital.cluster.self");
-        yield return Case(Member("self = \"b:1\""), RuntimeFaults.HubOfTwoNodes, "node.hospital.cluster.nodes");
-        yield return Case(Member("nodes = [\"a:1\", \"c:1\"], self = \"b:1\""), RuntimeFaults.HubOfTwoNodes,
+        yield return Case(Member("self = \"b:1\""), InfrastructureFaults.HubOfTwoNodes, "node.hospital.cluster.nodes");
+        yield return Case(Member("nodes = [\"a:1\", \"c:1\"], self = \"b:1\""), InfrastructureFaults.HubOfTwoNodes,
             "node.hospital.cluster.nodes");
-        yield return Case(Member("nodes = [\"a\"], self = \"b:1\""), RuntimeFaults.AddressMalformed,
+        yield return Case(Member("nodes = [\"a\"], self = \"b:1\""), InfrastructureFaults.AddressMalformed,
             "node.hospital.cluster.nodes");
         yield return Case(Member("nodes = [\"a:1\"], self = \"b:1\", stable-after = 2m"),
             InputFaults.ValueOutOfRange, "node.hospital.cluster.stable-after");
@@ -90,29 +91,35 @@ public sealed class NodeFileTests
             InputFaults.UnknownKey, "node.hospital.cluster.roles");
         yield return Case(Hospital("", "cluster { nodes = [\"a:1\"], self = \"b:1\" }"),
             HospitalFaults.SettingOfAnotherRole, "node.hospital.cluster");
-        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"a:1\"], self = \"a:1\""), RuntimeFaults.HubOfTwoNodes,
+        yield return Case(
+            Hub("nodes = [\"a:1\", \"b:1\", \"a:1\"], self = \"a:1\""), InfrastructureFaults.HubOfTwoNodes,
             "node.hub.cluster.nodes");
-        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:1\"], self = \"d:1\""), RuntimeFaults.NodeNotOfHub,
+        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:1\"], self = \"d:1\""), InfrastructureFaults.NodeNotOfHub,
             "node.hub.cluster.self");
-        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:1\"]"), RuntimeFaults.NodeNotOfHub,
+        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:1\"]"), InfrastructureFaults.NodeNotOfHub,
             "node.hub.cluster.self");
-        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c\"], self = \"a:1\""), RuntimeFaults.AddressMalformed,
+        yield return Case(
+            Hub("nodes = [\"a:1\", \"b:1\", \"c\"], self = \"a:1\""), InfrastructureFaults.AddressMalformed,
             "node.hub.cluster.nodes");
-        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:0\"], self = \"a:1\""), RuntimeFaults.AddressMalformed,
+        yield return Case(
+            Hub("nodes = [\"a:1\", \"b:1\", \"c:0\"], self = \"a:1\""), InfrastructureFaults.AddressMalformed,
             "node.hub.cluster.nodes");
         yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:1\"], self = \"a:1\""), NodeFaults.HubNeedsServer,
             "node.storage.provider");
         yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:1\"], self = \"a:1\", stable-after = 0s"),
             InputFaults.ValueOutOfRange, "node.hub.cluster.stable-after");
         yield return Case(Hub("strategy = static-quorum"), InputFaults.UnknownKey, "node.hub.cluster.strategy");
-        yield return Case("node { role = hub, hub { address = \"hub.example.org\" } }", RuntimeFaults.AddressMalformed,
+        yield return Case(
+            "node { role = hub, hub { address = \"hub.example.org\" } }", InfrastructureFaults.AddressMalformed,
             "node.hub.address");
         yield return Case(
             Hospital("", "without-noise = refuse"), InputFaults.UnknownKey, "node.hospital.without-noise");
-        yield return Case(Hospital("", "hub = [\"a b:1\"]"), RuntimeFaults.AddressMalformed, "node.hospital.hub");
-        yield return Case("node { role = hub, hub { listen = \"1.2.3.4:7071\" } }", RuntimeFaults.AddressMalformed,
+        yield return Case(
+            Hospital("", "hub = [\"a b:1\"]"), InfrastructureFaults.AddressMalformed, "node.hospital.hub");
+        yield return Case(
+            "node { role = hub, hub { listen = \"1.2.3.4:7071\" } }", InfrastructureFaults.AddressMalformed,
             "node.hub.listen");
-        yield return Case("node { role = hub, hub { listen = \"a b\" } }", RuntimeFaults.AddressMalformed,
+        yield return Case("node { role = hub, hub { listen = \"a b\" } }", InfrastructureFaults.AddressMalformed,
             "node.hub.listen");
         yield return Case("node { role = hub, hub { listen = [1, 2] } }", InputFaults.WrongType, "node.hub.listen");
         yield return Case("node { role = hub, hub { patience = 30 } }", InputFaults.WrongType, "node.hub.patience");
@@ -121,7 +128,7 @@ public sealed class NodeFileTests
         yield return Case("node { role = hub, hub { patienc = 30s } }", InputFaults.UnknownKey, "node.hub.patienc");
         foreach (var listen in (string[])["0.0.0.0", "10.0.0.7", "hub.example.org", ""])
             yield return Case($"node {{ role = hub, hub {{ management {{ listen = \"{listen}\" }} }} }}",
-                RuntimeFaults.EndpointNotProtected, "node.hub.management.listen");
+                InfrastructureFaults.EndpointNotProtected, "node.hub.management.listen");
         yield return Case("node { role = hub, hub { management { listen = [1] } } }", InputFaults.WrongType,
             "node.hub.management.listen");
         yield return Case("node { role = hub, hub { management { port = 0 } } }", InputFaults.ValueOutOfRange,
@@ -144,14 +151,14 @@ public sealed class NodeFileTests
         yield return Case($"node {{ role = hospital\n{Good}\nhub {{ }} }}", HospitalFaults.SettingOfAnotherRole,
             "node.hub");
         yield return Case("node { role = hospital }", InputFaults.MissingKey, "node.hospital.datasets");
-        yield return Case(Hospital("", "proxy.address = \"proxy:3128\""), RuntimeFaults.AddressMalformed,
+        yield return Case(Hospital("", "proxy.address = \"proxy:3128\""), InfrastructureFaults.AddressMalformed,
             "node.hospital.proxy.address");
         yield return Case(Hospital("", "proxy.address = \"http://user:secret@proxy:3128\""),
-            RuntimeFaults.AddressMalformed,
+            InfrastructureFaults.AddressMalformed,
             "node.hospital.proxy.address");
         yield return Case("node { role = hub, log = xml }", InputFaults.UnknownName, "node.log");
         yield return Case(Hospital("", "management { listen = 0.0.0.0, port = 7075 }"),
-            RuntimeFaults.EndpointNotProtected,
+            InfrastructureFaults.EndpointNotProtected,
             "node.hospital.management.listen");
         yield return Case(Hospital("", "management { port = auto }"), InputFaults.WrongType,
             "node.hospital.management.port");
@@ -250,7 +257,8 @@ public sealed class NodeFileTests
 
     [Test]
     public void A_missing_node_file_is_refused() =>
-        Assert.That(() => NodeFile.Read(Federation.PathOf("nowhere.conf")), Refused(RuntimeFaults.NodeFileMissing));
+        Assert.That(() =>
+            NodeFile.Read(Federation.PathOf("nowhere.conf")), Refused(InfrastructureFaults.NodeFileMissing));
 
     [Test]
     public void A_node_with_the_identity_of_another_role_does_not_start()
@@ -259,7 +267,7 @@ public sealed class NodeFileTests
         File.WriteAllText(file, $"node {{ role = hospital\n{Good} }}");
 
         Assert.That(() => NodeFile.Read(file).OpenIdentity(TimeProvider.System),
-            Refused(RuntimeFaults.IdentityOfAnotherRole));
+            Refused(InfrastructureFaults.IdentityOfAnotherRole));
     }
 
     [Test]
@@ -281,7 +289,7 @@ public sealed class NodeFileTests
         File.Copy(office.KeyOf("paris"), office.KeyOf("berlin"), overwrite: true);
 
         Assert.That(() => NodeFile.Read(file).OpenIdentity(TimeProvider.System),
-            Refused(RuntimeFaults.KeyOfAnother));
+            Refused(InfrastructureFaults.KeyOfAnother));
     }
 
     [Test]
@@ -291,7 +299,8 @@ public sealed class NodeFileTests
         var file =
             office.NodeFile("berlin", $"{Good}\nhospital {{ privacy {{ policy = policy.conf, ledger = none }} }}");
         File.WriteAllText(office.PathOf("berlin", "p.csv"), "x,y\n1,a\n2,b\n");
-        HoldoutKeyFile.Write(HoldoutKeyFile.BesideLedger(office.PathOf("berlin", "none")), HoldoutKeyFile.Draw());
+        HoldoutKeyFile.Write(
+            HoldoutKeyFile.BesideLedger(office.PathOf("berlin", "none")), HoldoutKeyFile.GenerateKey());
 
         Assert.That(async () => await SmallFederation.StartNode(NodeFile.Read(file)),
             Refused(PrivacyFaults.PolicyMissing));

@@ -97,10 +97,10 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         var clock = new Microsoft.Extensions.Time.Testing.FakeTimeProvider(DateTimeOffset.UtcNow);
         await using var node = await SmallFederation.StartNode(NodeFile.Read(_federation.WriteHospital("bonn")), clock);
         Assert.That((await node.Health.CheckAsync(default)).Select(fault => fault.Number),
-            Has.None.EqualTo(RuntimeFaults.MembersFileExpired));
+            Has.None.EqualTo(InfrastructureFaults.MembersFileExpired));
         clock.AdjustTime(DateTimeOffset.UtcNow.AddYears(11));
         Assert.That((await node.Health.CheckAsync(default)).Select(fault => fault.Number),
-            Has.One.EqualTo(RuntimeFaults.MembersFileExpired));
+            Has.One.EqualTo(InfrastructureFaults.MembersFileExpired));
     }
 
     [Test]
@@ -109,7 +109,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         _federation.WritePolicy("bonn", hasLedger: false);
         await _federation.StartHospital("bonn", $"{SmallFederation.PrivacySection}\n{Management(out var port)}");
         var at = Locate(port);
-        var heard = _federation.Office.PathOf("bonn", "state", HubConnectivity.HeardMark);
+        var heard = _federation.Office.PathOf("bonn", "state", HubConnectivity.LastContactFileName);
 
         var (status, reasons) = await Get(at, "readyz");
         Assert.That(status, Is.EqualTo(HttpStatusCode.ServiceUnavailable));
@@ -195,7 +195,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
 
         var fault = Assert.Throws<FaultException>(() => NodeFile.Read(file))!.Faults.Single();
 
-        Assert.That(fault.Number, Is.EqualTo(RuntimeFaults.AddressMalformed));
+        Assert.That(fault.Number, Is.EqualTo(InfrastructureFaults.AddressMalformed));
     }
 
     [Test]
@@ -224,7 +224,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
 
         StorageHealth.Of(node.System).RecordFailure(new IOException("database or disk is full"));
         Assert.That((await node.Health.CheckAsync(default)).Select(fault => fault.Number),
-            Is.EqualTo((FaultNumber[])[JobFaults.HubNotReady, RuntimeFaults.DiskLow]));
+            Is.EqualTo((FaultNumber[])[JobFaults.HubNotReady, InfrastructureFaults.DiskLow]));
     }
 
     [Test]

@@ -76,7 +76,7 @@ public sealed class WrongClockTests : IAsyncDisposable
 
     private static async Task<ConsoleClient> LogInAsync(NodeOptions options)
     {
-        var client = new ConsoleClient(LoginLinks.OfNode(options.Data, TimeProvider.System).Issue("ada")!);
+        var client = new ConsoleClient(LoginLinks.ForNode(options.Data, TimeProvider.System).Issue("ada")!);
         await client.LogInAsync();
         return client;
     }

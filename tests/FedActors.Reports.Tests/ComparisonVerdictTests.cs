@@ -50,7 +50,7 @@ public sealed class ComparisonVerdictTests
         var run = CreateRun(0.4, pooled: 0.4);
         var failed = ComparedMetrics.CreateFailed(100, "It has one class.") with { Hospital = "small" };
 
-        run = run with { Alone = AloneSummary.Of(run.Alone.ByHospital.Add(failed)) };
+        run = run with { Alone = AloneSummary.Create(run.Alone.ByHospital.Add(failed)) };
 
         Assert.That(ComparisonVerdict.Describe(run), Does.StartWith($"{Pays}all 3 single"));
     }
@@ -71,7 +71,7 @@ public sealed class ComparisonVerdictTests
         Assert.That(Judge(new() { CIndex = 0.7, PartialLogLoss = 2 }), Does.Contain("by partial log loss"));
 
         static string? Judge(ComparedMetrics model) => ComparisonVerdict.Describe(
-            MadeUpRun.Summary with { Federated = model, Pooled = model, Alone = AloneSummary.Of([model]) });
+            MadeUpRun.Summary with { Federated = model, Pooled = model, Alone = AloneSummary.Create([model]) });
     }
 
     [Test]
@@ -103,7 +103,7 @@ public sealed class ComparisonVerdictTests
         {
             Federated = Measure(federated),
             Pooled = Measure(pooled),
-            Alone = AloneSummary.Of([.. hospitals]),
+            Alone = AloneSummary.Create([.. hospitals]),
         };
     }
 

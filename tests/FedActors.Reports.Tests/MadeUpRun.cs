@@ -35,7 +35,7 @@ public static class MadeUpRun
             ByHospital = [new ComparedMetrics(MetricsOf(.97, 1, 0)) { Hospital = "berlin" }],
         },
         new ComparedMetrics(MetricsOf(.9943, 4, 7)) { MaxWeightDifference = 0.1 + 0.2 },
-        AloneSummary.Of([
+        AloneSummary.Create([
             new ComparedMetrics(MetricsOf(.9897, 9, 4)) { Hospital = "amsterdam", TrainedOn = 40 },
             new ComparedMetrics(MetricsOf(.9890, 93, 0)) { Hospital = "berlin", TrainedOn = 40 },
             new ComparedMetrics(MetricsOf(.9859, 0, 242)) { Hospital = "madrid", TrainedOn = 40 },
@@ -108,7 +108,11 @@ public static class MadeUpRun
     }
 
     private static TrainedModel Seal(ModelPlan model, GlobalModel weights) =>
-        new("breast-tumour", model, weights, $"{ModelHash.Of(model, weights.ParametersHash)}") { Threshold = 0.45 };
+        new("breast-tumour", model, weights, $"{ModelHash.Compute(model, weights.ParametersHash)}")
+        {
+            Threshold =
+            0.45
+        };
 
     private static JobResult TestModel()
     {

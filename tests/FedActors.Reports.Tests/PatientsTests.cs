@@ -30,7 +30,7 @@ public sealed class PatientsTests
         ], new TargetPlan { Column = "sick", Kind = OutcomeKind.Binary });
 
     private static readonly Cohort Cohort =
-        Cohort.Of(Table, only: null, new KeyedHoldout(KeyedHoldout.PublicKey(1)), "query");
+        Cohort.Of(Table, only: null, new KeyedHoldout(KeyedHoldout.DeriveSimulationKey(1)), "query");
 
     [Test]
     public void The_table_of_characteristics_counts_patients_and_describes_each_column()

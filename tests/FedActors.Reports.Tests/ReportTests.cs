@@ -176,12 +176,12 @@ public sealed class ReportTests
             Job = evil,
             Algorithm = evil,
             WeightsSha256 = evil,
-            Alone = AloneSummary.Of([MadeUpRun.Summary.Alone.ByHospital[0] with { Hospital = evil }]),
+            Alone = AloneSummary.Create([MadeUpRun.Summary.Alone.ByHospital[0] with { Hospital = evil }]),
             Privacy = new PrivacySummary(evil, 1, 1e-5, 1, [new HospitalPrivacy(evil, 1, 1e-5, 1)]),
         };
         var page = PageRenderer.Render(MadeUpRun.Show(summary) with
         {
-            Story = new DataDescription(evil, evil, evil, evil, evil, evil),
+            DataDescription = new DataDescription(evil, evil, evil, evil, evil, evil),
             Result = MadeUpRun.Result with { Job = evil, Warnings = [new(evil, evil)], Steps = [new(evil, 1, [evil])] },
         });
 
@@ -193,7 +193,7 @@ public sealed class ReportTests
     [Test]
     public void Without_words_of_the_job_the_label_of_the_target_names_the_outcome()
     {
-        var view = MadeUpRun.Show(MadeUpRun.Summary) with { Story = DataDescription.None };
+        var view = MadeUpRun.Show(MadeUpRun.Summary) with { DataDescription = DataDescription.None };
         Assert.That(PageText.Read(PageRenderer.Render(view)),
             Does.Contain("369 held-out patients (122 cases with “malignant”, 247 others)"));
 
@@ -220,7 +220,8 @@ public sealed class ReportTests
             Ensemble = new ComparedMetrics(none),
             Federated = new ComparedMetrics(none),
             Alone =
-            AloneSummary.Of([MadeUpRun.Summary.Alone.ByHospital[0] with { Auroc = double.NaN, Accuracy = double.NaN }]),
+            AloneSummary.Create(
+                [MadeUpRun.Summary.Alone.ByHospital[0] with { Auroc = double.NaN, Accuracy = double.NaN }]),
         };
         var page = Render(summary);
         Assert.That(Table(page, "Model")[1], Is.EqualTo(["Federated model", "200 (90)", "–", "–", "0", "0", "–"]));
@@ -238,7 +239,7 @@ public sealed class ReportTests
             Ensemble = new ComparedMetrics(real),
             Federated = new ComparedMetrics(real),
             Pooled = new ComparedMetrics(real) { MaxWeightDifference = 0 },
-            Alone = AloneSummary.Of([new ComparedMetrics(real) { Hospital = "amsterdam", TrainedOn = 40 }]),
+            Alone = AloneSummary.Create([new ComparedMetrics(real) { Hospital = "amsterdam", TrainedOn = 40 }]),
         };
         var rows = Table(Render(summary), "Model");
         Assert.That(rows.Skip(1).Select(row => row[1]), Is.EqualTo((string[])["200", "200", "", "40", ""]));
@@ -262,7 +263,7 @@ public sealed class ReportTests
         {
             Ensemble = none,
             Pooled = none with { MaxWeightDifference = double.NaN },
-            Alone = AloneSummary.Of([none with { Hospital = "amsterdam", TrainedOn = 40 }]),
+            Alone = AloneSummary.Create([none with { Hospital = "amsterdam", TrainedOn = 40 }]),
         };
         Assert.That(PageText.Read(Render(summary)),
             Does.Contain("No figures for amsterdam alone").And.Not.Contain("largest difference"));
@@ -273,7 +274,7 @@ public sealed class ReportTests
     {
         ImmutableArray<ComparedMetrics> alone = [.. Enumerable.Range(1, 1000).Select(i =>
             MadeUpRun.Summary.Alone.ByHospital[0] with { Hospital = $"site-{i}", LogLoss = 1 - i / 2500.0 })];
-        var page = Render(MadeUpRun.Summary with { Alone = AloneSummary.Of(alone) });
+        var page = Render(MadeUpRun.Summary with { Alone = AloneSummary.Create(alone) });
         Assert.That(Table(page, "Model").Skip(4).Select(row => row[0]), Is.EqualTo((string[])
             ["Worst hospital alone (site-1)", "Average of 1,000 hospitals alone", "Best hospital alone (site-1000)"]));
     }
@@ -284,7 +285,7 @@ public sealed class ReportTests
         var made = Enumerable.Range(1, 11).Select(i => new ComparedMetrics { Hospital = $"h{i}", Rmse = i, N = 369 });
         var failed = ComparedMetrics.CreateFailed(369, "FA-4060") with { Hospital = "h12" };
 
-        var rows = AloneSummary.Of([.. made, failed]).ListRows(maxHospitals: 5);
+        var rows = AloneSummary.Create([.. made, failed]).ListRows(maxHospitals: 5);
 
         Assert.That(rows.Select(row => row.Label), Is.EqualTo(
             (string[])["Worst hospital alone (h11)", "Average of 11 hospitals alone", "Best hospital alone (h1)"]));
@@ -310,7 +311,7 @@ public sealed class ReportTests
                 Privacy = new("patient-local") { Epsilon = 3, Delta = 1e-5 },
             };
             var head = PageText.Read(PageText.Parse(Render(result)).Descendants("header").Single());
-            var firstFigure = TrainingTables.ListTests(result).First().Rows[1][1];
+            var firstFigure = TrainingTables.ListEvaluationTables(result).First().Rows[1][1];
             foreach (var lead in new[] { head, Headline.Create(result), firstFigure })
                 Assert.That(lead, Does.Contain(range).And.Not.Contain("100.0").And.Not.Contain("1.000"));
         }

@@ -140,7 +140,7 @@ internal sealed class AuditedHospitals : IDisposable
     {
         public ITrainer Trainer => patients.Trainer;
 
-        public Readiness Check(IQuestion question) => patients.Check(question);
+        public Readiness CheckReadiness(IQuestion question) => patients.CheckReadiness(question);
 
         public async ValueTask AnswerAsync(
             IQuestion question, Memory<double> answer, CancellationToken cancellationToken)

@@ -377,7 +377,8 @@ public sealed class InProcessFederationTests
     }
 
     private async Task<ImmutableArray<RoundRecord>> Run(
-        SmallJob plan, TestPlans.SampleSite[] sites, string name = "state", PatientTable? judged = null, bool masks = true)
+        SmallJob plan, TestPlans.SampleSite[] sites, string name =
+            "state", PatientTable? judged = null, bool masks = true)
     {
         _finished = await MadeUpSites.TrainAsync(plan, sites, SetUp(name, judged ?? sites[0].Patients, masks));
         return _finished.Rounds;
@@ -386,7 +387,7 @@ public sealed class InProcessFederationTests
     private FederationSetup SetUp(string name, PatientTable judged, bool masks) => MadeUpSites.Setup with
     {
         Storage = SimulationStorage.In(Directory.CreateDirectory(Path.Combine(_folder, name)).FullName),
-        Judged = judged is null ? null : _ => judged,
+        GetTestSet = judged is null ? null : _ => judged,
         Masks = masks,
     };
 
@@ -432,7 +433,7 @@ public sealed class InProcessFederationTests
                 var values = new double[code.Values];
                 var outcome = TabularClientUpdate.Run(
                     plan.LocalSgd, plan.Patients, model, global.Parameters, site.Patients,
-                    RoundSeed.Of(plan.Context.Terms.Seed, site.Hospital, round), values, new TrainingScratch());
+                    RoundSeed.Derive(plan.Context.Terms.Seed, site.Hospital, round), values, new TrainingScratch());
                 Assert.That(outcome.HasFailed, Is.False);
                 for (var i = 0; i < values.Length; i++)
                     sums[i] += (System.Numerics.BigInteger)Math.Round(values[i] * (site.Patients.Rows * code.Scale),

@@ -79,10 +79,12 @@ public sealed class OwnAnalysisTests
     [Test]
     public void A_job_with_noise_cannot_have_a_step_without_noise()
     {
-        var noisy = _run.Context.Settings with { Privacy = new PrivacyPlan(PrivacyMode.PatientDistributed, Epsilon: 1) };
+        var noisy =
+            _run.Context.Settings with { Privacy = new PrivacyPlan(PrivacyMode.PatientDistributed, Epsilon: 1) };
 
         Assert.That(
-            () => AnalysisRun.Open((_run.Context with { Settings = noisy }).Compile(), _ => Catalog.Create(_run.Context)),
+            () => AnalysisRun.Open((_run.Context with { Settings = noisy }).Compile(), _ =>
+                Catalog.Create(_run.Context)),
             Throws.TypeOf<FaultException>().With.Message.Contains("does not plan the noise"));
     }
 

@@ -97,7 +97,8 @@ public sealed class PrivateFederationTests
         Assert.That(records.Select(record => record.FindEvaluation()), Is.All.Null, "no hospital reports its metrics");
         var cost = plan.Open().Budget!.Terms.Cost.Epsilon;
         Assert.That(privacy.Spent.Select(one => one.Spent.Epsilon), Is.All.EqualTo(cost).Within(1e-12));
-        Assert.That(privacy.Spent.Select(one => privacy.Of(one.Hospital)!.Ledger!.Ledger.Grants.Single().Charged),
+        Assert.That(
+            privacy.Spent.Select(one => privacy.FindOptions(one.Hospital)!.Ledger!.Ledger.Grants.Single().Charged),
             Is.All.EqualTo(4));
     }
 
@@ -144,7 +145,8 @@ public sealed class PrivateFederationTests
         var dropped = records[0].Dropped.Single();
         Assert.That((dropped.Hospital, dropped.Reason), Is.EqualTo((sites[2].Hospital, DropReason.PrivacyRefused)));
         Assert.That(dropped.Detail, Does.StartWith("FA-6011"));
-        Assert.That(privacy.Of(sites[2].Hospital)!.Ledger!.Ledger.Grants, Is.Empty, "a refusal spends no budget");
+        Assert.That(
+            privacy.FindOptions(sites[2].Hospital)!.Ledger!.Ledger.Grants, Is.Empty, "a refusal spends no budget");
     }
 
     private static SmallJob Plan(PrivacyMode mode, int rounds, double epsilon = 3) => TestPlans.Small(rounds)

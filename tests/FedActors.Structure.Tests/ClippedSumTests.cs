@@ -19,7 +19,7 @@ public sealed class ClippedSumTests
     [TestCase("NormClipping", "ClippedSum.cs NormClipping.cs")]
     [TestCase("DiscreteGaussian", "DiscreteGaussian.cs NoiseStream.cs QuantizationGrid.cs")]
     [TestCase("NoiseStream", "NoiseStream.cs QuantizationGrid.cs NoisySum.cs DpSgdClientUpdate.cs")]
-    [TestCase("EncodeWhole", "FixedPointEncoding.cs NoisySum.cs")]
+    [TestCase("EncodeIntegers", "FixedPointEncoding.cs NoisySum.cs")]
     [TestCase("ReadPatients", "IJobData.cs JobPatients.cs PatientGate.cs")]
     public void No_other_code_clips_draws_noise_encodes_a_noisy_sum_or_opens_its_patients(string name, string files) =>
         Assert.That(FindUsers(name, "Core", "Tables", "Statistics", "Learning", "Datasets", "Runners", "Hospital"),

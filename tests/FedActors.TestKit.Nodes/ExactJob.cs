@@ -125,7 +125,7 @@ internal sealed partial record ExactJob(string Analysis, string? Outcome, string
             var sum = await AddAsync(round, hospitals, noise);
             state = run.Update(round, sum);
             watch?.Invoke(round, sum, state);
-            rounds.Add(round.Describe(new RoundId("attacked", rounds.Count + 1, 1), names, sum, state));
+            rounds.Add(round.CreateRecord(new RoundId("attacked", rounds.Count + 1, 1), names, sum, state));
         }
         return run.Finish(state, rounds, names).ToBytes();
     }

@@ -64,8 +64,8 @@ public static class Fedactors
         Environment.CurrentDirectory = Root;
         var (output, error) = (new StringWriter(), new StringWriter());
         var terminal = new Terminal(
-            Terminal.ConsoleOn(output, plain: true, colours: false),
-            Terminal.ConsoleOn(TextWriter.Synchronized(error), plain: true, colours: false), IsLive: false,
+            Terminal.CreateConsole(output, plain: true, colours: false),
+            Terminal.CreateConsole(TextWriter.Synchronized(error), plain: true, colours: false), IsLive: false,
             variable, clock);
         terminal = terminal with { Intercept = intercept };
         var exit = new AllCommands(terminal, SimulationRun.RunAsync, HostedNode.Start).RunAsync(arguments);
@@ -75,7 +75,7 @@ public static class Fedactors
     /// <summary>The commands that have this option, such as "study show".</summary>
     public static IEnumerable<string> ListCommandsWith(string option)
     {
-        return List(new AllCommands(Terminal.OfProcess(), SimulationRun.RunAsync).Root, "");
+        return List(new AllCommands(Terminal.CreateForProcess(), SimulationRun.RunAsync).Root, "");
 
         IEnumerable<string> List(System.CommandLine.Command command, string words)
         {

@@ -47,7 +47,7 @@ public sealed class HostedNode : LocalNode
                 read(), TimeProvider.System, LoadedDatasets.Load, new LogListener(Record));
             if (await Task.WhenAny(_stop.Task, node.System.WhenTerminated) == _stop.Task)
                 return 0;
-            throw new FaultException(new Fault(RuntimeFaults.NodeEnded, "The node has stopped itself.", "", ""));
+            throw new FaultException(new Fault(InfrastructureFaults.NodeEnded, "The node has stopped itself.", "", ""));
         }
         catch (FaultException refused)
         {

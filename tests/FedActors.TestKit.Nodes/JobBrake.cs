@@ -78,7 +78,7 @@ public sealed class JobBrake(string folder)
     private async Task PassAsync(HospitalSite site, StepExecutor.RunStep task)
     {
         // The hub offers the round to nobody until all hospitals have said that they are ready.
-        if (task.AsksOnly || !Holds(site, task))
+        if (task.IsDryRun || !Holds(site, task))
             return;
         Directory.CreateDirectory(Path.Combine(folder, $"{task.Offer.Id.Job}#{task.Offer.Id.Round}#{site.Hospital}"));
         using var polls = new PeriodicTimer(PollInterval);

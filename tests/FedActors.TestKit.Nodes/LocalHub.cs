@@ -17,7 +17,8 @@ namespace FedActors.TestKit;
 /// </summary>
 public sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId hospital) : IHubClient
 {
-    private static readonly Fault Lost = new(RuntimeFaults.HubUnreachable, "The question or its answer is lost.", "",
+    private static readonly Fault Lost =
+        new(InfrastructureFaults.HubUnreachable, "The question or its answer is lost.", "",
         "");
 
     private SplitMix64? _random;

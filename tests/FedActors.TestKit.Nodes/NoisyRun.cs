@@ -93,7 +93,7 @@ internal class NoisyRun
             if (round.Step is SumStep asked)
                 await Observe(asked, [.. sum.Mean.SkipLast(1).Select(mean => mean * sum.TotalWeight)]);
             state = Run.Update(round, sum);
-            rounds.Add(round.Describe(new RoundId("job", rounds.Count + 1, 1), _roster, sum, state));
+            rounds.Add(round.CreateRecord(new RoundId("job", rounds.Count + 1, 1), _roster, sum, state));
             if (rounds[^1].Iteration == 0)
                 continue;
             trained = state.Weights;

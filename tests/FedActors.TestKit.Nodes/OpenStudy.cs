@@ -117,7 +117,8 @@ public sealed class OpenStudy(
         if (ApprovesAhead)
             ApproveAhead(jobFile);
         var submission = Prepare(jobFile);
-        var request = new OperatorRequest.SubmitJob(JsonSerializer.Serialize(Sign(submission.Compiled), StudyJson.Options),
+        var request =
+            new OperatorRequest.SubmitJob(JsonSerializer.Serialize(Sign(submission.Compiled), StudyJson.Options),
             jobFile);
         await SendAsync(hub =>
             OperatorClient.AskAsync<JobAccepted>(hub, request with { Files = submission.Files }, default));

@@ -68,7 +68,7 @@ public sealed class PaperStudy
     /// <summary>Puts a job into the study, and signs it.</summary>
     public SchedulerProtocol.Submit Sign(CompiledJob job, AnalysisFactory? analyses = null, bool needsAll = false)
     {
-        job = job.Within(Signed.Plan.Name);
+        job = job.WithStudy(Signed.Plan.Name);
         var outline = DrawOutline(job, analyses ?? AnalysisCatalog.BuiltIn.Create);
         return new(new SignedJob(Signed.Hash, job, outline, needsAll, Author).SignedBy(_key), "job.conf");
     }
@@ -83,7 +83,11 @@ public sealed class PaperStudy
         var hospitals = authorization.Study.Plan.Hospitals;
         var approval = new StudyProtocol.RequestVerdict(authorization.SignedJob.Hash, Verdict.Approved);
         var consent = new JobApprovals(hospitals, hospitals.ToImmutableDictionary(hospital => hospital, _ => approval));
-        return new JobProtocol.StartJob(authorization.SignedJob, hospitals, consent) { SubmittedAt = DateTimeOffset.UtcNow };
+        return new JobProtocol.StartJob(authorization.SignedJob, hospitals, consent)
+        {
+            SubmittedAt =
+            DateTimeOffset.UtcNow
+        };
     }
 
     /// <summary>A job with the terms that a client derives, but without a signature.</summary>

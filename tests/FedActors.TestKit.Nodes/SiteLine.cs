@@ -30,7 +30,7 @@ public sealed class SiteLine : IAsyncDisposable
         var identity = office.Open(site);
         var me = new HospitalId(site);
         var (tlsKey, key) =
-            (PrivateFile.Read(office.KeyOf(site)), SigningKey.Own(PrivateFile.Read(office.KeyOf(site))));
+            (PrivateFile.Read(office.KeyOf(site)), SigningKey.Wrap(PrivateFile.Read(office.KeyOf(site))));
         var hub = new HubClient(identity, [identity.HubAddress], new ProxyOptions(null, "", ""), TimeProvider.System);
         var nonce = Digest.Of(Guid.NewGuid().ToByteArray());
         var challenge =
@@ -48,9 +48,9 @@ public sealed class SiteLine : IAsyncDisposable
     /// hospital.</summary>
     public async Task ProveAlive(string afterWhat)
     {
-        var wanted = new SessionProtocol.MailRequested(_hospital, _end.Session, _end.Heard, TimeSpan.Zero);
+        var wanted = new SessionProtocol.MailRequested(_hospital, _end.Session, _end.LastReceived, TimeSpan.Zero);
         var answer = await _hub.AskAsync(
-            wanted with { Signature = _key.Sign(wanted.Statement()) }, Timeout, CancellationToken.None);
+            wanted with { Signature = _key.Sign(wanted.ComputeHash()) }, Timeout, CancellationToken.None);
         Assert.That(answer, Is.InstanceOf<SessionProtocol.Mail>(), $"after {afterWhat}");
     }
 

@@ -185,7 +185,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         File.Move($"{file}.new", file, overwrite: true);
         var key = HoldoutKeyFile.BesideLedger(LedgerFile(hospital));
         if (!File.Exists(key))
-            HoldoutKeyFile.Write(key, HoldoutKeyFile.Draw());
+            HoldoutKeyFile.Write(key, HoldoutKeyFile.GenerateKey());
         if (hasLedger)
             CreateLedger(hospital);
     }

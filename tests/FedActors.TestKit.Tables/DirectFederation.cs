@@ -34,7 +34,7 @@ public static class DirectFederation
 
     private static async Task AddAsync(IJobData hospital, IQuestion question, long[] totals)
     {
-        if (hospital.Check(question).Fault is { } fault)
+        if (hospital.CheckReadiness(question).Fault is { } fault)
             throw new FaultException(fault);
         var answer = new double[question.Length];
         await hospital.AnswerAsync(question, answer, CancellationToken.None);

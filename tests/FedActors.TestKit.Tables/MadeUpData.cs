@@ -30,14 +30,14 @@ public sealed class MadeUpData(HospitalId hospital) : IHospitalData, ITrainingDa
     /// <summary>The answers are made up, so each set gives the same ones.</summary>
     public IJobData Restrict(PatientSets sets) => this;
 
-    public Readiness Check(IQuestion question) => new(null, PatientsEach);
+    public Readiness CheckReadiness(IQuestion question) => new(null, PatientsEach);
 
     public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken cancellationToken) =>
         new(new Readiness(null, PatientsEach));
 
     public ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken cancellationToken)
     {
-        answer.Span.Fill(1 + RoundSeed.Of(1, hospital, 1) % 1000);
+        answer.Span.Fill(1 + RoundSeed.Derive(1, hospital, 1) % 1000);
         return ValueTask.CompletedTask;
     }
 

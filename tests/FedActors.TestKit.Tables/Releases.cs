@@ -14,7 +14,8 @@ namespace FedActors.TestKit;
 public static class Releases
 {
     public static void Local(
-        TrainingPlan plan, QuantizationGrid grid, IModel model, double[] parameters, PatientTable patients, long nominal,
+        TrainingPlan plan, QuantizationGrid grid, IModel model, double[] parameters, PatientTable patients,
+        long nominal,
         IRandomSource random, double[] update) => OnGrid(plan, grid, random)
         .TrainAsync((weights, _) => new(Split(model, weights, patients)), nominal, parameters, update, default)
         .AsTask().Wait();

@@ -106,7 +106,7 @@ public static class TestPlans
         var values = new double[code.Values];
         var outcome = TabularClientUpdate.Run(
             plan.LocalSgd, plan.Patients, model, start.Parameters, site.Patients,
-            RoundSeed.Of(plan.Context.Terms.Seed, site.Hospital, 1), values, new TrainingScratch());
+            RoundSeed.Derive(plan.Context.Terms.Seed, site.Hospital, 1), values, new TrainingScratch());
         Assert.That(outcome.HasFailed, Is.False);
         var update = new byte[code.Bytes];
         code.WriteValues(0, values, site.Patients.Rows, update);

@@ -31,7 +31,7 @@ public sealed class TrainerData(ITrainer trainer) : IHospitalData, ITrainingData
     public ValueTask<IJobData> OpenAsync(
         HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken cancellationToken) => new(this);
 
-    public Readiness Check(IQuestion question) => new(question is PrivateQuestion ? null : OnlyTrains, 1);
+    public Readiness CheckReadiness(IQuestion question) => new(question is PrivateQuestion ? null : OnlyTrains, 1);
 
     public ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken cancellationToken) =>
         ((InterimEvaluation)question).AnswerAsync(trainer, answer, cancellationToken);

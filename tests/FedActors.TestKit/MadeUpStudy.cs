@@ -30,14 +30,14 @@ public sealed class MadeUpStudy : IDisposable
 
     /// <summary>A job that no analysis can read.</summary>
     public static CompiledJob Job { get; } =
-        CompiledJob.Seal(new JobTerms("job", new ParticipationRules()) { Study = "heparin" }, "{}");
+        CompiledJob.Create(new JobTerms("job", new ParticipationRules()) { Study = "heparin" }, "{}");
 
     public SigningKey HubKey { get; }
 
     public SigningKey Researcher { get; }
 
     /// <summary>The researcher's private key for results.</summary>
-    public HybridKey Reader { get; } = HybridKey.Draw(SecureRandomSource.Instance);
+    public HybridKey Reader { get; } = HybridKey.Generate(SecureRandomSource.Instance);
 
     public Dictionary<HospitalId, SigningKey> Keys { get; }
 

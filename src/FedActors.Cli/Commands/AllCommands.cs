@@ -30,7 +30,7 @@ internal sealed class AllCommands
     /// <param name="startNode">Null: each node of a rehearsal is a process.</param>
     public AllCommands(Terminal terminal, Simulate simulate, NodeStarter? startNode = null)
     {
-        var json = CommandShell.Json();
+        var json = CommandShell.CreateJsonOption();
         var root = new RootCommand(
             "Answers medical questions across hospitals. Each keeps its records, and sends only masked sums.")
         {
@@ -53,8 +53,8 @@ internal sealed class AllCommands
             new IncidentCommands(terminal, json).Create(),
             new FindingCommands(terminal, json).Create(),
             ResultCommands.Create(terminal, json),
-            ConfigCommands.Config(terminal, json),
-            ConfigCommands.Doctor(terminal, json),
+            ConfigCommands.CreateConfig(terminal, json),
+            ConfigCommands.CreateDoctor(terminal, json),
             BackupCommands.CreateBackup(terminal, json),
             BackupCommands.CreateRestore(terminal, json),
         };

@@ -23,7 +23,7 @@ internal static class ComparisonText
         if (summary.Federated.Failed is { } untested)
             console.WriteLine(untested);
         else
-            PrintComparison(console, summary, outcome.Words);
+            PrintComparison(console, summary, outcome.Nouns);
         if (summary.Unseen is { } unseen)
             PrintUnseen(console, new UnseenTable(summary, unseen));
         console.WriteLine(DescribePrivacy(summary));

@@ -15,9 +15,9 @@ internal static class ResultTablePrinter
     {
         console.WriteLine(CountPatients(result));
         if (result.Formula is { } formula)
-            console.WriteLine(UntrustedText.Safe(formula));
+            console.WriteLine(UntrustedText.Sanitize(formula));
         foreach (var (reason, patients) in result.Patients?.LeftOut ?? [])
-            console.WriteLine(UntrustedText.Safe($"Left out: {result.FormatCount(patients)} ({reason})"));
+            console.WriteLine(UntrustedText.Sanitize($"Left out: {result.FormatCount(patients)} ({reason})"));
         PrintDropped(console, result);
         PrintTables(console, result, explains);
         if (result.Privacy.Epsilon is { } epsilon)
@@ -49,14 +49,14 @@ internal static class ResultTablePrinter
         {
             var printed = new Table().Border(TableBorder.Simple);
             foreach (var head in table.Head)
-                printed.AddColumn(new Spectre.Console.TableColumn(new Text(UntrustedText.Safe(head))));
+                printed.AddColumn(new Spectre.Console.TableColumn(new Text(UntrustedText.Sanitize(head))));
             foreach (var row in table.Rows)
-                printed.AddRow(row.Select(cell => new Text(UntrustedText.Safe(cell))));
+                printed.AddRow(row.Select(cell => new Text(UntrustedText.Sanitize(cell))));
             console.WriteLine();
             console.WriteLine(table.Title);
             console.Write(printed);
             if (explains && table.Note.Length > 0)
-                console.WriteLine(UntrustedText.Safe(table.Note));
+                console.WriteLine(UntrustedText.Sanitize(table.Note));
         }
     }
 

@@ -50,7 +50,7 @@ internal static class SweepText
         foreach (var model in row.ListModels())
         {
             var figures = document[model.Name] = new JsonObject();
-            foreach (var metric in ComparisonColumns.MetricsOf(row.Runs[0].Federated))
+            foreach (var metric in ComparisonColumns.ListMetrics(row.Runs[0].Federated))
                 figures[metric.Name] = ToJson(result.Average(metric, model));
         }
         return document;

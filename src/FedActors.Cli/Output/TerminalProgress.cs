@@ -18,6 +18,6 @@ internal static class TerminalProgress
     public static void Mark(this Terminal terminal, string? mark)
     {
         if (mark is not null)
-            terminal.Notes([mark]);
+            terminal.WriteNotes([mark]);
     }
 }

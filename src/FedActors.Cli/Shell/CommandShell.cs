@@ -23,7 +23,7 @@ public sealed class CommandShell
     private readonly string _program;
     private readonly string _kept;
 
-    /// <param name="root">The program's commands and the option <see cref="Json"/>.</param>
+    /// <param name="root">The program's commands and the option <see cref="CreateJsonOption"/>.</param>
     /// <param name="program">The program's name in messages.</param>
     /// <param name="kept">What an interrupted command keeps, as a sentence.</param>
     public CommandShell(Terminal terminal, RootCommand root, string program, string kept)
@@ -43,7 +43,7 @@ public sealed class CommandShell
     public IReadOnlyDictionary<string, string> RemovedCommands { get; init; } = new Dictionary<string, string>();
 
     /// <summary>The option of every command.</summary>
-    public static Option<bool> Json() => new("--json")
+    public static Option<bool> CreateJsonOption() => new("--json")
     {
         Description = "Write only one JSON document to standard output.",
         Recursive = true,
@@ -59,9 +59,9 @@ public sealed class CommandShell
             if (args is [var first, ..] && RemovedCommands.TryGetValue(first, out var successor))
                 throw new FaultException(new Fault(
                     InputFaults.Usage, $"The command '{first}' was removed.", "command line", successor));
-            var unknown = UnknownWords(parsed);
+            var unknown = ListUnknownTokens(parsed);
             if (parsed.Action is not HelpWithExample && (parsed.Errors.Count > 0 || unknown.Length > 0))
-                throw new FaultException(UsageFaults(parsed, unknown));
+                throw new FaultException(ListUsageFaults(parsed, unknown));
             // A script passed an empty variable. Without quotes, the option then takes the next word as its value.
             if (parsed.CommandResult.Children.OfType<OptionResult>().FirstOrDefault(option => option.Tokens.Any(token =>
                 token.Value == "--json" || token.Value == "" && IsPath(option.Option))) is { } bare)
@@ -79,14 +79,14 @@ public sealed class CommandShell
         }
         catch (FaultException refused)
         {
-            return Tell(refused, json);
+            return ReportFailure(refused, json);
         }
         catch (OperationCanceledException)
         {
             var interrupted = new Fault(CommandFaults.Interrupted,
                 "The command was interrupted.", "",
                 $"{_kept} Run the same command again to continue.");
-            return Tell(new FaultException(interrupted), json);
+            return ReportFailure(new FaultException(interrupted), json);
         }
         catch (IOException gone) when (gone.HResult == BrokenPipe)
         {
@@ -94,7 +94,7 @@ public sealed class CommandShell
         }
         catch (Exception failure) when (_terminal.Variable("FEDACTORS_TRACE") != "1")
         {
-            return Tell(new FaultException(Unexpected(failure)), json);
+            return ReportFailure(new FaultException(CreateUnexpectedFault(failure)), json);
         }
     }
 
@@ -102,7 +102,7 @@ public sealed class CommandShell
         option.HelpName is "DIR" or "FILE" || option.HelpName?.Contains('.', StringComparison.Ordinal) == true;
 
     // The text of an exception may quote patient data. Only texts about files are safe to repeat.
-    private static Fault Unexpected(Exception failure) => new(
+    private static Fault CreateUnexpectedFault(Exception failure) => new(
         InternalFaults.Unexpected,
         failure is IOException or UnauthorizedAccessException
             ? $"An unexpected error occurred: {failure.Message}"
@@ -110,10 +110,10 @@ public sealed class CommandShell
         "",
         "Set FEDACTORS_TRACE=1 and run the command again to see the whole error. Then please report it.");
 
-    private int Tell(FaultException refused, bool json)
+    private int ReportFailure(FaultException refused, bool json)
     {
         var faults = refused.Faults.Select(fault => new { fault.Code, fault.What, fault.Where, fault.Fix });
-        _terminal.Answer(json, new { Error = new { faults, ExitCode = (int)refused.ExitCode } }, () =>
+        _terminal.WriteResult(json, new { Error = new { faults, ExitCode = (int)refused.ExitCode } }, () =>
         {
             foreach (var fault in refused.Faults)
             {
@@ -129,7 +129,7 @@ public sealed class CommandShell
     /// <summary>
     /// Unknown options and commands. A misspelled option counts as unknown even where it could be a file name.
     /// </summary>
-    private static ImmutableArray<string> UnknownWords(ParseResult parsed)
+    private static ImmutableArray<string> ListUnknownTokens(ParseResult parsed)
     {
         var taken = parsed.CommandResult.Children.OfType<ArgumentResult>().SelectMany(argument => argument.Tokens)
             .Select(token => token.Value);
@@ -139,7 +139,7 @@ public sealed class CommandShell
         return options.Length > 0 ? options : [.. parsed.UnmatchedTokens.Take(1)];
     }
 
-    private ImmutableArray<Fault> UsageFaults(ParseResult parsed, ImmutableArray<string> unknown)
+    private ImmutableArray<Fault> ListUsageFaults(ParseResult parsed, ImmutableArray<string> unknown)
     {
         var command = parsed.CommandResult.Command;
         var see = $"See '{PathOf(command)} --help'.";
@@ -154,12 +154,12 @@ public sealed class CommandShell
             }),
             .. parsed.Errors
                 .Where(error => unknown.Length == 0 || error.SymbolResult is OptionResult)
-                .Select(error => new Fault(InputFaults.Usage, Message(error), "command line", see)),
+                .Select(error => new Fault(InputFaults.Usage, FormatParseError(error), "command line", see)),
         ];
     }
 
     // System.CommandLine names .NET types such as System.Nullable`1, and puts each name on a line of its own.
-    private static string Message(ParseError error)
+    private static string FormatParseError(ParseError error)
     {
         if (error.Message.Contains('\n', StringComparison.Ordinal))
             return string.Join(' ', error.Message.Split('\n', StringSplitOptions.TrimEntries)) + ".";

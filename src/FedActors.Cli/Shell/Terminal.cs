@@ -28,7 +28,7 @@ public record Terminal(
     public TextWriter ProgressText => Progress.Profile.Out.Writer;
 
     /// <summary>Writes a command's result: the document for <c>--json</c>, else the text for people.</summary>
-    public void Answer(bool isJson, object document, Action print)
+    public void WriteResult(bool isJson, object document, Action print)
     {
         if (isJson)
             OutputText.WriteLine(JsonSerializer.Serialize(document, AnswerJson.Options));
@@ -36,10 +36,10 @@ public record Terminal(
             print();
     }
 
-    public void Answer(bool isJson, object document, string text) =>
-        Answer(isJson, document, () => OutputText.WriteLine(text));
+    public void WriteResult(bool isJson, object document, string text) =>
+        WriteResult(isJson, document, () => OutputText.WriteLine(text));
 
-    public void Notes(IEnumerable<string> notes)
+    public void WriteNotes(IEnumerable<string> notes)
     {
         foreach (var note in notes)
             ProgressText.WriteLine($"note: {note}");
@@ -52,13 +52,13 @@ public record Terminal(
     }
 
     /// <summary>The process's own streams. NO_COLOR and the terminal's capabilities decide about colours.</summary>
-    public static Terminal OfProcess()
+    public static Terminal CreateForProcess()
     {
         Console.OutputEncoding = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false);
         var colours = string.IsNullOrEmpty(Environment.GetEnvironmentVariable("NO_COLOR"));
-        var progress = ConsoleOn(Console.Error, Console.IsErrorRedirected, colours);
+        var progress = CreateConsole(Console.Error, Console.IsErrorRedirected, colours);
         return new Terminal(
-            ConsoleOn(OutputOfProcess(), Console.IsOutputRedirected, colours),
+            CreateConsole(OpenStandardOutput(), Console.IsOutputRedirected, colours),
             progress,
             !Console.IsErrorRedirected && progress.Profile.Capabilities.Ansi,
             Environment.GetEnvironmentVariable,
@@ -68,7 +68,7 @@ public record Terminal(
     // .NET's console ignores a closed pipe, so 'rounds watch | head -1' would never end. A separate stream reports the
     // closed pipe. A file keeps .NET's console: a separate stream would overwrite what standard error writes to the
     // same file.
-    private static TextWriter OutputOfProcess()
+    private static TextWriter OpenStandardOutput()
     {
         if (!Console.IsOutputRedirected || OperatingSystem.IsWindows())
             return Console.Out;
@@ -79,7 +79,7 @@ public record Terminal(
     /// <param name="plain">No colours, no cursor, no wrapping.</param>
     /// <param name="colours">Use colours if the terminal supports them. False if NO_COLOR is set
     /// (no-color.org).</param>
-    public static IAnsiConsole ConsoleOn(TextWriter writer, bool plain, bool colours)
+    public static IAnsiConsole CreateConsole(TextWriter writer, bool plain, bool colours)
     {
         var console = AnsiConsole.Create(new AnsiConsoleSettings
         {

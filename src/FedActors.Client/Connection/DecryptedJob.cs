@@ -11,7 +11,7 @@ internal sealed class DecryptedJob(HubEndpoint hub, string name)
 {
     private Digest _signed;
 
-    public ProgressInbox Letters { get; private set; } = new(default);
+    public ProgressInbox Inbox { get; private set; } = new(default);
 
     /// <summary>Null unless the hospitals had released a result at the last refresh.</summary>
     public DecryptedResult? Result { get; private set; }
@@ -23,13 +23,13 @@ internal sealed class DecryptedJob(HubEndpoint hub, string name)
     public async Task RefreshAsync(CancellationToken cancellationToken)
     {
         var person = hub.RequirePerson();
-        var news = await OperatorClient.FetchProgressAsync(hub, name, Letters.Newest, cancellationToken);
+        var news = await OperatorClient.FetchProgressAsync(hub, name, Inbox.Newest, cancellationToken);
         if (news.Job.Hash != _signed)
-            Letters = new ProgressInbox(_signed = news.Job.Hash);
+            Inbox = new ProgressInbox(_signed = news.Job.Hash);
 
         // A progress report's signature covers the job's hash, and that covers its name.
         using var reader = person.ReadReaderKey();
-        Letters.Open(news.Letters, reader, person.Roster);
+        Inbox.Open(news.Letters, reader, person.Roster);
 
         if (!news.HasResult || news.Committed != Committed)
             Result = null;
@@ -44,7 +44,7 @@ internal sealed class DecryptedJob(HubEndpoint hub, string name)
         try
         {
             Result = await OperatorClient.FetchResultAsync(hub, name, cancellationToken);
-            Letters.Add(Result.Outcome.Rounds);
+            Inbox.Add(Result.Outcome.Rounds);
         }
         catch (FaultException e) when (e.Faults[0].Number == JobFaults.KeyNotApproved)
         {

@@ -114,7 +114,7 @@ public sealed class HubEndpoint : IDisposable
         try
         {
             if (person.Roster.FindPerson(person.Name) is null)
-                throw new FaultException(new Fault(RuntimeFaults.RoleRefused,
+                throw new FaultException(new Fault(InfrastructureFaults.RoleRefused,
                     $"'{person.Name}' has the role {EnumNames.Of(person.Role)}, but only people can run commands.",
                     folder.Location, "Use the identity folder of a researcher, an operator or an auditor."));
             if (person.CheckCertificate(clock.GetUtcNow()) is { } certificateFault)
@@ -135,7 +135,7 @@ public sealed class HubEndpoint : IDisposable
     /// <summary>The person, for a command that must sign something.</summary>
     /// <exception cref="FaultException">FA-7206: the command has no identity.</exception>
     public MemberIdentity RequirePerson() => Person ?? throw new FaultException(new Fault(
-        RuntimeFaults.RoleRefused, "This command needs the key of a person.", "command line",
+        InfrastructureFaults.RoleRefused, "This command needs the key of a person.", "command line",
         $"Name your identity folder with --identity, or in the environment variable {IdentityVariable}."));
 
     /// <summary>A client without a time limit. The caller disposes it, and a person's connection stays open.
@@ -169,7 +169,8 @@ public sealed class HubEndpoint : IDisposable
             using var client = new MembershipClient(CreateClient());
             await client.RefreshAsync(person, Leader.ListNodes(), cancellationToken);
         }
-        catch (FaultException e) when (e.Faults[0].Number == RuntimeFaults.HubUnreachable && _connection.HasMetServer)
+        catch (FaultException e) when (e.Faults[0].Number == InfrastructureFaults.HubUnreachable
+            && _connection.HasMetServer)
         {
             // The hub may have restarted, or may have a key that only a newer members file lists. Retrying on a new
             // connection is safe, because this request is read-only and precedes every command.
@@ -213,12 +214,12 @@ public sealed class HubEndpoint : IDisposable
             catch (FaultException e) when (IsLeaderFault(e.Faults[0].Number))
             {
                 Leader.Invalidate();
-                _hasLostHub |= e.Faults[0].Number == RuntimeFaults.EndpointUnreachable;
-                var isSafe = isIdempotent || e.Faults[0].Number == RuntimeFaults.NodeNotLeading;
+                _hasLostHub |= e.Faults[0].Number == InfrastructureFaults.EndpointUnreachable;
+                var isSafe = isIdempotent || e.Faults[0].Number == InfrastructureFaults.NodeNotLeading;
                 if (!isSafe || Leader.ListNodes().Length == 1)
                     throw;
                 if (failedAt is null)
-                    _progress.Say($"{e.Faults[0].What} Waiting for a leader that answers.");
+                    _progress.WriteLine($"{e.Faults[0].What} Waiting for a leader that answers.");
                 failedAt ??= Clock.GetTimestamp();
                 if (!await AwaitLeaderAsync(failedAt.Value, cancellationToken))
                     throw;
@@ -228,7 +229,8 @@ public sealed class HubEndpoint : IDisposable
     }
 
     private static bool IsLeaderFault(FaultNumber number) =>
-        number.IsAnyOf(RuntimeFaults.EndpointUnreachable, RuntimeFaults.NodeNotLeading, JobFaults.HubNotReady);
+        number.IsAnyOf(
+            InfrastructureFaults.EndpointUnreachable, InfrastructureFaults.NodeNotLeading, JobFaults.HubNotReady);
 
     // False if no node answers, or if the failover takes too long.
     private async Task<bool> AwaitLeaderAsync(long failedAt, CancellationToken cancellationToken)

@@ -167,7 +167,7 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
         var file =
             await AwaitResponseAsync(
                 ReadAsync(response.Content, (int)length, progress, call.Token), RequestKind.Transfer);
-        return ByteString.Own(file);
+        return ByteString.Wrap(file);
     }
 
     private static async Task<byte[]> ReadAsync(
@@ -192,7 +192,7 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
             return;
         var isJson = response.Content.Headers.ContentType?.MediaType == "application/json";
         if (!isJson && response.StatusCode >= HttpStatusCode.InternalServerError)
-            throw new FaultException(new Fault(RuntimeFaults.EndpointFailed,
+            throw new FaultException(new Fault(InfrastructureFaults.EndpointFailed,
                 $"The program at this address failed with the HTTP status {(int)response.StatusCode}, and gave no "
                     + "reason.", $"{call.Address}", "Read the hub's log. Check that --node names the hub."));
         throw ReadFailure(
@@ -308,7 +308,7 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
     private static FaultException CreateUnreachableFault(HubEndpoint hub, string reason)
     {
         var endpoint = hub.Person is null ? "The hub's management endpoint" : "The hub";
-        return new FaultException(new Fault(RuntimeFaults.EndpointUnreachable,
+        return new FaultException(new Fault(InfrastructureFaults.EndpointUnreachable,
             $"{endpoint} cannot be reached: {reason}.", string.Join(", ", hub.Leader.ListNodes()), hub.Advice));
     }
 

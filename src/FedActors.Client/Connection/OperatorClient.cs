@@ -143,7 +143,7 @@ public static class OperatorClient
         if (Digest.Of(bytes) != file.Sha256)
             throw UnverifiedReply.CreateVerificationFault(
                 $"The hub has sent other bytes than those of the job's file '{file.Name}'.");
-        return ByteString.Own(bytes);
+        return ByteString.Wrap(bytes);
     }
 
     /// <summary>Fetches the hospitals' encrypted progress reports of a job. The job is verified here, and each report
@@ -179,7 +179,7 @@ public static class OperatorClient
                 when (e.ExitCode is ExitCode.CannotConnect or ExitCode.NotReady && attempt < MaxUploadAttempts)
             {
                 if (attempt == 1)
-                    hub.Progress.Say($"{e.Faults[0].What} Trying the upload again.");
+                    hub.Progress.WriteLine($"{e.Faults[0].What} Trying the upload again.");
                 await Task.Delay(UploadPause, hub.Clock, cancellationToken);
             }
         }
@@ -251,7 +251,7 @@ public static class OperatorClient
         var document =
             new JobSignatures(decrypted.Job, Encoding.UTF8.GetString(result.Json), new SignatureFile(evidence));
         var lines = evidence.Answers.Select(response =>
-            UntrustedText.Safe(
+            UntrustedText.Sanitize(
                 $"{response.Hospital} {ResultAnswer.Describe(response.Verdict)}. {response.Detail}".TrimEnd()));
         return new VerifiedReply(document, choice) { Text = string.Join('\n', lines) };
     }

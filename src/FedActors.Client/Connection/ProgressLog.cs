@@ -3,8 +3,8 @@ using FedActors.Infrastructure.Transport;
 namespace FedActors.Client.Connection;
 
 /// <summary>Reports a command's progress to the user.</summary>
-/// <param name="Say">Receives each line.</param>
-public sealed record ProgressLog(Action<string> Say, TimeProvider Clock)
+/// <param name="WriteLine">Receives each line.</param>
+public sealed record ProgressLog(Action<string> WriteLine, TimeProvider Clock)
 {
     /// <summary>Whether to leave out routine lines. They would stay in the output of each notebook cell.</summary>
     public bool IsBrief { get; init; }
@@ -12,23 +12,23 @@ public sealed record ProgressLog(Action<string> Say, TimeProvider Clock)
     /// <summary>Also receives each note, for a caller that keeps them.</summary>
     public Action<string>? OnNote { get; init; }
 
-    /// <summary>Receives a running job's progress, which <see cref="Say"/> then leaves out.</summary>
+    /// <summary>Receives a running job's progress, which <see cref="WriteLine"/> then leaves out.</summary>
     public Action<JobProgress>? OnProgress { get; init; }
 
     /// <summary>Says something that a brief log leaves out.</summary>
     public void Detail(string text)
     {
         if (!IsBrief)
-            Say(text);
+            WriteLine(text);
     }
 
     /// <summary>Says something that the person should know, but need not act on.</summary>
     public void Note(string text)
     {
         OnNote?.Invoke(text);
-        Say($"note: {text}");
+        WriteLine($"note: {text}");
     }
 
     /// <inheritdoc cref="TransferProgress" path="/param[@name='activity']"/>
-    public TransferProgress FollowTransfer(string activity) => new(activity, Say, Clock);
+    public TransferProgress FollowTransfer(string activity) => new(activity, WriteLine, Clock);
 }

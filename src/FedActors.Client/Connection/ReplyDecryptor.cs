@@ -60,7 +60,8 @@ internal sealed class ReplyDecryptor(HubEndpoint hub)
         await cached.Gate.WaitAsync(cancellationToken);
         try
         {
-            return [.. cached.Decrypted.Letters.Rounds.Where(record => record.Id.Round > after && record.Id.Round <= last)];
+            return [.. cached.Decrypted.Inbox.Rounds.Where(record =>
+                record.Id.Round > after && record.Id.Round <= last)];
         }
         finally
         {
@@ -94,7 +95,7 @@ internal sealed class ReplyDecryptor(HubEndpoint hub)
     {
         if (reply is not CommittedRound round)
             return true;
-        var isDecrypted = round.Round <= job.Letters.Newest;
+        var isDecrypted = round.Round <= job.Inbox.Newest;
         // The last refresh came long after this round, so no report about it will follow.
         var isTooOld = round.Round < job.Committed - JobProgressReport.MaxRounds;
         return !isDecrypted && !isTooOld;
@@ -103,9 +104,9 @@ internal sealed class ReplyDecryptor(HubEndpoint hub)
     private static HubReply Complete(HubReply reply, DecryptedJob job) => reply switch
     {
         CommittedRound round => WithMetrics(round, job),
-        FailedAttempt attempt => job.Letters.Reveal(attempt),
+        FailedAttempt attempt => job.Inbox.Reveal(attempt),
         RoundListing listing => listing with { Rounds = [.. listing.Rounds.Select(round => WithMetrics(round, job))] },
-        RoundGrid grid => grid with { Curves = RoundRecordFormatter.ListCurves(job.Letters.Rounds) },
+        RoundGrid grid => grid with { Curves = RoundRecordFormatter.ListCurves(job.Inbox.Rounds) },
         RoundExplanation explanation => CompleteExplanation(explanation, job),
         JobDetails details => CompleteStatus(WithModelDetails(details, job), job),
         JobStatus status => CompleteStatus(status, job),
@@ -113,13 +114,13 @@ internal sealed class ReplyDecryptor(HubEndpoint hub)
     };
 
     private static CommittedRound WithMetrics(CommittedRound round, DecryptedJob job) =>
-        RoundRecordFormatter.WithReportedMetrics(round, job.Letters);
+        RoundRecordFormatter.WithReportedMetrics(round, job.Inbox);
 
     private static RoundExplanation CompleteExplanation(RoundExplanation explanation, DecryptedJob job) =>
         explanation with
         {
             Committed = explanation.Committed is { } round ? WithMetrics(round, job) : null,
-            FailedAttempts = [.. explanation.FailedAttempts.Select(job.Letters.Reveal)],
+            FailedAttempts = [.. explanation.FailedAttempts.Select(job.Inbox.Reveal)],
             DecryptedReason = job.Result?.Outcome.Fault?.ToString(),
             Warning = JoinWarnings(job),
         };
@@ -131,7 +132,7 @@ internal sealed class ReplyDecryptor(HubEndpoint hub)
         if (status.Fault?.ToFault() is not { } hubFault)
             return status;
         var isInResult = hubFault.Number == SumFaults.EndedBySum;
-        var fault = isInResult ? job.Result?.Outcome.Fault : job.Letters.Reveal(hubFault);
+        var fault = isInResult ? job.Result?.Outcome.Fault : job.Inbox.Reveal(hubFault);
         if (fault is null || fault == hubFault)
             return status;
         return status with
@@ -146,7 +147,7 @@ internal sealed class ReplyDecryptor(HubEndpoint hub)
     // Adds the newest model's hash, the round whose model the result holds, and the last evaluation up to that round.
     private static JobDetails WithModelDetails(JobDetails details, DecryptedJob job)
     {
-        var rounds = job.Letters.Rounds.ToList();
+        var rounds = job.Inbox.Rounds.ToList();
         var trainingRounds = rounds.FindAll(round => round.Iteration > 0);
         if (trainingRounds.Count > 0)
             details = details with

@@ -103,7 +103,7 @@ public sealed class UserConnection : IDisposable
             Handler = HubTls.CreateHandler(() => own, person.Members.Root, shown =>
             {
                 _hasMetServer = true;
-                return admission.RefusalOf(shown) is null;
+                return admission.FindRefusal(shown) is null;
             }, proxy);
         }
 

@@ -12,7 +12,7 @@ public sealed class ConsoleUser(HubEndpoint hub)
 {
     private readonly Role _role = hub.Person?.Role ?? Caller.Machine.Role;
 
-    /// <summary>Her connection. The console disposes it.</summary>
+    /// <summary>Their connection. The console disposes it.</summary>
     public HubEndpoint Hub { get; set; } = hub;
 
     public string Name { get; } = hub.Person?.Name ?? Caller.Machine.Name;

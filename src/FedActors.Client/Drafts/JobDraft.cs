@@ -70,14 +70,16 @@ public sealed class JobDraft
         foreach (var question in draft.Questions.Values)
             progress.Note(question);
         if (draft.Questions.Count > 0)
-            progress.Say($"These columns are not inputs. To use one, remove the # before its entry in {dictionary}.");
+            progress.WriteLine(
+                $"These columns are not inputs. To use one, remove the # before its entry in {dictionary}.");
         if (query.UsesSyntheticHospitals)
-            progress.Say("No column names the hospitals, so the job makes up three.");
+            progress.WriteLine("No column names the hospitals, so the job makes up three.");
         // The files of a query are named from the current folder.
         var data = source.Folders[0] == folder ? "" : " --data .";
         if (query.Table.Files is not null)
             data = " --data FOLDER_OF_THE_IMAGES";
-        progress.Say($"{path} and {dictionary} are written. Check both, then run: fedactors simulate {path}{data}");
+        progress.WriteLine(
+            $"{path} and {dictionary} are written. Check both, then run: fedactors simulate {path}{data}");
     }
 
     public string WriteDictionary() =>

@@ -48,7 +48,7 @@ internal sealed class AnalysisSettingsReader
     /// <summary>The start weights; null if the job names no file with them.</summary>
     public GlobalModel? Weights { get; private set; }
 
-    /// <summary>The model that a validation names in <c>model.from</c> or <c>model.file</c>; else null.</summary>
+    /// <summary>The model that a validation names in <c>model.from</c> or <c>model.file</c>; otherwise null.</summary>
     public ModelFolder? EvaluatedModelFolder { get; private set; }
 
     /// <summary>Whether a script trains or tests the model.</summary>
@@ -64,7 +64,7 @@ internal sealed class AnalysisSettingsReader
         _startsFromJob = job.Has(JobSource.StartKey);
         _settingReader.ListChoices = analysis.ListChoices;
         if (EvaluatesFinishedModel(analysis) && job.Section("model").Has(FileKey))
-            EvaluatedModelFolder = ReadOwnNetwork(job, job.Section("model"));
+            EvaluatedModelFolder = ReadExternalNetwork(job, job.Section("model"));
         var settings = _settingReader.Read(analysis.SettingsType, job);
         return EvaluatedModelFolder?.AddTo(settings, job.Section("model")) ?? settings;
     }
@@ -83,7 +83,7 @@ internal sealed class AnalysisSettingsReader
         var minimum = section.Number("minimum", -Metric.MaxAbsoluteBound, Metric.MaxAbsoluteBound);
         var maximum = section.Number("maximum", -Metric.MaxAbsoluteBound, Metric.MaxAbsoluteBound);
         var better = section.OneOf("better", ["higher", "lower"]);
-        section.Done();
+        section.ReportUnknownKeys();
         return new Metric(name, minimum, maximum, IsHigherBetter: better == "higher");
     }
 
@@ -117,7 +117,7 @@ internal sealed class AnalysisSettingsReader
     }
 
     // A network that was trained elsewhere has no result to describe it, so the job has the keys of a training.
-    private ModelFolder? ReadOwnNetwork(HoconReader job, HoconReader section)
+    private ModelFolder? ReadExternalNetwork(HoconReader job, HoconReader section)
     {
         _settingReader.SkippedKeys.Add(job.GetPath(TargetKey));
         var target = new TargetSection(_settingReader).ReadTarget(job, TargetKey);
@@ -131,7 +131,7 @@ internal sealed class AnalysisSettingsReader
             return null;
         try
         {
-            return new ModelFolder(new FinishedModel(file, [.. inputs], target), Origin: null) { IsOwn = true };
+            return new ModelFolder(new FinishedModel(file, [.. inputs], target), Origin: null) { IsExternal = true };
         }
         catch (FaultException e)
         {
@@ -214,13 +214,13 @@ internal sealed class AnalysisSettingsReader
         }
         if (EvaluatedModelFolder is null)
             return model;
-        Network = EvaluatedModelFolder.Model.Facts?.Network;
+        Network = EvaluatedModelFolder.Model.Metadata?.Network;
         if (Network is not null)
             Attach(sourceJob?.Terms.FindFile(AttachedFile.Network)
                 ?? AttachedFile.Of(AttachedFile.Network, EvaluatedModelFolder.Model.Graph));
         if (EvaluatedModelFolder.Model.Weights is { } weights)
             AttachWeights(weights);
-        if (EvaluatedModelFolder.Model.Facts?.Script is not { } trainingScript)
+        if (EvaluatedModelFolder.Model.Metadata?.Script is not { } trainingScript)
             return model;
         return sourceJob is null || section.Has(ScriptSection.RunKey)
             ? ReadScript(model, section, new ScriptSection(section).Read())

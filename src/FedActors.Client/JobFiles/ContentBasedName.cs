@@ -20,7 +20,7 @@ public static class ContentBasedName
     public static string Write(string start, Digest content) => $"{start}-{$"{content}"[..Digits]}";
 
     /// <summary>The job under its own name, or else under that of its content.</summary>
-    public static CompiledJob Give(CompiledJob compiled)
+    public static CompiledJob Apply(CompiledJob compiled)
     {
         if (compiled.Terms.Name != None)
             return compiled;

@@ -39,7 +39,7 @@ internal static class DefinitionSection
         {
             var entry = section.Section(name);
             definitions.Add(read(entry, name));
-            entry.Done();
+            entry.ReportUnknownKeys();
         }
         return definitions.ToImmutable();
     }

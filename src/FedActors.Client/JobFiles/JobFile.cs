@@ -63,7 +63,7 @@ public sealed class JobFile
     public ReadOnlyMemory<byte> Graph => Read().Terms.FindFile(AttachedFile.Network)?.FindContent() ?? default;
 
     /// <summary>The trained model that the job tests; null if <c>model.from</c> names none.</summary>
-    public ModelMetadata? FinishedModel => _reader.AnalysisReader.EvaluatedModelFolder?.Model.Facts;
+    public ModelMetadata? FinishedModel => _reader.AnalysisReader.EvaluatedModelFolder?.Model.Metadata;
 
     /// <summary>Whether <c>model.from</c> names an earlier job of the study's plan.</summary>
     public bool EvaluatesPlannedJob => Finished?.PlannedJob is not null;

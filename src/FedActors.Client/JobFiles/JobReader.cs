@@ -119,7 +119,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         try
         {
             var evaluatedModel = AnalysisReader.EvaluatedModelFolder?.Model;
-            var design = evaluatedModel?.Facts?.Design ?? ModelDesign.None;
+            var design = evaluatedModel?.Metadata?.Design ?? ModelDesign.None;
             var variables =
                 UsedVariables.List(job, catalog, [.. study?.Variables ?? [], .. evaluatedModel?.Variables ?? []],
                 design.ListColumns().Union(design.Inputs));
@@ -156,7 +156,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
             : "The populations are: "
                 + $"{string.Join(", ", populations.Select(expression => expression.Name).DefaultIfEmpty("none"))}.";
         if (population is null && !job.IsFaulty(key))
-            job.Report(InputFaults.UnknownName, $"There is no population '{UntrustedText.Safe(name)}'.", key, fix);
+            job.Report(InputFaults.UnknownName, $"There is no population '{UntrustedText.Sanitize(name)}'.", key, fix);
         return population;
     }
 
@@ -174,7 +174,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
             privacy = privacy with { Mode = PrivacyMode.PatientDistributed };
         if (privacy.IsDistributed && !IsGiven("privacy.minimum-survivors"))
             privacy =
-                privacy with { MinimumSurvivors = Math.Max(privacy.MinimumSurvivors, participation.CountMin()) };
+                privacy with { MinimumSurvivors = Math.Max(privacy.MinimumSurvivors, participation.GetMinHospitals()) };
         if (!section.IsFaulty("clip") && section.Text("clip", "auto") == "auto")
             privacy = privacy with { Clip = 1, DerivesClip = true };
         var mode = section.IsFaulty("mode") ? PrivacyMode.Off : privacy.Mode;
@@ -206,7 +206,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
             return analysis;
         var names = catalog.Kinds.Select(kind => kind.Name).ToList();
         var hint = SpellingSuggestion.FindClosest(name, names) is { } nearest ? $"Did you mean '{nearest}'? " : "";
-        job.Report(JobFaults.UnknownAnalysis, $"There is no analysis '{UntrustedText.Safe(name)}'.", AnalysisKey,
+        job.Report(JobFaults.UnknownAnalysis, $"There is no analysis '{UntrustedText.Sanitize(name)}'.", AnalysisKey,
             $"{hint}Known analyses: {string.Join(", ", names)}. A C# program can add its own with WithAnalysis or "
                 + "FederationClientOptions.Analyses.");
         return null;
@@ -262,7 +262,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
                 section.Report(InputFaults.UnknownKey, $"'{key}' is not a key of the analysis {analysis.Name}.", key,
                     $"Remove it, or set analysis = {string.Join(" or ", owners)}.");
         }
-        section.Done();
+        section.ReportUnknownKeys();
     }
 
     // A command line cannot remove a key. So if it replaces a choice, it also replaces the settings of that choice.

@@ -22,10 +22,10 @@ internal sealed record ModelFolder(FinishedModel Model, ResultClaim? Origin)
     public string? PlannedJob { get; private init; }
 
     /// <summary>Whether the model is no result, but the researcher's own network from <c>model.file</c>.</summary>
-    public bool IsOwn { get; init; }
+    public bool IsExternal { get; init; }
 
     /// <summary>Whether a folder has the model, and no hospital has signed it.</summary>
-    public bool IsSimulated => PlannedJob is null && Origin is null && !IsOwn;
+    public bool IsSimulated => PlannedJob is null && Origin is null && !IsExternal;
 
     /// <summary>The model of an earlier job of the same plan. So one approval covers a training and its test.</summary>
     /// <param name="model">The section <c>job.model</c>.</param>
@@ -62,7 +62,7 @@ internal sealed record ModelFolder(FinishedModel Model, ResultClaim? Origin)
     /// <inheritdoc cref="FinishedModel.AddTo"/>
     public object AddTo(object own, HoconReader model) => NameKey(model, () => Model.AddTo(own));
 
-    /// <summary>The job without this model's numbers, if the hospitals have them. Else null.</summary>
+    /// <summary>The job without this model's numbers, if the hospitals have them. Otherwise null.</summary>
     /// <remarks>Only files of this machine decide it. If a reply of the hub did, a lie would get the model.</remarks>
     /// <param name="federation">The fingerprint of the federation of the job's study.</param>
     public JobContext? Conceal(JobContext job, Digest federation)

@@ -82,7 +82,7 @@ internal sealed class PlanCompiler(StudyPlan study, AnalysisCatalog catalog)
     {
         if (Columns is not { } columns)
             return Prepare(source, soFar);
-        return ContentBasedName.Give(Trim(Prepare(Complete(source, columns), soFar), source, soFar, catalog));
+        return ContentBasedName.Apply(Trim(Prepare(Complete(source, columns), soFar), source, soFar, catalog));
     }
 
     private CompiledJob Prepare(JobSource source, StudyPlan soFar)

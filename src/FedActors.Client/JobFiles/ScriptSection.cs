@@ -55,14 +55,14 @@ public sealed class ScriptSection(HoconReader section)
         }
         catch (FormatException e)
         {
-            section.Report(InputFaults.ValueOutOfRange, UntrustedText.Safe(e.Message), key,
+            section.Report(InputFaults.ValueOutOfRange, UntrustedText.Sanitize(e.Message), key,
                 "Copy the files below the job file's folder, or name another in model.folder. Use only ASCII letters, "
                 + "digits, '.', '-' and '_' in their names.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             section.Report(
-                InputFaults.DataFileMissing, $"'{UntrustedText.Safe(name)}' cannot be read in {Folder}.", key,
+                InputFaults.DataFileMissing, $"'{UntrustedText.Sanitize(name)}' cannot be read in {Folder}.", key,
                 "Check the name. It starts at the folder of the job file, or at model.folder.");
         }
     }

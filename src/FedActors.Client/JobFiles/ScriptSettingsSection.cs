@@ -9,7 +9,7 @@ namespace FedActors.Client.JobFiles;
 internal static class ScriptSettingsSection
 {
     private static readonly string NameRule =
-        $"begins with a letter, and has at most {ScriptSetting.Longest} letters, digits, '-', '_' or '.'.";
+        $"begins with a letter, and has at most {ScriptSetting.MaxLength} letters, digits, '-', '_' or '.'.";
 
     /// <param name="reader">The section. Receives the faults.</param>
     /// <returns>The texts of the settings, sorted by key.</returns>

@@ -23,7 +23,7 @@ internal sealed record StartWeights(ImmutableArray<string> Tensors, GlobalModel 
                 throw new FaultException(PatientDataMark.CreateFault(path));
             using var file = File.OpenRead(path);
             var (layout, numbers) = Safetensors.ReadInitialWeights(file);
-            var model = GlobalModel.Own(numbers, Digest.Of(numbers), layout.Length, layout.Element);
+            var model = GlobalModel.Wrap(numbers, Digest.Of(numbers), layout.Length, layout.Element);
             return new StartWeights(layout.Lines, model);
         }
         catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)

@@ -64,7 +64,7 @@ public static class StudyFile
         if (study.Has("privacy"))
             plan = ReadPrivacy(study.Section("privacy"), plan);
         ListJobFiles(study);
-        study.Done();
+        study.ReportUnknownKeys();
         return faults.Count == 0 ? plan : throw new FaultException(faults);
     }
 
@@ -155,7 +155,7 @@ public static class StudyFile
     {
         var facts = new LegalFacts(
             legal.Text("controller", ""), legal.Text("basis", ""), legal.Text("permit", ""), legal.Text("contact", ""));
-        legal.Done();
+        legal.ReportUnknownKeys();
         return facts;
     }
 
@@ -163,7 +163,7 @@ public static class StudyFile
     {
         var exploration = new ExploratoryJobs(
             [.. explore.Texts("analyses").Distinct()], (int)explore.Integer("jobs", 0, StudyRules.MaxJobs));
-        explore.Done();
+        explore.ReportUnknownKeys();
         return exploration;
     }
 
@@ -173,7 +173,7 @@ public static class StudyFile
             privacy.Number("epsilon", 1e-6, PrivacyRange.MaxEpsilon), privacy.Number("delta", 1e-300, 0.5));
         if (privacy.Has("unplanned-jobs"))
             plan = plan with { UnplannedJobs = (int)privacy.Integer("unplanned-jobs", 0, StudyRules.MaxJobs) };
-        privacy.Done();
+        privacy.ReportUnknownKeys();
         return plan with { Budget = budget };
     }
 }

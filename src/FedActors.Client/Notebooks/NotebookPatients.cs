@@ -87,7 +87,7 @@ public static class NotebookPatients
         var frame = request.RequireFrame();
         var model = ReadModel(request.Folder, AdaptationFolder.ReadModel);
         // Each model and table get a folder of their own, so that a second call never changes the first one's model.
-        var content = new CanonicalWriter("FA/adapted/v1").Text(model.Sha256).Digest(frame.Hash()).Seal();
+        var content = new CanonicalWriter("FA/adapted/v1").Text(model.Sha256).Digest(frame.Hash()).ToDigest();
         var path = request.Out ?? ContentBasedName.Write($"{request.Folder}-adapted", content);
         var folder = new AdaptationFolder(path);
         var patients = new TablePredictor(model, frame.ToSource(), [], readsTarget: true, cancellationToken);
@@ -107,7 +107,7 @@ public static class NotebookPatients
     private static IEnumerable<NotebookColumn> ListColumns(ModelMetadata model, double[] predictions)
     {
         if (model.Outcome != OutcomeKind.Labels)
-            yield return new NotebookColumn("response", TablePredictor.ListAnswers(model, predictions));
+            yield return new NotebookColumn("response", TablePredictor.ToPredictionCells(model, predictions));
         foreach (var (k, name) in model.Classes.Index())
         {
             var probabilities = predictions.Chunk(model.Classes.Length)

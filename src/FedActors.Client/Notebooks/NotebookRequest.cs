@@ -18,7 +18,8 @@ public sealed record NotebookRequest
 
     public JsonNode? Job { get; init; }
 
-    /// <summary>For <c>propose</c> and <c>write</c>, the whole study. Else its name; null in a simulation.</summary>
+    /// <summary>For <c>propose</c> and <c>write</c>, the whole study. Otherwise its name; null in a
+    /// simulation.</summary>
     public JsonNode? Study { get; init; }
 
     /// <summary>Why the study is amended; null for a new study.</summary>

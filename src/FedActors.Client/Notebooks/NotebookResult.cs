@@ -52,7 +52,7 @@ public sealed record NotebookResult(JobResult Result, string Folder)
     {
         yield return new NotebookColumn("model", [.. rows.Select(row => row.Model)]);
         yield return new NotebookColumn("hospital", [.. rows.Select(row => row.Metrics.Hospital ?? "")]);
-        foreach (var metric in ComparisonColumns.MetricsOf(summary.Federated))
+        foreach (var metric in ComparisonColumns.ListMetrics(summary.Federated))
         {
             var values = rows.Select(object (row) => row.Metrics.GetValue(metric));
             yield return new NotebookColumn(summary.Federated.GetJsonKey(metric), [.. values]);
@@ -80,7 +80,7 @@ public sealed record NotebookResult(JobResult Result, string Folder)
             Y = Describe(chart?.Y),
             Lines = chart?.Lines.Select(Describe),
             chart?.Dots,
-            forest?.Neutral,
+            forest?.NullValue,
             forest?.Rows,
         };
     }
@@ -103,7 +103,7 @@ public sealed record NotebookResult(JobResult Result, string Folder)
 /// <param name="Cells">Texts or numbers. Null and NaN are missing values.</param>
 public sealed record NotebookColumn(string Name, object?[] Cells)
 {
-    /// <summary>For a category: its values, in their order. Else null.</summary>
+    /// <summary>For a category: its values, in their order. Otherwise null.</summary>
     public IReadOnlyList<string>? Values { get; init; }
 
     /// <inheritdoc cref="DeclaredColumn.Label"/>

@@ -59,7 +59,7 @@ internal sealed class ScriptPredictor(NotebookRequest request, TrainedModel mode
                 new ScriptTrainer(file.CreateScriptWorkspace(scratch.FullName, log: _ => { }), folder);
             if ((await trainer.PrepareAsync(job, cancellationToken)).Fault is { } fault)
                 throw new FaultException(fault);
-            return ReadAnswers(
+            return ReadPredictions(
                 await trainer.PredictAsync(model.Weights.ParameterBytes(), cancellationToken), patients.Count);
         }
         finally
@@ -123,7 +123,7 @@ internal sealed class ScriptPredictor(NotebookRequest request, TrainedModel mode
         return new Column(name, Array.ConvertAll(draws, Math.Round));
     }
 
-    private double[] ReadAnswers(Predictions test, int rows)
+    private double[] ReadPredictions(Predictions test, int rows)
     {
         if (test.Truth.Rows != test.TableRows.Length)
             throw Refuse("The script sent no predictions.",

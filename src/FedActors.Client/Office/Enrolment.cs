@@ -69,7 +69,7 @@ public sealed class Enrolment(
     /// <summary>Returns when the office has admitted the member.</summary>
     public async Task WaitAsync(CancellationToken cancellationToken)
     {
-        progress.Say($"Waiting for the office. Read it this code by telephone: {Code}");
+        progress.WriteLine($"Waiting for the office. Read it this code by telephone: {Code}");
         while (folder.IsWaiting)
         {
             await Task.Delay(Interval, progress.Clock, cancellationToken);
@@ -78,7 +78,7 @@ public sealed class Enrolment(
                 if (invitation.Role != Role.Hub)
                     await MembershipClient.JoinAsync(folder, [], proxy, progress.Clock, cancellationToken);
             }
-            catch (FaultException away) when (away.Faults[0].Number == RuntimeFaults.HubUnreachable)
+            catch (FaultException away) when (away.Faults[0].Number == InfrastructureFaults.HubUnreachable)
             {
                 // The hub may start later.
             }

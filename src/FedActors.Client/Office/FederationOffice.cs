@@ -98,7 +98,7 @@ public sealed class FederationOffice(CertificateAuthority authority)
     private static ImmutableArray<HostPort> ParseHubs(string[] texts) =>
     [
         .. texts.Select(text => HostPort.TryParse(text) ?? throw new FaultException(new Fault(
-            RuntimeFaults.AddressMalformed, $"'{text}' is not a valid address.",
+            InfrastructureFaults.AddressMalformed, $"'{text}' is not a valid address.",
             "--hub", "Write host:port, with a host name or an IPv4 address."))),
     ];
 
@@ -106,7 +106,7 @@ public sealed class FederationOffice(CertificateAuthority authority)
     {
         var known = requests.Select(request => request.ComputeCode(Fingerprint));
         if (codes.Except(known).FirstOrDefault() is { } unknown)
-            throw new FaultException(new Fault(RuntimeFaults.RequestMalformed,
+            throw new FaultException(new Fault(InfrastructureFaults.RequestMalformed,
                 $"No request has the code {unknown}. Nobody was admitted.", "--code",
                 "Check the code. If it is right, the request has not arrived, or the member's invitation is forged."));
         return requests.FindAll(request => codes.Contains(request.ComputeCode(Fingerprint)));

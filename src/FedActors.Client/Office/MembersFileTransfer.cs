@@ -18,7 +18,7 @@ public static class MembersFileTransfer
         var listing =
             await OperatorClient.AskAsync<RequestListing>(hub, new OperatorRequest.PullRequests(), cancellationToken);
         OutputFile.Write(path, () => File.WriteAllBytes(path, MembershipJson.Write(listing.Requests)));
-        return [.. listing.Requests.Select(request => UntrustedText.Safe(request.Name))];
+        return [.. listing.Requests.Select(request => UntrustedText.Sanitize(request.Name))];
     }
 
     /// <summary>Gives a members file to one node or person, and returns the members that it has now.</summary>

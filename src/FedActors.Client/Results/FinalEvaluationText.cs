@@ -6,14 +6,15 @@ using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Client.Results;
 
-/// <summary>Words the hospitals' test of a job's final model.</summary>
+/// <summary>Summarises the hospitals' evaluation of a job's final model.</summary>
 public static class FinalEvaluationText
 {
-    /// <summary>One phrase; null if the result has no such test.</summary>
+    /// <summary>Returns the main metrics in one phrase, or null if the result has no evaluation.</summary>
     public static string? Describe(JobResult result)
     {
-        if (result.Metrics is not { } metrics || result.Evaluation is not var (isHeldOut, _))
+        if (result.Metrics is not { } metrics || result.Evaluation is not { } evaluation)
             return null;
+        var (isHeldOut, _) = evaluation;
         var known = metrics.ListLeading().Where(metric => double.IsFinite(metrics.GetValue(metric)));
         var figures = string.Join(", ", known.Select(metric => Describe(metrics, metric)));
         var count = result.FormatEvaluatedPatients();
@@ -27,8 +28,9 @@ public static class FinalEvaluationText
     private static string Describe(Metrics metrics, Metric metric)
     {
         var text = $"{MetricInfo.Of(metric).Name} {NumberText.Of(metrics.GetValue(metric), 4)}";
-        if (metrics.FindCustom(metric)?.FindInterval() is not var (low, high))
+        if (metrics.FindCustom(metric)?.FindInterval() is not { } interval)
             return text;
+        var (low, high) = interval;
         return $"{text} ({NumberText.Of(low, 4)} to {NumberText.Of(high, 4)})";
     }
 }

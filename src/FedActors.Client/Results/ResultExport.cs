@@ -13,7 +13,7 @@ namespace FedActors.Client.Results;
 /// <param name="Weights">Null for a job without a model.</param>
 public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvidence Evidence)
 {
-    /// <summary>The graphs and frozen weights of a trained network; else empty.</summary>
+    /// <summary>The graphs and frozen weights of a trained network; otherwise empty.</summary>
     public ReadOnlyMemory<byte> Graph { get; init; }
 
     /// <summary>Fetches a job's result from the hub, decrypts and checks it, and writes its files into a folder.
@@ -88,7 +88,7 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
             throw new FaultException(dispute with { Where = folder });
 
         foreach (var answer in unsignedAnswers)
-            progress.Note(UntrustedText.Safe($"{answer.Hospital} has not signed the result. {answer.Detail}"));
+            progress.Note(UntrustedText.Sanitize($"{answer.Hospital} has not signed the result. {answer.Detail}"));
         progress.Detail($"note: Anybody can check the result of {Evidence.Claim.Job.Terms.FullName} offline: "
             + $"fedactors result verify {folder} --fingerprint {Evidence.Claim.Study.Federation}");
     }

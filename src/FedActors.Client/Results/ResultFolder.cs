@@ -68,7 +68,7 @@ public sealed class ResultFolder(string path)
         Write("model.safetensors", model.WriteSafetensors);
         // Only a program or the runner of networks can compute the other models.
         if (model.Metadata is { Script: null, Network: null })
-            Write("model.onnx", OnnxFile.Of(model));
+            Write("model.onnx", OnnxFile.Export(model));
     }
 
     /// <summary>Writes <c>result.json</c>, its tables as CSV, its figures as SVG, and the model of a regression.

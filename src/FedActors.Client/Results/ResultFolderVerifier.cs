@@ -50,11 +50,11 @@ internal sealed class ResultFolderVerifier(string path)
         var claim = signatures.Evidence.Claim;
         var bytes = Read(ResultFile, File.ReadAllBytes);
         if (Digest.Of(bytes) != claim.Result)
-            throw Changed(ResultFile, "The file is not the one that the hospitals signed.");
+            throw CreateChangedFault(ResultFile, "The file is not the one that the hospitals signed.");
         var result = Read(ResultFile, _ => JobResult.Parse(bytes));
         var saved = result.WeightsSha256 is null ? null : Read(WeightsFile, file => ReadWeights(file, result));
         if (saved is not null && saved.Weights.Hash != claim.Model)
-            throw Changed(WeightsFile, "The model is not the one that the hospitals signed.");
+            throw CreateChangedFault(WeightsFile, "The model is not the one that the hospitals signed.");
         var scratch = Directory.CreateTempSubdirectory("fedactors-verify-");
         try
         {
@@ -66,7 +66,8 @@ internal sealed class ResultFolderVerifier(string path)
             foreach (var name in matching.Remove(ResultFile))
             {
                 if (Read(name, HashFile) != HashFile(Path.Combine(scratch.FullName, name)))
-                    throw Changed(name, "The file does not follow from the signed result. It was changed, or "
+                    throw CreateChangedFault(
+                        name, "The file does not follow from the signed result. It was changed, or "
                         + "another version of FedActors wrote it.");
             }
             return new VerifiedFiles(result, matching, expected.RemoveRange(matching), present.RemoveRange(matching));
@@ -103,12 +104,12 @@ internal sealed class ResultFolderVerifier(string path)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException or JsonException)
         {
-            throw Changed(name, "The file is missing, damaged or cannot be read.");
+            throw CreateChangedFault(name, "The file is missing, damaged or cannot be read.");
         }
     }
 
     private string Locate(string name) => Path.Combine(path, name);
 
-    private FaultException Changed(string name, string what) => new(new Fault(
+    private FaultException CreateChangedFault(string name, string what) => new(new Fault(
         ClientFaults.ResultChanged, what, Locate(name), "Do not use this file. Export the job again."));
 }

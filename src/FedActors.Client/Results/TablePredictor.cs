@@ -94,7 +94,8 @@ public sealed class TablePredictor
 
     /// <summary>Returns each row's prediction: a number, a class name, or null if the model cannot predict the row. For
     /// a survival model, it is the risk at the last time.</summary>
-    public object?[] ListPredictions() => ListAnswers(_model.Metadata, Risks is [.., var last] ? last.Risks : RawOutputs);
+    public object?[] ListPredictions() =>
+        ToPredictionCells(_model.Metadata, Risks is [.., var last] ? last.Risks : RawOutputs);
 
     // Type inference reads a column with only F as boolean, and a column with only 1 as a number.
     private Table RereadCategoriesAsText(Table table, IEnumerable<DeclaredColumn> columns)
@@ -115,7 +116,7 @@ public sealed class TablePredictor
     }
 
     /// <summary>As <see cref="ListPredictions()"/>, for any <see cref="RawOutputs"/> of this model.</summary>
-    internal static object?[] ListAnswers(ModelMetadata model, double[] numbers)
+    internal static object?[] ToPredictionCells(ModelMetadata model, double[] numbers)
     {
         if (model.Outcome != OutcomeKind.Class)
             return [.. numbers.Select(prediction => double.IsNaN(prediction) ? null : (object)prediction)];
@@ -172,7 +173,7 @@ public sealed class TablePredictor
         using var csv = CsvWriter.Create(writer, new CsvWriterOptions { NewLine = "\n" }, leaveOpen: true);
         var addedColumns = new OrderedDictionary<string, object?[]>(StringComparer.OrdinalIgnoreCase);
         foreach (var (time, risks) in Risks.Count > 1 ? Risks : [])
-            addedColumns[$"risk_{NumberText.Of(time)}"] = ListAnswers(_model.Metadata, risks);
+            addedColumns[$"risk_{NumberText.Of(time)}"] = ToPredictionCells(_model.Metadata, risks);
         addedColumns[PredictionColumn] = ListPredictions();
         if (maskFiles is not null)
             addedColumns[MaskColumn] = [.. maskFiles];

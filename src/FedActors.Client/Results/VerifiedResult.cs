@@ -56,7 +56,8 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
         var missing = Files.Result.Hospitals.Except(Name(Signed)).ToList();
         if (missing.Count > 0)
             throw new FaultException(new Fault(ClientFaults.SignerMissing,
-                UntrustedText.Safe($"These hospitals of the result have not signed it: {string.Join(", ", missing)}."),
+                UntrustedText.Sanitize(
+                    $"These hospitals of the result have not signed it: {string.Join(", ", missing)}."),
                 path,
                 "Ask them whether they were away, or computed another result. To rely on the other hospitals alone, "
                     + $"add {AcceptMissingSigners}."));
@@ -83,7 +84,7 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
     };
 
     /// <summary>The lines for people.</summary>
-    public IEnumerable<string> Describe() => ListLines().Select(UntrustedText.Safe);
+    public IEnumerable<string> Describe() => ListLines().Select(UntrustedText.Sanitize);
 
     private IEnumerable<string> ListLines()
     {

@@ -13,31 +13,31 @@ internal sealed class JobWatchFilter(ProgressLog progress)
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(10);
 
     private readonly HashSet<string> _seen = [];
-    private long _saidAt = progress.Clock.GetTimestamp();
+    private long _lastLoggedAt = progress.Clock.GetTimestamp();
     private JobProgress _latest = JobProgressTracker.Start;
 
     // The hub first tells the job's past, and then its open round or why it waits.
     private bool _hasReachedPresent;
 
     /// <summary>Passes on the progress after an aggregation, unless the hub repeats it after a reconnection.</summary>
-    public void Tell(JobProgress update, CommittedRound round)
+    public void Report(JobProgress update, CommittedRound round)
     {
         if (update.Aggregation <= _latest.Aggregation)
             return;
         _latest = update;
-        var isDue = !progress.IsBrief || progress.Clock.GetElapsedTime(_saidAt) >= Silence;
+        var isDue = !progress.IsBrief || progress.Clock.GetElapsedTime(_lastLoggedAt) >= Silence;
         if (isDue)
-            SayOnce($"note: {UnverifiedReply.FormatNotice("The job's progress")}");
+            LogOnce($"note: {UnverifiedReply.FormatNotice("The job's progress")}");
         if (RoundText.DescribeFailures(round) is [_, ..] failures)
-            SayOnce($"warning: {failures}");
+            LogOnce($"warning: {failures}");
         if (progress.OnProgress is { } receive)
             receive(update);
         else if (isDue)
-            SayOnce($"{update}");
+            LogOnce($"{update}");
     }
 
     /// <summary>Says the hub's text, unless it is a repeat, or a brief log does not need it.</summary>
-    public void Tell(HubReply reply, string text)
+    public void Report(HubReply reply, string text)
     {
         _hasReachedPresent |= reply is OpenRound or JobWaiting;
         if (reply is JobWaiting waiting && waiting.Reason != _latest.WaitingReason)
@@ -49,15 +49,15 @@ internal sealed class JobWatchFilter(ProgressLog progress)
         if (progress.IsBrief && reply is FailedAttempt && !_hasReachedPresent)
             _seen.Add(lines);
         if (reply is not OpenRound)
-            SayOnce(lines);
+            LogOnce(lines);
     }
 
-    private void SayOnce(string text)
+    private void LogOnce(string text)
     {
         if (!_seen.Add(text))
             return;
         foreach (var line in text.Split('\n'))
-            progress.Say(line);
-        _saidAt = progress.Clock.GetTimestamp();
+            progress.WriteLine(line);
+        _lastLoggedAt = progress.Clock.GetTimestamp();
     }
 }

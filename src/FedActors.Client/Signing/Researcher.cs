@@ -210,7 +210,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         try
         {
             await ResultExport.ExportAsync(
-                hub, $"{study.Name}.{earlier}", folder, progress with { Say = _ => { } }, cancellationToken);
+                hub, $"{study.Name}.{earlier}", folder, progress with { WriteLine = _ => { } }, cancellationToken);
             return source.Set(JobSource.ModelKey, JsonSerializer.Serialize(folder)).Open(study, Analyses);
         }
         catch (FaultException e) when (e.Faults[0].Number == JobFaults.UnknownJob)
@@ -240,15 +240,15 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
                     if (reply.Document is JobStatus finalStatus)
                         return finalStatus;
                     if (reply.Progress is { } update)
-                        watchFilter.Tell(update, (CommittedRound)reply.Document);
+                        watchFilter.Report(update, (CommittedRound)reply.Document);
                     else
-                        watchFilter.Tell(reply.Document, reply.Text);
+                        watchFilter.Report(reply.Document, reply.Text);
                 }
             }
             catch (FaultException e) when (e.ExitCode is ExitCode.CannotConnect or ExitCode.NotReady)
             {
                 if (unreachableSince is null)
-                    progress.Say($"{e.Faults[0].What} Trying again.");
+                    progress.WriteLine($"{e.Faults[0].What} Trying again.");
                 unreachableSince ??= progress.Clock.GetTimestamp();
                 if (progress.Clock.GetElapsedTime(unreachableSince.Value) > MaxOutage)
                     throw;

@@ -62,7 +62,8 @@ public static class JobProgressText
     // A privacy loss is always rounded up, and a plus sign marks a figure that lags behind.
     internal static string? FormatEpsilon(JobProgress progress) =>
         progress is { SpentEpsilon: { } spent, TotalEpsilon: { } total }
-            ? $"{NumberText.Above(spent, 3)}{(progress.IsEpsilonOutdated ? "+" : "")} of {NumberText.Above(total, 3)}"
+            ? $"{NumberText.RoundUp(spent, 3)}{(progress.IsEpsilonOutdated ? "+" : "")} "
+                + $"of {NumberText.RoundUp(total, 3)}"
             : null;
 
     internal static string FormatValue(double value) =>

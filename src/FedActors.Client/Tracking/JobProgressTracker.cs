@@ -29,7 +29,7 @@ public sealed class JobProgressTracker
     public JobProgress Add(RoundRecord record)
     {
         Read([record]);
-        Time(record.Iteration, record.Duration.TotalSeconds);
+        RecordDuration(record.Iteration, record.Duration.TotalSeconds);
         return Describe(record.Id.Round, record.Iteration, [.. record.Included.Select(hospital => $"{hospital}")]);
     }
 
@@ -38,7 +38,7 @@ public sealed class JobProgressTracker
     internal JobProgress Add(CommittedRound round, IEnumerable<RoundRecord> records)
     {
         Read(records);
-        Time(round.Iteration, round.DurationMs / 1000);
+        RecordDuration(round.Iteration, round.DurationMs / 1000);
         return Describe(round.Round, round.Iteration, round.Included);
     }
 
@@ -93,11 +93,11 @@ public sealed class JobProgressTracker
         var isSimulated = figure.Key != RoundFigure.ByHospitals;
         _hasSimulatedMetric |= isSimulated;
         if (isSimulated == _hasSimulatedMetric)
-            _reported = _reported with { MetricName = UntrustedText.Safe(figure.Name), Metric = figure.Value };
+            _reported = _reported with { MetricName = UntrustedText.Sanitize(figure.Name), Metric = figure.Value };
     }
 
     // The same moving average as the hub's, so that a terminal and the console agree.
-    private void Time(int iteration, double seconds)
+    private void RecordDuration(int iteration, double seconds)
     {
         if (iteration <= 0)
             return;

@@ -13,7 +13,7 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Client.Verification;
 
 /// <summary>A job's outcome, after the researcher has decrypted it and checked its signatures. Anybody can encrypt to
-/// her. So only the signatures show that hospitals have computed it.</summary>
+/// them. So only the signatures show that hospitals have computed it.</summary>
 public sealed class DecryptedResult
 {
     private readonly SecretKey _key;
@@ -43,9 +43,10 @@ public sealed class DecryptedResult
     internal static DecryptedResult Open(SealedExport export, MemberIdentity person)
     {
         using var reader = person.ReadReaderKey();
-        if (export.Result.Open(person.SiteKey.Public.Hash, reader) is not var (key, bytes)
-            || JobOutcome.Parse(bytes) is not { } outcome)
-            throw UnverifiedReply.CreateVerificationFault("Your key does not open the result that the hub has sent.");
+        const string CannotOpen = "Your key does not open the result that the hub has sent.";
+        var (key, bytes) = export.Result.Open(person.SiteKey.Public.Hash, reader)
+            ?? throw UnverifiedReply.CreateVerificationFault(CannotOpen);
+        var outcome = JobOutcome.Parse(bytes) ?? throw UnverifiedReply.CreateVerificationFault(CannotOpen);
 
         var members = person.Members;
         var evidence = CollectEvidence(export, key, outcome, members);
@@ -56,7 +57,7 @@ public sealed class DecryptedResult
         return new DecryptedResult(key, outcome, evidence);
     }
 
-    /// <summary>Names the job in full, if the person has left out its study; else null.</summary>
+    /// <summary>Names the job in full, if the person has left out its study; otherwise null.</summary>
     /// <param name="asked">The job name that the user entered.</param>
     public string? DescribeChoice(string asked) => asked == Job ? null : $"This is the result of {Job}.";
 

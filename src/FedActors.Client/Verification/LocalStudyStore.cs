@@ -128,7 +128,7 @@ internal sealed class LocalStudyStore(string folder, Action<string> warn)
     {
         try
         {
-            PrivateFile.MakeFolder(Path.GetDirectoryName(file)!);
+            PrivateFile.EnsureFolder(Path.GetDirectoryName(file)!);
             PrivateFile.ReplaceShared(file, JsonSerializer.SerializeToUtf8Bytes(value, StudyJson.Options));
             _unsavedRecords.TryRemove(file, out _);
         }

@@ -32,7 +32,7 @@ public sealed class ProgressInbox(Digest job)
                 continue;
             Add(news.Rounds);
             if (news.Refusal is { } refusal)
-                _refusals[$"{progress.Hospital}"] = refusal with { What = UntrustedText.Safe(refusal.What) };
+                _refusals[$"{progress.Hospital}"] = refusal with { What = UntrustedText.Sanitize(refusal.What) };
         }
     }
 
@@ -83,10 +83,10 @@ public sealed class ProgressInbox(Digest job)
 
     private JobProgressReport? Read(EncryptedProgress progress, HybridKey reader, Roster roster)
     {
-        using var key = progress.Boxes.Select(wrappedKey => wrappedKey.Open(reader))
+        using var key = progress.Boxes.Select(wrappedKey => wrappedKey.Unwrap(reader))
             .FirstOrDefault(secretKey => secretKey is not null);
         if (key is null || roster.KeyOf(progress.Hospital) is not { } signer)
             return null;
-        return progress.Read(key, job, signer.Verifies) is { } text ? JobProgressReport.Parse(text) : null;
+        return progress.Read(key, job, signer.Verify) is { } text ? JobProgressReport.Parse(text) : null;
     }
 }

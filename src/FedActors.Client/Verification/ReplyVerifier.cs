@@ -134,10 +134,10 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
         var dataset = signed with
         {
             Name = requested.Name,
-            Hospitals = [.. signed.Hospitals.Select(UntrustedText.Safe)],
+            Hospitals = [.. signed.Hospitals.Select(UntrustedText.Sanitize)],
             Differences =
                 [.. signed.Differences.Select(
-                    difference => UnverifiedReply.SentencePrefix + UntrustedText.Safe(difference))],
+                    difference => UnverifiedReply.SentencePrefix + UntrustedText.Sanitize(difference))],
         };
         return new VerifiedReply(dataset, UnverifiedReply.FormatNotice("Which hospitals have this dataset"));
     }

@@ -18,13 +18,13 @@ internal static class RoundRecordFormatter
             return round;
         return round with
         {
-            Step = UntrustedText.Safe(record.Step),
+            Step = UntrustedText.Sanitize(record.Step),
 
             // A hospital whose training failed sends the largest loss, which would distort the mean.
             Loss = double.IsFinite(record.Loss) && record.Failed == 0 ? record.Loss : null,
             Failed = record.Failed,
             Shortened = record.Shortened,
-            OutOfRangeTensors = [.. record.OutOfRangeTensors.Select(UntrustedText.Safe)],
+            OutOfRangeTensors = [.. record.OutOfRangeTensors.Select(UntrustedText.Sanitize)],
             Dropped = [.. round.Dropped.Select(reports.Reveal)],
             ByHospitals = FindEvaluation(record) is { } evaluation ? ParseDetails(evaluation) : null,
             Tested = DescribeEvaluation(record),
@@ -38,7 +38,7 @@ internal static class RoundRecordFormatter
         if (FindEvaluation(record) is not { } metric || !double.IsFinite(metric.Value))
             return null;
         var model = metric.Round == 0 ? "the start model" : $"the model of training round {metric.Round}";
-        return $"{UntrustedText.Safe(metric.Name)} {NumberText.Of(metric.Value, 4)} of {model}";
+        return $"{UntrustedText.Sanitize(metric.Name)} {NumberText.Of(metric.Value, 4)} of {model}";
     }
 
     /// <summary>Returns the training loss and the hospitals' evaluation metric by training round. Empty curves are

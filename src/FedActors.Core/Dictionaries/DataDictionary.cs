@@ -37,7 +37,7 @@ public sealed class DataDictionary
         "Run or test the job within its study, or simulate it on a table with the column hospital."));
 
     /// <summary>The dictionary with the category <c>hospital</c>. Its values have the order of R's factor: by number
-    /// if all are numbers, and else alphabetical.</summary>
+    /// if all are numbers, and otherwise alphabetical.</summary>
     /// <param name="names">If there are none, the dictionary stays as it is.</param>
     public DataDictionary AddHospital(IEnumerable<string> names)
     {
@@ -79,7 +79,7 @@ public sealed class DataDictionary
         var nearest = SpellingSuggestion.FindClosest(column, Entries.Select(entry => entry.Name));
         var hint = nearest is null ? "" : $"Did you mean '{nearest}'? ";
         throw new FaultException(new Fault(JobFaults.ColumnNotDeclared,
-            $"The dictionary declares no column '{UntrustedText.Safe(column)}'.", where,
+            $"The dictionary declares no column '{UntrustedText.Sanitize(column)}'.", where,
             $"{hint}A job reaches only declared columns. Correct the name, or declare the column."));
     }
 
@@ -110,7 +110,7 @@ public sealed class DataDictionary
         ParsingBudget.Check();
         if (StudyPlan.IsHospital(column))
             return _byName[column].FirstOrDefault();
-        if (column.Length > NamePattern.Longest || IsReserved(column))
+        if (column.Length > NamePattern.MaxLength || IsReserved(column))
             return null;
         if (_byName[column].FirstOrDefault() is { } own)
             return own;

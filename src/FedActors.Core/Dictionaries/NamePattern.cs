@@ -7,7 +7,7 @@ namespace FedActors.Core.Dictionaries;
 public sealed class NamePattern(string text)
 {
     /// <summary>The most characters in a name or a pattern.</summary>
-    public const int Longest = StudyRules.MaxColumnLength;
+    public const int MaxLength = StudyRules.MaxColumnLength;
 
     /// <summary>The most patterns in one list.</summary>
     public const int MaxPatterns = 100;
@@ -19,8 +19,8 @@ public sealed class NamePattern(string text)
     /// <summary>Why these names and patterns exceed the limits, as a sentence; null if they do not.</summary>
     public static string? FindExcess(IReadOnlyCollection<string> names)
     {
-        if (names.FirstOrDefault(name => name.Length > Longest) is { } tooLong)
-            return $"The name '{tooLong[..20]}...' has more than {Longest} characters.";
+        if (names.FirstOrDefault(name => name.Length > MaxLength) is { } tooLong)
+            return $"The name '{tooLong[..20]}...' has more than {MaxLength} characters.";
         if (names.FirstOrDefault(name => name.AsSpan().Count('*') > MaxStars) is { } withWildcards)
             return $"The pattern '{withWildcards}' has more than {MaxStars} stars.";
         if (names.Count(name => name.Contains('*', StringComparison.Ordinal)) > MaxPatterns)

@@ -49,7 +49,7 @@ public sealed record NoiseBudget(PrivacyPlan Privacy)
         if (parts == 0)
             return 0;
         var charged = Terms.Release with { Steps = SumsPerPart * Math.Min(parts, Releases) };
-        return RdpAccountant.Integer.Compose(charged).Spent(Privacy.Delta).Epsilon;
+        return RdpAccountant.Integer.Compose(charged).ComputeSpent(Privacy.Delta).Epsilon;
     }
 
     private PrivacyTerms Calibrate()
@@ -62,7 +62,8 @@ public sealed record NoiseBudget(PrivacyPlan Privacy)
     private double FindMinMultiplier(double epsilon)
     {
         var sums = Math.Min(PrivacyRange.MaxSteps, Releases * SumsPerPart);
-        var min = NoiseCalibration.Noise(RdpAccountant.Integer, epsilon, Privacy.Delta, Privacy.SamplingRate, sums);
+        var min = NoiseCalibration.FindNoiseMultiplier(
+            RdpAccountant.Integer, epsilon, Privacy.Delta, Privacy.SamplingRate, sums);
         return min.NoiseMultiplier;
     }
 }

@@ -43,7 +43,7 @@ public sealed class NoisySum(StepNoise noise, int hospitals, IRandomSource rando
         {
             var released = block.AsSpan(0, Math.Min(BlockSize, Grid.Dimension - first));
             Grid.Release(sum, first, noise.WeightCap, stream, released);
-            encoding.EncodeWhole(first, released, encoded.Span);
+            encoding.EncodeIntegers(first, released, encoded.Span);
         }
         encoding.WriteDetails(new UpdateDetails(weight), encoded.Span);
     }

@@ -15,7 +15,7 @@ internal static class BracketedRoot
     /// <param name="above">An end where the function is above 0.</param>
     /// <param name="notAbove">An end where the function is at most 0. Either end can be the larger one.</param>
     /// <param name="tolerance">Relative, at least 1e-15.</param>
-    public static double NotAbove(Func<double, double> function, double above, double notAbove, double tolerance)
+    public static double FindNonPositive(Func<double, double> function, double above, double notAbove, double tolerance)
     {
         var a = above;
         var b = notAbove;

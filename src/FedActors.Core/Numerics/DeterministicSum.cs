@@ -29,8 +29,8 @@ public static class DeterministicSum
                 Vector512.FusedMultiplyAdd(Vector512.Create(left.Slice(index, Count)),
                     Vector512.Create(right.Slice(index, Count)), sum);
         if (index == left.Length)
-            return Total(sum);
-        return Total(Vector512.FusedMultiplyAdd(LoadRest(left, index), LoadRest(right, index), sum));
+            return HorizontalSum(sum);
+        return HorizontalSum(Vector512.FusedMultiplyAdd(LoadRest(left, index), LoadRest(right, index), sum));
     }
 
     /// <summary>The Euclidean norm, added in double precision. The squares are exact, and can neither overflow nor
@@ -45,7 +45,7 @@ public static class DeterministicSum
             var lanes = Widen(Vector256.Create(values.Slice(index, Count)));
             sum = Vector512.FusedMultiplyAdd(lanes, lanes, sum);
         }
-        var total = Total(sum);
+        var total = HorizontalSum(sum);
         foreach (double value in values[index..])
             total += value * value;
         return Math.Sqrt(total);
@@ -64,7 +64,7 @@ public static class DeterministicSum
     /// <summary>Converts whole numbers from doubles to integers.</summary>
     /// <param name="lanes">Each whole, between -2^51 and 2^51.</param>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static Vector512<long> ToWhole(Vector512<double> lanes)
+    public static Vector512<long> ToInt64(Vector512<double> lanes)
     {
         if (Avx512DQ.IsSupported)
             return Avx512DQ.ConvertToVector512Int64(lanes);
@@ -76,7 +76,7 @@ public static class DeterministicSum
 
     /// <summary>The sum of the lanes, added in halves.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static double Total(Vector512<double> lanes)
+    public static double HorizontalSum(Vector512<double> lanes)
     {
         var four = lanes.GetLower() + lanes.GetUpper();
         var two = four.GetLower() + four.GetUpper();

@@ -10,7 +10,7 @@ public static class Subnormals
     // A product of four such numbers is still normal.
     private const double Smallest = 1e-70;
 
-    /// <summary>0 for a number below 1e-70 in magnitude, and else the number.</summary>
+    /// <summary>0 for a number below 1e-70 in magnitude, and otherwise the number.</summary>
     public static double Flush(double value) => Math.Abs(value) < Smallest ? 0 : value;
 
     /// <summary>Replaces each number below 1e-70 in magnitude with 0.</summary>

@@ -45,7 +45,7 @@ public sealed record SymmetricMatrix(double[][] Rows)
     public double[] Multiply(double[] vector) => Array.ConvertAll(Rows, row => DeterministicSum.Dot(row, vector));
 
     /// <summary>This matrix, times the middle one, times this matrix.</summary>
-    public SymmetricMatrix Surround(SymmetricMatrix middle)
+    public SymmetricMatrix Sandwich(SymmetricMatrix middle)
     {
         var right = Array.ConvertAll(Rows, middle.Multiply);
         return Create(Size, (i, j) => DeterministicSum.Dot(Rows[i], right[j]));

@@ -180,13 +180,13 @@ public sealed record FixedPointEncoding : UpdateEncoding
     /// </summary>
     /// <param name="index">The index of the first of these values.</param>
     /// <param name="encoded">Length <see cref="Bytes"/>. Only the bytes of these values change.</param>
-    public void EncodeWhole(int index, ReadOnlySpan<long> integers, Span<byte> encoded) =>
+    public void EncodeIntegers(int index, ReadOnlySpan<long> integers, Span<byte> encoded) =>
         WriteWords(encoded[..(ValueBytes * Values)], index, integers);
 
     /// <summary>Replaces counts of an encoded update by random words. They cover the whole range that the secure sum
     /// allows a party, which is far wider than any true count. So they hide the other parties' counts too.</summary>
     /// <param name="countIndexes">Among the counts, from 0.</param>
-    public void Scramble(IReadOnlyList<int> countIndexes, IRandomSource random, Span<byte> encoded)
+    public void RandomizeCounts(IReadOnlyList<int> countIndexes, IRandomSource random, Span<byte> encoded)
     {
         var largest = (RingBits == 32 ? int.MaxValue : long.MaxValue) / Parties;
         var choices = 2 * (UInt128)largest + 1;

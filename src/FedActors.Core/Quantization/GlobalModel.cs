@@ -27,8 +27,8 @@ public sealed class GlobalModel
     /// <summary>Whether this is <see cref="None"/>.</summary>
     public bool IsEmpty => _content.Length == 0;
 
-    /// <summary>A model whose layout is not known yet. <see cref="As"/> reads it.</summary>
-    /// <inheritdoc cref="Own" path="/param"/>
+    /// <summary>A model whose layout is not known yet. <see cref="WithLayout"/> reads it.</summary>
+    /// <inheritdoc cref="Wrap" path="/param"/>
     public static GlobalModel WithUnknownLayout(byte[] bytes, Digest hash) => new(hash, bytes, 0, ElementType.Float32);
 
     /// <summary>Creates a model from its parameters and state, and calculates its hashes.</summary>
@@ -113,13 +113,13 @@ public sealed class GlobalModel
     /// parameters.</exception>
     public static GlobalModel FromBytes(
         ReadOnlySpan<byte> bytes, int length, ElementType element = ElementType.Float64) =>
-        Own(bytes.ToArray(), Digest.Of(bytes), length, element);
+        Wrap(bytes.ToArray(), Digest.Of(bytes), length, element);
 
     /// <summary>Uses the bytes without a copy, because a model can take half of the memory.</summary>
     /// <param name="bytes">The caller must not change them afterwards.</param>
     /// <param name="hash">Their SHA-256, which the caller has computed.</param>
     /// <inheritdoc cref="FromBytes"/>
-    public static GlobalModel Own(byte[] bytes, Digest hash, int length, ElementType element) =>
+    public static GlobalModel Wrap(byte[] bytes, Digest hash, int length, ElementType element) =>
         bytes.Length % element.Size() == 0 && bytes.Length >= (long)element.Size() * length
             ? new GlobalModel(hash, bytes, length, element)
             : throw new ArgumentException(
@@ -128,11 +128,11 @@ public sealed class GlobalModel
     /// <summary>The same bytes, read as a model with so many parameters. The hash covers only the bytes, so one hash
     /// can name models of several layouts.</summary>
     /// <inheritdoc cref="FromBytes" path="/exception"/>
-    public GlobalModel As(int length, ElementType element)
+    public GlobalModel WithLayout(int length, ElementType element)
     {
         if (length == _length && element == Element)
             return this;
-        return Own(_content, Hash, length, element);
+        return Wrap(_content, Hash, length, element);
     }
 
     private ReadOnlySpan<double> Numbers => Element == ElementType.Float64

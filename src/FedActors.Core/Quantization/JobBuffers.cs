@@ -20,7 +20,7 @@ public sealed class JobBuffers
     /// <summary>An array of exactly this length, with arbitrary content. The caller owns it.</summary>
     public byte[] Rent(int length)
     {
-        if (length <= Payload.MaxSmall)
+        if (length <= Payload.MaxInlineBytes)
             return new byte[length];
         var buffer = TakeFree(length) ?? LargeObjectCollector.Allocate(length);
         _rented.Add(buffer, null);

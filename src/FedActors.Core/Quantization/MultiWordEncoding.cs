@@ -12,7 +12,7 @@ namespace FedActors.Core.Quantization;
 public static class MultiWordEncoding
 {
     /// <summary>The largest size of a number, rounded down.</summary>
-    public const double Largest = 2.7e39;
+    public const double MaxMagnitude = 2.7e39;
 
     /// <summary>Each number is a whole multiple of 2 to the power of minus this.</summary>
     public const int FractionBits = 120;
@@ -28,7 +28,7 @@ public static class MultiWordEncoding
     private const double Offset = DigitBase / 2;
 
     // An answer begins with two counts: all hospitals, and those whose numbers do not fit.
-    private const int HospitalsAt = 0, OverflowsAt = 1, NumbersAt = 2;
+    private const int HospitalsIndex = 0, OverflowsIndex = 1, NumbersOffset = 2;
 
     private static readonly double FirstUnit = Math.ScaleB(1, 96);
     private static readonly double LastUnit = Math.ScaleB(1, -FractionBits);
@@ -37,23 +37,23 @@ public static class MultiWordEncoding
     public static double MinExact { get; } = Math.ScaleB(1, -68);
 
     /// <summary>The length of an answer with this many real numbers.</summary>
-    public static int Measure(int numbers) => checked((int)MeasureMany(numbers));
+    public static int GetLength(int numbers) => checked((int)GetLongLength(numbers));
 
-    /// <summary>As <see cref="Measure"/>, for a limit that no real answer need reach.</summary>
-    public static long MeasureMany(long numbers) => NumbersAt + Digits * numbers;
+    /// <summary>As <see cref="GetLength"/>, for a limit that no real answer need reach.</summary>
+    public static long GetLongLength(long numbers) => NumbersOffset + Digits * numbers;
 
     /// <summary>Writes the numbers. If one is too large or not finite, the answer says only this.</summary>
     /// <param name="answer">All zeros, or the sum of other answers. It is increased.</param>
     public static void Write(double[] numbers, Span<double> answer)
     {
-        if (!Array.TrueForAll(numbers, number => Math.Abs(number) <= Largest))
+        if (!Array.TrueForAll(numbers, number => Math.Abs(number) <= MaxMagnitude))
         {
             foreach (var (index, word) in FlagTooLarge(numbers.Length).Index())
                 answer[index] += word;
             return;
         }
-        answer[HospitalsAt]++;
-        var position = NumbersAt;
+        answer[HospitalsIndex]++;
+        var position = NumbersOffset;
         foreach (var number in numbers)
         {
             var rest = number / FirstUnit;
@@ -69,23 +69,23 @@ public static class MultiWordEncoding
     /// <summary>An answer with the flag "too large". All its digits are <see cref="Withheld"/>.</summary>
     public static double[] FlagTooLarge(int numbers)
     {
-        var answer = new double[Measure(numbers)];
-        answer[HospitalsAt] = 1;
-        answer[OverflowsAt] = 1;
-        answer.AsSpan(NumbersAt).Fill(Withheld);
+        var answer = new double[GetLength(numbers)];
+        answer[HospitalsIndex] = 1;
+        answer[OverflowsIndex] = 1;
+        answer.AsSpan(NumbersOffset).Fill(Withheld);
         return answer;
     }
 
     /// <summary>The sums of the hospitals' numbers; null if a hospital's numbers did not fit.</summary>
     public static double[]? Read(ReadOnlySpan<double> totals)
     {
-        if (totals[OverflowsAt] > 0)
+        if (totals[OverflowsIndex] > 0)
             return null;
-        var offsets = totals[HospitalsAt] * Offset;
-        var sums = new double[(totals.Length - NumbersAt) / Digits];
+        var offsets = totals[HospitalsIndex] * Offset;
+        var sums = new double[(totals.Length - NumbersOffset) / Digits];
         for (var i = 0; i < sums.Length; i++)
         {
-            foreach (var digit in totals.Slice(NumbersAt + i * Digits, Digits))
+            foreach (var digit in totals.Slice(NumbersOffset + i * Digits, Digits))
                 sums[i] = sums[i] * DigitBase + (digit - offsets);
             sums[i] *= LastUnit;
         }
@@ -95,13 +95,13 @@ public static class MultiWordEncoding
     /// <summary>As <see cref="Read"/>, without any rounding. See <see cref="FractionBits"/> for the unit.</summary>
     public static BigInteger[]? ReadExactly(ReadOnlySpan<double> totals)
     {
-        if (totals[OverflowsAt] > 0)
+        if (totals[OverflowsIndex] > 0)
             return null;
-        var offsets = totals[HospitalsAt] * Offset;
-        var sums = new BigInteger[(totals.Length - NumbersAt) / Digits];
+        var offsets = totals[HospitalsIndex] * Offset;
+        var sums = new BigInteger[(totals.Length - NumbersOffset) / Digits];
         for (var i = 0; i < sums.Length; i++)
         {
-            foreach (var digit in totals.Slice(NumbersAt + i * Digits, Digits))
+            foreach (var digit in totals.Slice(NumbersOffset + i * Digits, Digits))
                 sums[i] = sums[i] * DigitBase + (long)(digit - offsets);
         }
         return sums;

@@ -20,7 +20,7 @@ internal readonly struct UpdateTrailer(FixedPointEncoding encoding)
     private readonly int _digitBits = BitOperations.Log2((ulong)encoding.CountCap);
 
     /// <summary>The number of words.</summary>
-    public int Length => encoding.DescribesTraining ? checked(StatisticsAt + encoding.Statistics * Digits) : 0;
+    public int Length => encoding.DescribesTraining ? checked(StatisticsOffset + encoding.Statistics * Digits) : 0;
 
     private int Digits
     {
@@ -31,13 +31,13 @@ internal readonly struct UpdateTrailer(FixedPointEncoding encoding)
         }
     }
 
-    private int LossBeyondAt => encoding.Tensors;
+    private int LossOverflowIndex => encoding.Tensors;
 
-    private int LossWeightAt => encoding.Tensors + 1;
+    private int LossWeightOffset => encoding.Tensors + 1;
 
-    private int LossAt => encoding.Tensors + 2;
+    private int LossOffset => encoding.Tensors + 2;
 
-    private int StatisticsAt => LossAt + Digits;
+    private int StatisticsOffset => LossOffset + Digits;
 
     /// <summary>One party's words.</summary>
     public long[] Write(UpdateDetails details)
@@ -49,22 +49,22 @@ internal readonly struct UpdateTrailer(FixedPointEncoding encoding)
             words[tensor] = 1;
         if (details.Loss is { } loss)
         {
-            words[LossWeightAt] = details.Weight;
+            words[LossWeightOffset] = details.Weight;
             if (Math.Abs(loss) <= DecodedSum.MaxLoss)
-                WriteWide(loss, details.Weight, words.AsSpan(LossAt, Digits));
+                WriteWide(loss, details.Weight, words.AsSpan(LossOffset, Digits));
             else
-                words[LossBeyondAt] = 1;
+                words[LossOverflowIndex] = 1;
         }
         for (var i = 0; i < details.Statistics.Length; i++)
-            WriteWide(details.Statistics[i], details.Weight, words.AsSpan(StatisticsAt + i * Digits, Digits));
+            WriteWide(details.Statistics[i], details.Weight, words.AsSpan(StatisticsOffset + i * Digits, Digits));
         return words;
     }
 
     /// <summary>Whether the counts among the words fit a sum of this many parties with this total weight.</summary>
     public bool Fit(ReadOnlySpan<long> words, int parties, long weight) =>
         !encoding.DescribesTraining
-        || !words[..LossWeightAt].ContainsAnyExceptInRange(0, parties)
-            && words[LossWeightAt] >= 0 && words[LossWeightAt] <= weight;
+        || !words[..LossWeightOffset].ContainsAnyExceptInRange(0, parties)
+            && words[LossWeightOffset] >= 0 && words[LossWeightOffset] <= weight;
 
     /// <summary>Adds the content of the summed words to a decoded sum.</summary>
     public DecodedSum Read(long[] words, DecodedSum sum)
@@ -73,7 +73,7 @@ internal readonly struct UpdateTrailer(FixedPointEncoding encoding)
             return sum;
         var statistics = ImmutableArray.CreateBuilder<double>(encoding.Statistics);
         for (var i = 0; i < encoding.Statistics; i++)
-            statistics.Add(ReadWide(words.AsSpan(StatisticsAt + i * Digits, Digits), sum.TotalWeight));
+            statistics.Add(ReadWide(words.AsSpan(StatisticsOffset + i * Digits, Digits), sum.TotalWeight));
         return sum with
         {
             Loss = ReadLoss(words),
@@ -84,11 +84,11 @@ internal readonly struct UpdateTrailer(FixedPointEncoding encoding)
 
     private double ReadLoss(ReadOnlySpan<long> words)
     {
-        if (words[LossWeightAt] == 0)
+        if (words[LossWeightOffset] == 0)
             return double.NaN;
-        if (words[LossBeyondAt] > 0)
+        if (words[LossOverflowIndex] > 0)
             return double.PositiveInfinity;
-        return ReadWide(words.Slice(LossAt, Digits), words[LossWeightAt]);
+        return ReadWide(words.Slice(LossOffset, Digits), words[LossWeightOffset]);
     }
 
     private void WriteWide(double number, long weight, Span<long> digits)

@@ -27,7 +27,7 @@ public interface IJobModel : IWarmStart
 
     /// <summary>Identifies these weights together with their meaning.</summary>
     /// <param name="parameters">As <see cref="GlobalModel.ParametersHash"/>.</param>
-    Digest Identify(Digest parameters);
+    Digest ComputeHash(Digest parameters);
 
     /// <summary>The weights of stored bytes, without the state of an optimiser.</summary>
     /// <exception cref="ArgumentException">The bytes are too few.</exception>

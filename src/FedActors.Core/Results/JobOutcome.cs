@@ -11,7 +11,7 @@ namespace FedActors.Core.Results;
 /// researchers get it encrypted.</summary>
 /// <param name="Result">The bytes of <c>result.json</c>. For a job that is not done, they describe its newest model.
 /// Null if it has none.</param>
-/// <param name="Fault">Why a sum has ended the job; else null.</param>
+/// <param name="Fault">Why a sum has ended the job; otherwise null.</param>
 /// <param name="Model">As <see cref="ResultClaim.Model"/>.</param>
 /// <param name="Rounds">For people who follow the job. They are one hospital's word, and no signature covers them.
 /// </param>
@@ -42,7 +42,7 @@ public sealed record JobOutcome(byte[]? Result, Fault? Fault, Digest Model, Immu
 
 /// <summary>The text of a <see cref="EncryptedProgress"/>.</summary>
 /// <param name="Rounds">The rounds since the last progress report, without their hospitals.</param>
-/// <param name="Refusal">The reason of a refusal that follows from a sum; else null.</param>
+/// <param name="Refusal">The reason of a refusal that follows from a sum; otherwise null.</param>
 public sealed record JobProgressReport(ImmutableArray<RoundRecord> Rounds, Fault? Refusal = null)
 {
     /// <summary>The most rounds in one progress report.</summary>
@@ -61,7 +61,7 @@ public sealed record JobProgressReport(ImmutableArray<RoundRecord> Rounds, Fault
     public byte[] ToBytes() => OutcomeJson.Write(this);
 
     /// <summary>The length that the hub sees. It depends only on the number of rounds.</summary>
-    public int MeasureCapacity() => Rounds.IsEmpty ? OtherBytes : (Rounds.Length + 1) * BytesPerRound;
+    public int GetPaddedLength() => Rounds.IsEmpty ? OtherBytes : (Rounds.Length + 1) * BytesPerRound;
 
     private static RoundRecord Shorten(RoundRecord round)
     {

@@ -228,7 +228,7 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
         return this with
         {
             Parameters = parameters,
-            ModelSha256 = $"{model.Identify(parameters)}",
+            ModelSha256 = $"{model.ComputeHash(parameters)}",
             WeightsSha256 = $"{weights.Hash}",
         };
     }

@@ -27,7 +27,7 @@ public sealed record PatientCounts(
     /// <summary>Roughly the standard deviation of the noise in a count; null if the counts are exact.</summary>
     public double? Noise { get; init; }
 
-    /// <summary>With differential privacy: the noisy number of selected patients who added nothing. Else null.
+    /// <summary>With differential privacy: the noisy number of selected patients who added nothing. Otherwise null.
     /// </summary>
     public double? Dropped { get; init; }
 

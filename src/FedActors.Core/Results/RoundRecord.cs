@@ -16,10 +16,10 @@ public sealed record RoundRecord(
     /// <summary>The name of the round's step, such as prepare, train or evaluate.</summary>
     public string Step { get; init; } = "";
 
-    /// <summary>For a step that improves the model: its number among such steps, from 1. Else 0.</summary>
+    /// <summary>For a step that improves the model: its number among such steps, from 1. Otherwise 0.</summary>
     public int Iteration { get; init; }
 
-    /// <summary>For a step that improves the model: the planned number of such steps, if there is one. Else 0.
+    /// <summary>For a step that improves the model: the planned number of such steps, if there is one. Otherwise 0.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int PlannedIterations { get; init; }

@@ -53,8 +53,8 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
         if (new DataDictionary(context.Dictionary).FindFaults().FirstOrDefault() is { } wrong)
             throw new FaultException(wrong with
             {
-                What = UntrustedText.Safe(wrong.What),
-                Where = UntrustedText.Safe($"job.dictionary.{wrong.Where}".TrimEnd('.')),
+                What = UntrustedText.Sanitize(wrong.What),
+                Where = UntrustedText.Sanitize($"job.dictionary.{wrong.Where}".TrimEnd('.')),
             });
         // The approval page would show these numbers to an officer.
         if (context.Privacy is { Mode: PrivacyMode.Off } and ({ Epsilon: not null } or { NoiseMultiplier: not null }))
@@ -73,7 +73,7 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
         this with { Settings = Settings with { Hospitals = [.. names] } };
 
     /// <summary>The job as it is signed and sent.</summary>
-    public CompiledJob Compile() => CompiledJob.Seal(Terms, SettingsJson.Write(Settings)) with { Start = Start };
+    public CompiledJob Compile() => CompiledJob.Create(Terms, SettingsJson.Write(Settings)) with { Start = Start };
 
     /// <summary>The same job with a revision that no hospital has. Compare such jobs to see if they ask the same.
     /// </summary>
@@ -102,7 +102,7 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
     public override string ToString() => $"job {Name}";
 
     private static FaultException Refuse(string key, string what, string fix) =>
-        new(new Fault(InputFaults.ValueOutOfRange, UntrustedText.Safe(what), key, fix));
+        new(new Fault(InputFaults.ValueOutOfRange, UntrustedText.Sanitize(what), key, fix));
 
     private bool AsksForStart()
     {

@@ -120,14 +120,14 @@ public sealed record PrivacyPlan(
     {
         List<Fault> faults = [];
         if (Epsilon is { } epsilon)
-            faults.AddRange(PrivacyRange.Epsilon(epsilon));
+            faults.AddRange(PrivacyRange.CheckEpsilon(epsilon));
         if (NoiseMultiplier is { } noise)
-            faults.AddRange(PrivacyRange.NoiseMultiplier(noise));
+            faults.AddRange(PrivacyRange.CheckNoiseMultiplier(noise));
         if (Mode != PrivacyMode.Off)
             faults.AddRange(RequireEpsilonOrNoise());
-        faults.AddRange(PrivacyRange.Delta(Delta));
-        faults.AddRange(PrivacyRange.SamplingRate(SamplingRate));
-        faults.AddRange(PrivacyRange.Clip(Clip));
+        faults.AddRange(PrivacyRange.CheckDelta(Delta));
+        faults.AddRange(PrivacyRange.CheckSamplingRate(SamplingRate));
+        faults.AddRange(PrivacyRange.CheckClip(Clip));
         if (IsDistributed && MinimumSurvivorShare == 0 && CountHonestShares(0) < 1)
             faults.Add(
                 CreateNoHonestHospitalFault(0, "minimum-survivors", $"Set it to {AssumedColluders + 1} or more."));

@@ -115,6 +115,6 @@ public static class SettingsJson
     }
 
     private static FaultException Refuse(FaultNumber number, string what, string place) => new(new Fault(
-        number, UntrustedText.Safe(what), UntrustedText.Safe(place),
+        number, UntrustedText.Sanitize(what), UntrustedText.Sanitize(place),
         "Submit the job with the version of FedActors that this node has, or update the node."));
 }

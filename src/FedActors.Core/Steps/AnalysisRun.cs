@@ -58,7 +58,8 @@ public sealed class AnalysisRun
     public IWarmStart? WarmStart => _analysis.WarmStart;
 
     /// <summary>The hospitals that a round needs, before a step or an exact analysis asks for more.</summary>
-    public Quorum Quorum => new(Context.Participation, Context.Privacy.IsDistributed ? Context.Privacy.DescribeSharing() : null);
+    public Quorum Quorum =>
+        new(Context.Participation, Context.Privacy.IsDistributed ? Context.Privacy.DescribeSharing() : null);
 
     /// <summary>
     /// The summary that the hub needs to schedule the job. Read it from the run of the job as signed, without a
@@ -84,8 +85,8 @@ public sealed class AnalysisRun
     public ImmutableArray<Fault> FindFaults(ImmutableArray<HospitalId> hospitals, string file) =>
         [.. ListFaults(hospitals).Take(MaxFaults).Select(fault => fault with { Where = $"{file}: {fault.Where}" })];
 
-    /// <summary>FA-8133 if the job names another revision of its analysis than this program computes; else null. Such a
-    /// job stays readable, because a study must still count what it has cost.</summary>
+    /// <summary>FA-8133 if the job names another revision of its analysis than this program computes; otherwise null.
+    /// Such a job stays readable, because a study must still count what it has cost.</summary>
     public Fault? CheckRevision()
     {
         var jobRevision = Context.Settings.Revision;
@@ -102,16 +103,18 @@ public sealed class AnalysisRun
                 + $"{SoftwareVersion.Text} at this hospital has revision {Limits.Revision}.", "job", fix);
     }
 
-    /// <inheritdoc cref="IAnalysis.MeasureNeed"/>
-    public RequiredSampleSize? MeasureNeed(int hospitals, IReadOnlyList<IJobData> data) =>
-        _analysis.MeasureNeed(hospitals, data);
+    /// <inheritdoc cref="IAnalysis.ComputeRequiredSampleSize"/>
+    public RequiredSampleSize? ComputeRequiredSampleSize(int hospitals, IReadOnlyList<IJobData> data) =>
+        _analysis.ComputeRequiredSampleSize(hospitals, data);
 
     /// <summary>The job's maximum privacy cost (epsilon, delta); zero for a job without differential privacy.</summary>
     public PrivacyBudget ComputePrivacyCost()
     {
         if (Budget is not { } budget)
             return default;
-        return Context.Privacy.Epsilon is { } limit ? new PrivacyBudget(limit, Context.Privacy.Delta) : budget.Terms.Cost;
+        return Context.Privacy.Epsilon is { } limit
+            ? new PrivacyBudget(limit, Context.Privacy.Delta)
+            : budget.Terms.Cost;
     }
 
     /// <summary>
@@ -147,7 +150,7 @@ public sealed class AnalysisRun
                 $"This is aggregation {state.Sums + 1}, but the job has at most {Limits.MaxRounds}.");
         if (!HasPlannedNoise(state, step))
             throw CreateMismatchException($"The step '{step.Name}' does not have the noise that its job has planned.");
-        if (step.Length > MaxVectorLengths.MeasureCapacity(step, state.Find<FixedHospitals>()?.Names.Length ?? 1))
+        if (step.Length > MaxVectorLengths.GetPaddedLength(step, state.Find<FixedHospitals>()?.Names.Length ?? 1))
             throw CreateLengthException(step);
         return step;
     }
@@ -252,7 +255,7 @@ public sealed class AnalysisRun
     }
 
     private JobOutline CreateOutline() =>
-        new(UntrustedText.Safe(Limits.Method ?? Context.Settings.Analysis), EnumText.Of(Context.Privacy.Mode))
+        new(UntrustedText.Sanitize(Limits.Method ?? Context.Settings.Analysis), EnumText.Of(Context.Privacy.Mode))
         {
             Guarantee = Context.HasNoise ? $"{ComputePrivacyCost()}" : "",
             SharedNoise = Quorum.Noise,
@@ -292,7 +295,8 @@ public sealed class AnalysisRun
         var hasUnsupportedWarmStart = Context.Terms.StartFrom is not null && WarmStart is null;
         if (hasUnsupportedWarmStart || (Context.Terms.Weights is not null && Model is null))
             throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
-                $"The analysis {Context.Settings.Analysis} starts from no model.", "job.start-from", "Remove the key."));
+                $"The analysis {Context.Settings.Analysis} starts from no model.", "job.start-from",
+                "Remove the key."));
     }
 
     private void CheckBudget()

@@ -62,8 +62,8 @@ public sealed class AnalysisSequence : IAnalysis
 
     public IEnumerable<Fault> FindFaults(int hospitals) => _parts.SelectMany(part => part.FindFaults(hospitals));
 
-    public RequiredSampleSize? MeasureNeed(int hospitals, IReadOnlyList<IJobData> data) =>
-        _parts.Select(part => part.MeasureNeed(hospitals, data)).FirstOrDefault(need => need is not null);
+    public RequiredSampleSize? ComputeRequiredSampleSize(int hospitals, IReadOnlyList<IJobData> data) =>
+        _parts.Select(part => part.ComputeRequiredSampleSize(hospitals, data)).FirstOrDefault(need => need is not null);
 
     public AnalysisState Start(AnalysisState before) => StartNextActivePart(part: 0, before, sumsBefore: 0);
 

@@ -26,15 +26,15 @@ public sealed record AnalysisState(StateParts Parts, GlobalModel Weights)
     /// <summary>What the sum just folded has measured, for the round's record. It is not stored either.</summary>
     public ImmutableArray<RoundFigure> Figures { get; init; } = [];
 
-    /// <summary>The weights of an earlier round that the job may return to; else no model. The findings hold only
+    /// <summary>The weights of an earlier round that the job may return to; otherwise no model. The findings hold only
     /// their hash: <see cref="StateParts.KeptModel"/>.</summary>
     public GlobalModel Kept { get; init; } = GlobalModel.None;
 
     /// <summary>Identifies findings and weights.</summary>
-    public Digest Hash => Name(Parts.Hash, Weights.Hash);
+    public Digest Hash => ComputeHash(Parts.Hash, Weights.Hash);
 
     /// <summary>The <see cref="Hash"/> of a state with these parts.</summary>
-    public static Digest Name(Digest findings, Digest weights)
+    public static Digest ComputeHash(Digest findings, Digest weights)
     {
         using var writer = new CanonicalWriter("FA/state/v1");
         return writer.Digest(findings).Digest(weights).Hash();

@@ -39,7 +39,7 @@ public sealed record DecryptedSum(DecodedSum Decoded)
 public sealed record SpentBudget(BudgetBySet Parts)
 {
     /// <summary>The parts of the dearest of these sets of patients.</summary>
-    public static int Read(AnalysisState state, PatientSets sets) => (int)Find(state).CountMax(sets);
+    public static int Read(AnalysisState state, PatientSets sets) => (int)Find(state).GetMax(sets);
 
     internal static AnalysisState Add(AnalysisState state, PatientSets sets, int parts) =>
         state.With(new SpentBudget(Find(state).Add(sets, parts)));
@@ -82,12 +82,12 @@ public sealed record RemainingHospitals(int Hospitals, string Causes)
             Rarest = Rarest ?? earlier.Rarest,
         };
         // A job that allows fewer hospitals than usual leaves the decision to the hospitals' policies.
-        if (remaining.Check(Math.Min(job.Participation.CountMin(), DefaultMinimum)) is { } tooFew)
+        if (remaining.Check(Math.Min(job.Participation.GetMinHospitals(), DefaultMinimum)) is { } tooFew)
             throw new FaultException(tooFew);
         return state.With(remaining);
     }
 
-    /// <summary>FA-6016 if fewer hospitals remain; else null.</summary>
+    /// <summary>FA-6016 if fewer hospitals remain; otherwise null.</summary>
     public Fault? Check(int minimum)
     {
         if (AreSelected)
@@ -99,7 +99,7 @@ public sealed record RemainingHospitals(int Hospitals, string Causes)
 
     private static Fault Refuse(int minimum, string finding, string causes) => new(
         PrivacyFaults.HospitalsBelowPolicy,
-        UntrustedText.Safe(
+        UntrustedText.Sanitize(
             $"The job needs patients of at least {minimum} hospitals (minimum-hospitals), but only {finding}. "
             + $"Their sums would reveal their own figures. {causes}".TrimEnd()),
         "job", "Leave out the column or the filter that removes hospitals, or let these hospitals correct their data.");

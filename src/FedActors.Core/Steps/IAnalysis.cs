@@ -33,8 +33,8 @@ public interface IAnalysis
     IEnumerable<Fault> FindFaults(int hospitals) => [];
 
     /// <summary>The patients that the job's noise needs; null if the analysis has no such rule.</summary>
-    /// <param name="data">The patients of all hospitals, as only a simulation has them. Else empty.</param>
-    RequiredSampleSize? MeasureNeed(int hospitals, IReadOnlyList<IJobData> data) => null;
+    /// <param name="data">The patients of all hospitals, as only a simulation has them. Otherwise empty.</param>
+    RequiredSampleSize? ComputeRequiredSampleSize(int hospitals, IReadOnlyList<IJobData> data) => null;
 
     /// <summary>The state before the first sum of this analysis.</summary>
     /// <param name="before">What earlier analyses of the job have found, and the job's start weights.</param>

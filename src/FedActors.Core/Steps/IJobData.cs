@@ -34,7 +34,7 @@ public interface IJobData
         sets == PatientSets.HeldOut ? throw new NotSupportedException("These data hold nobody out.") : this;
 
     /// <summary>Says whether the hospital can answer. The hub reads the fault.</summary>
-    Readiness Check(IQuestion question);
+    Readiness CheckReadiness(IQuestion question);
 
     /// <summary>Keeps the hardware that a step needs, such as a GPU, until the result is disposed.</summary>
     /// <exception cref="FaultException">The hospital cannot take part. The hub reads this fault.</exception>

@@ -54,7 +54,7 @@ public sealed class JobHistory
     /// <summary>Null if the job is finished, or if a sum has ended it.</summary>
     public Step? NextStep { get; }
 
-    /// <summary>Why a sum has ended the job; else null.</summary>
+    /// <summary>Why a sum has ended the job; otherwise null.</summary>
     public Fault? EndingFault { get; }
 
     public int NextRound => Rounds.Count + 1;
@@ -114,7 +114,7 @@ public sealed class JobHistory
         if (_cachedRound is { } cached
             && (cached.Participants == participants || cached.Participants.SequenceEqual(participants)))
             return cached;
-        return _cachedRound = Run.PlanRound(State, NextStep!, participants).FixCode(MemberCount);
+        return _cachedRound = Run.PlanRound(State, NextStep!, participants).WithFixedEncoding(MemberCount);
     }
 
     /// <summary>The round that the hub has offered: the next step, or the early end of its stage.</summary>
@@ -133,7 +133,7 @@ public sealed class JobHistory
         var plan = new CanonicalWriter("FA/plan/v1").Digest(Link).Digest(State.Hash).Int32(Run.Limits.Revision);
         round.Encoding.WriteTo(plan.Text(round.Step.Name).Int32(round.Step.Iteration));
         round.Step.Noise?.WriteTo(plan, round.Participants.Length);
-        var shape = new SumShape(round.Encoding.RingBits, round.PaddedWords, round.Thresholds, plan.Seal());
+        var shape = new SumShape(round.Encoding.RingBits, round.PaddedWords, round.Thresholds, plan.ToDigest());
         _cachedShape = new DescribedRound(round, shape);
         return shape;
     }
@@ -147,7 +147,8 @@ public sealed class JobHistory
 
     /// <summary>The link that follows this link and this sum.</summary>
     public static Digest Extend(Digest link, SealedSum sum) =>
-        new CanonicalWriter("FA/history/v1").Digest(link).Digest(sum.Offer.Hash).Hospitals(sum.ListHospitals()).Seal();
+        new CanonicalWriter("FA/history/v1").Digest(link).Digest(sum.Offer.Hash).Hospitals(sum.ListHospitals())
+            .ToDigest();
 
     /// <summary>The history after the next round. Null if no honest hospitals can have sent these words.</summary>
     /// <param name="words">The decrypted sum, with its tag verified. The history does not keep these bytes.</param>
@@ -160,7 +161,7 @@ public sealed class JobHistory
         if (round.Encoding.Decode(withoutPadding, hospitals.Length) is not { } decoded)
             return null;
         var (next, end) = TryUpdate(round, decoded with { Buffers = buffers });
-        var record = round.Describe(sum.Offer.Id, hospitals, decoded, next) with { Members = MemberCount };
+        var record = round.CreateRecord(sum.Offer.Id, hospitals, decoded, next) with { Members = MemberCount };
         record = round.AddSpending(record, Rounds.IsEmpty ? null : Rounds[^1]);
         if (end is not null)
             record = record with { Iteration = 0 };

@@ -31,7 +31,7 @@ public readonly record struct MaxVectorLengths(long Numbers)
     public long WeightBytes { get; init; }
 
     /// <summary>The lengths of an analysis that asks for at most so many <see cref="MultiWordEncoding"/>.</summary>
-    public static MaxVectorLengths OfReals(long reals) => new(MultiWordEncoding.MeasureMany(reals));
+    public static MaxVectorLengths ForReals(long reals) => new(MultiWordEncoding.GetLongLength(reals));
 
     /// <summary>The larger of each length.</summary>
     public MaxVectorLengths Join(MaxVectorLengths other) => new(Math.Max(Numbers, other.Numbers))
@@ -43,7 +43,7 @@ public readonly record struct MaxVectorLengths(long Numbers)
     };
 
     /// <summary>The numbers that the answer to this step is padded to.</summary>
-    public long MeasureCapacity(Step step, int hospitals)
+    public long GetPaddedLength(Step step, int hospitals)
     {
         var ofDropped = step.Noise is null ? 0 : 1;
         if (step.Iteration > 0 && InTraining > 0)

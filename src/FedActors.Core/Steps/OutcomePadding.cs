@@ -21,15 +21,15 @@ public static class OutcomePadding
     public static int Measure(JobHistory history, int length)
     {
         var run = history.Run;
-        var room = Min + (long)PerSettingCharacter * run.Compiled.Length + PerCell * run.Limits.MaxCells;
+        var paddedLength = Min + (long)PerSettingCharacter * run.Compiled.Length + PerCell * run.Limits.MaxCells;
         var hospitals = history.Rounds.Select(CountHospitals).DefaultIfEmpty().Max();
         var numbers = Math.Max(run.MaxVectorLengths.Numbers, run.MaxVectorLengths.AboutFit)
             + hospitals * run.MaxVectorLengths.PerHospital;
-        room += Math.Min(PerNumber * numbers, MaxForNumbers);
-        room += history.Rounds.Sum(MeasureRound);
-        while (room < length)
-            room *= 2;
-        return checked((int)room);
+        paddedLength += Math.Min(PerNumber * numbers, MaxForNumbers);
+        paddedLength += history.Rounds.Sum(MeasureRound);
+        while (paddedLength < length)
+            paddedLength *= 2;
+        return checked((int)paddedLength);
     }
 
     private static long MeasureRound(RoundRecord round) =>

@@ -16,7 +16,7 @@ namespace FedActors.Core.Steps;
 public sealed record RoundTask(
     AnalysisRun Run, AnalysisState State, Step Step, ImmutableArray<HospitalId> Participants, Quorum Quorum)
 {
-    /// <summary>The most hospitals in a sum of this code. See <see cref="FixCode"/>.</summary>
+    /// <summary>The most hospitals in a sum of this code. See <see cref="WithFixedEncoding"/>.</summary>
     public int Parties { get; private init; } = Participants.Length;
 
     /// <summary>The code of the hospitals' vectors.</summary>
@@ -27,12 +27,12 @@ public sealed record RoundTask(
     /// </summary>
     /// <inheritdoc cref="Encoding" path="/exception"/>
     public int PaddedWords =>
-        checked((int)(Encoding.Words - Step.Length + Run.MaxVectorLengths.MeasureCapacity(Step, Participants.Length)));
+        checked((int)(Encoding.Words - Step.Length + Run.MaxVectorLengths.GetPaddedLength(Step, Participants.Length)));
 
     public Thresholds Thresholds => Quorum.ChooseThresholds(Participants.Length);
 
     /// <summary>Whether all attempts at this round must have the same code.</summary>
-    public bool KeepsCode => Run.Limits.StartsProcess && Step.Noise is null;
+    public bool HasFixedEncoding => Run.Limits.StartsProcess && Step.Noise is null;
 
     /// <summary>Whether the step needs the job's grant from the hospital's ledger.</summary>
     public bool BeginsGrant => Step.Noise is not null && State.Sums == 0;
@@ -43,9 +43,9 @@ public sealed record RoundTask(
     /// job invites.
     /// </summary>
     /// <param name="members">The number of the study's hospitals.</param>
-    public RoundTask FixCode(int members)
+    public RoundTask WithFixedEncoding(int members)
     {
-        if (!KeepsCode)
+        if (!HasFixedEncoding)
             return this;
         var parties = Math.Max(Quorum.Participation.CountInvited(members), Participants.Length);
         return new RoundTask(Run, State, Step, Participants, Quorum) { Parties = parties };
@@ -58,12 +58,12 @@ public sealed record RoundTask(
 
     /// <summary>What a round with differential privacy asks of the ledger. All rounds of a job share one
     /// grant.</summary>
-    public ChargeRequest Price(RoundId id)
+    public ChargeRequest CreateChargeRequest(RoundId id)
     {
         var noise = Step.Noise!;
         // The hub sees the ledger's head. So the grant's name must not depend on an earlier model.
         var grant = new CanonicalWriter("FA/grant/v3")
-            .Digest(Run.Compiled.Identity).Int64(Run.Context.Start.NominalPatients).Seal();
+            .Digest(Run.Compiled.Identity).Int64(Run.Context.Start.NominalPatients).ToDigest();
         return new ChargeRequest(id.Job, grant, id.Round, id.Attempt, noise.Budget.Terms)
         {
             Releases = noise.Parts,
@@ -72,7 +72,7 @@ public sealed record RoundTask(
     }
 
     /// <summary>The record of this round, with everything that follows from its sum.</summary>
-    public RoundRecord Describe(RoundId id, ImmutableArray<HospitalId> included, DecodedSum sum, AnalysisState next)
+    public RoundRecord CreateRecord(RoundId id, ImmutableArray<HospitalId> included, DecodedSum sum, AnalysisState next)
     {
         var dropped = Participants.Except(included).Select(Dropout.WithoutReason);
         return new RoundRecord(id, included, [.. dropped], next.Weights.Hash)

@@ -12,7 +12,7 @@ namespace FedActors.Core.Steps;
 public sealed record RuleVerdict(string Rule, string Asked, string Allowed, PrivacyRefusal? Refusal)
 {
     /// <param name="number">The fault if the rule does not hold.</param>
-    public static RuleVerdict Judge(string rule, bool holds, FaultNumber number, string asked, string allowed)
+    public static RuleVerdict Create(string rule, bool holds, FaultNumber number, string asked, string allowed)
     {
         var refusal = holds ? null : new PrivacyRefusal.AgainstPolicy(number, rule, asked, allowed);
         return new RuleVerdict(rule, asked, allowed, refusal);

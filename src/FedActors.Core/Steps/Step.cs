@@ -15,7 +15,7 @@ namespace FedActors.Core.Steps;
 [SuppressMessage("Naming", "CA1716", Justification = "Step is a keyword only in Visual Basic.")]
 public abstract record Step(string Name)
 {
-    /// <summary>For a step that improves the model: its number among such steps, from 1. Else 0.</summary>
+    /// <summary>For a step that improves the model: its number among such steps, from 1. Otherwise 0.</summary>
     public int Iteration { get; init; }
 
     /// <summary>For a step that improves the model: the planned number of such steps. 0 if they run until convergence.

@@ -108,7 +108,7 @@ public sealed record SumStep : Step
         input.Encoding.Encode([0], weight: 1, encoded, Array.ConvertAll(answer, ToWhole), hasFailed);
         int[] withheld =
             [.. Enumerable.Range(0, answer.Length).Where(index => answer[index] == MultiWordEncoding.Withheld)];
-        input.Encoding.Scramble(withheld, input.Random, encoded);
+        input.Encoding.RandomizeCounts(withheld, input.Random, encoded);
     }
 
     private async ValueTask<StepOutcome> ReleaseAsync(
@@ -146,5 +146,5 @@ public interface IQuestion
     double[]? AnswerTooLarge() => null;
 
     /// <inheritdoc cref="Step.PrepareAsync"/>
-    ValueTask<Readiness> PrepareAsync(IJobData data) => new(data.Check(this));
+    ValueTask<Readiness> PrepareAsync(IJobData data) => new(data.CheckReadiness(this));
 }

@@ -39,7 +39,7 @@ public sealed record StudyAccess(ImmutableArray<AccessRequirement> Needs)
 
     public bool Has(AccessFeature feature) => Needs.Any(need => need.Feature == feature);
 
-    /// <summary>FA-8132 if the study needs more than this level; else null. It names each feature above the level.
+    /// <summary>FA-8132 if the study needs more than this level; otherwise null. It names each feature above the level.
     /// </summary>
     public Fault? Check(AccessLevel maximum)
     {

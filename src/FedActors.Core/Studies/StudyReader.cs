@@ -58,11 +58,11 @@ public sealed class StudyReader(AnalysisFactory analyses)
     /// </summary>
     public static double ComputeTotalEpsilon(IReadOnlyList<StudyJob> jobs, double delta)
     {
-        var accountant = jobs.Aggregate(RdpAccountant.Integer, (soFar, job) => soFar.Compose(job.Terms.Whole));
-        return jobs.Count <= 1 ? jobs.Sum(job => job.Cost.Epsilon) : accountant.Spent(delta).Epsilon;
+        var accountant = jobs.Aggregate(RdpAccountant.Integer, (soFar, job) => soFar.Compose(job.Terms.ComposedEvent));
+        return jobs.Count <= 1 ? jobs.Sum(job => job.Cost.Epsilon) : accountant.ComputeSpent(delta).Epsilon;
     }
 
-    /// <summary>FA-8105 if the job does not stay within this version of its study; else null.</summary>
+    /// <summary>FA-8105 if the job does not stay within this version of its study; otherwise null.</summary>
     /// <param name="where">The job's file, for the fault.</param>
     public static Fault? FindExcess(StudyPlan study, StudyJob job, string where)
     {
@@ -93,7 +93,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
     }
 
     /// <summary>FA-8105 if the job reads the column <c>hospital</c>, although this version of its study neither plans
-    /// the job nor lists the column; else null.</summary>
+    /// the job nor lists the column; otherwise null.</summary>
     /// <inheritdoc cref="FindExcess" path="/param"/>
     public static Fault? CheckHospitalColumn(StudyPlan study, StudyJob job, string where)
     {
@@ -113,7 +113,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
     /// <exception cref="FaultException">The job has faults. FA-8105, FA-8109: it exceeds the study.</exception>
     public StudyJob ReadJob(SignedStudy study, CompiledJob job, string where)
     {
-        var cacheKey = job.Terms.WriteTo(new CanonicalWriter("FA/read-job/v1").Digest(job.Hash)).Seal();
+        var cacheKey = job.Terms.WriteTo(new CanonicalWriter("FA/read-job/v1").Digest(job.Hash)).ToDigest();
         Func<AnalysisRun> open = () => _runs.GetOrAdd(cacheKey, () => Open(job, where)).Run;
         // The cache holds no job's text. The caller has it anyway.
         var facts =
@@ -133,7 +133,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
 
         var plan = study.Plan;
         if (plan.Budget is { } budget
-            && PrivacyRange.Epsilon(budget.Epsilon).Concat(PrivacyRange.Delta(budget.Delta)).Any())
+            && PrivacyRange.CheckEpsilon(budget.Epsilon).Concat(PrivacyRange.CheckDelta(budget.Delta)).Any())
             throw new FaultException(
                 StudyRules.OutOfRange("privacy", "Give an epsilon above 0, and a delta between 0 and 1."));
 
@@ -204,7 +204,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
     }
 
     private static Fault CreateExcessFault(string what, string where, string key) => new(
-        JobFaults.JobBeyondStudy, UntrustedText.Safe(what), $"{where}: job.{key}",
+        JobFaults.JobBeyondStudy, UntrustedText.Sanitize(what), $"{where}: job.{key}",
         "Change the job, or widen the study with 'fedactors study amend'.");
 
     private sealed record CachedRun(AnalysisRun Run, int Weight);

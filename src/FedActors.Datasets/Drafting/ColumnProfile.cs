@@ -27,7 +27,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
     [GeneratedRegex(@"^\d{1,4}[-./]\d{1,2}[-./]\d{1,4}([ T]\d{1,2}:\d{2}.*)?$")]
     private static partial Regex DatePattern();
 
-    /// <param name="type">The database's type if it is neither a number nor a word; else null.</param>
+    /// <param name="type">The database's type if it is neither a number nor a word; otherwise null.</param>
     public static ColumnProfile Of(Column column, int rows, string? type)
     {
         int[] allRows = [.. Enumerable.Range(0, rows)];

@@ -41,7 +41,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
         var mayAddTypes = !hasAllTypes && !givenOptions.Overlaps(["types", "dtypes", "column_types"]);
         var rawTextTable = hasAllTypes ? $"read_csv({arguments})" : $"read_csv({arguments}, all_varchar = true)";
         var textTypeEntries = new List<string>();
-        foreach (var (name, type) in SqlStatements.TryTypesOf(connection, $"FROM read_csv({arguments})"))
+        foreach (var (name, type) in SqlStatements.TryGetColumnTypes(connection, $"FROM read_csv({arguments})"))
         {
             var isText = mayAddTypes && IsCode(name, type, hexadecimalColumns);
             if (isText)
@@ -107,7 +107,8 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
                 continue;
             // unnest makes a row of each entry of a list, or a column of each field of a structure.
             var inner = $"(SELECT unnest({column}) AS {column} FROM {table})";
-            CheckTexts(inner, SqlStatements.TryTypesOf(connection, $"FROM {inner}"), [.. parents, name], isStructure);
+            CheckTexts(
+                inner, SqlStatements.TryGetColumnTypes(connection, $"FROM {inner}"), [.. parents, name], isStructure);
         }
     }
 

@@ -53,7 +53,8 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
     /// <param name="Cells">Without quotes.</param>
     /// <param name="Columns">How many cells the other lines have.</param>
     /// <param name="FirstColumn">The name in the header.</param>
-    /// <param name="Subtotal">How the first cell begins if the file has such a line for each group. Else empty.</param>
+    /// <param name="Subtotal">How the first cell begins if the file has such a line for each group. Otherwise
+    /// empty.</param>
     public sealed record FooterLine(ImmutableArray<string> Cells, int Columns, string FirstColumn, string Subtotal);
 
     private readonly Lazy<(string Text, bool IsCut)> _firstPart = new(() => ReadStart(path, ChunkBytes));

@@ -26,7 +26,7 @@ internal sealed partial class DateColumns(DbConnection connection, ColumnUses us
         // With declared columns, read_json guesses nothing.
         if (!uses.UsesAnyColumn || reader == "read_json" && givenOptions.Contains("columns"))
             return;
-        foreach (var (name, type) in SqlStatements.TryTypesOf(connection, $"FROM {reader}({arguments})"))
+        foreach (var (name, type) in SqlStatements.TryGetColumnTypes(connection, $"FROM {reader}({arguments})"))
         {
             if (type == "VARCHAR" && uses.IsCastToTime(name))
                 CheckCast(name, $"SELECT {Sql.Name(name)} AS spelling FROM {reader}({arguments})", files);

@@ -191,7 +191,7 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         var what = Invariant($"'{column.Name}' {problem} in {rows.Count:#,0} of {table.Rows:#,0} rows.");
         if (source.MayQuote)
             what += Invariant(
-                $" The first is row {rows[0] + 1:#,0}, with '{UntrustedText.Safe(column.Text(rows[0])!)}'.");
+                $" The first is row {rows[0] + 1:#,0}, with '{UntrustedText.Sanitize(column.Text(rows[0])!)}'.");
         foreach (var text in rows.Select(row => column.Text(row)!).Distinct().Take(MaxComparedValues))
         {
             var allowed = suggestAllowed?.Invoke(text) ?? [];

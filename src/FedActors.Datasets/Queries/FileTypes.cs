@@ -19,15 +19,16 @@ internal static class FileTypes
     /// <param name="given">The names of the options that the query gives.</param>
     /// <param name="codes">Checks the fields with texts.</param>
     /// <param name="mayBeMixed">Set to true if a field has the type JSON.</param>
-    public static string OfJson(
+    public static string BuildJsonOptions(
         DbConnection connection, string call, IReadOnlySet<string> given, CodeColumns codes, ref bool mayBeMixed)
     {
         var everything = string.Concat(((string[])["sample_size", "maximum_sample_files"])
             .Where(option => !given.Overlaps([option, "columns"])).Select(option => $", {option} = -1"));
-        var types = SqlStatements.TryTypesOf(connection, $"FROM {call}{everything})");
+        var types = SqlStatements.TryGetColumnTypes(connection, $"FROM {call}{everything})");
         mayBeMixed |= types.Exists(column => column.Type.Contains("JSON", StringComparison.Ordinal));
         // Looking at all lines takes longer than reading them, and DuckDB does it several times for one query.
-        var options = types.SequenceEqual(SqlStatements.TryTypesOf(connection, $"FROM {call})")) ? "" : everything;
+        var options =
+            types.SequenceEqual(SqlStatements.TryGetColumnTypes(connection, $"FROM {call})")) ? "" : everything;
         codes.CheckTextColumns($"{call}{options})", types);
         return options;
     }
@@ -35,7 +36,7 @@ internal static class FileTypes
     /// <summary>The query with plain text instead of each column of the type JSON.</summary>
     public static string WithoutQuotes(DbConnection connection, string query)
     {
-        var texts = SqlStatements.TryTypesOf(connection, query).Where(column => column.Type == "JSON")
+        var texts = SqlStatements.TryGetColumnTypes(connection, query).Where(column => column.Type == "JSON")
             .Select(column => Sql.Name(column.Name)).Select(name => $"{name} ->> '$' AS {name}").ToList();
         return texts.Count == 0
             ? query
@@ -45,14 +46,14 @@ internal static class FileTypes
     /// <param name="given">The names of the options that the query gives.</param>
     /// <param name="where">The query, for faults.</param>
     /// <exception cref="FaultException">FA-2050: a file lacks a column, or has text where another has none.</exception>
-    public static string OfParquet(
+    public static string BuildParquetOptions(
         DbConnection connection, ImmutableArray<string> paths, IReadOnlySet<string> given, string where)
     {
         if (paths.Length == 1 || given.Overlaps(["union_by_name", "schema"]))
             return "";
         // A file without any column is damaged. The query's own error says so.
         var files = paths.Select(path => (Name: Path.GetFileName(path),
-                Columns: SqlStatements.TryTypesOf(connection, $"FROM read_parquet({Sql.Text(path)})")))
+                Columns: SqlStatements.TryGetColumnTypes(connection, $"FROM read_parquet({Sql.Text(path)})")))
             .Where(file => file.Columns.Count > 0).ToList();
         foreach (var same in files.SelectMany(file => file.Columns.Select(item => (File: file, item.Name, item.Type)))
             .GroupBy(column => column.Name, StringComparer.OrdinalIgnoreCase))

@@ -101,7 +101,7 @@ public static partial class PatientSqlQuery
 
         string WithCasts(DbConnection connection, string query)
         {
-            foreach (var (name, type) in SqlStatements.TypesOf(connection, query))
+            foreach (var (name, type) in SqlStatements.GetColumnTypes(connection, query))
             {
                 if (!IsDirectlyReadable(type) || isCopied is not null && isCopied(name))
                     convertedTypes[name] = type;

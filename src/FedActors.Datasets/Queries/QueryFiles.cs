@@ -57,7 +57,7 @@ internal static class QueryFiles
         var withPaths = query.Rewrite(_ => "");
         if (source.KeepsPatientsApart)
             QueryRules.Check(source with { Query = withPaths });
-        var tree = SqlStatements.TreeOf(connection, withPaths);
+        var tree = SqlStatements.ParseSyntaxTree(connection, withPaths);
 
         // One SELECT runs as it stands, so that errors name its lines. Text that is not SQL does nothing, so it can run
         // too. Everything else goes through DuckDB's query(), which refuses it.
@@ -104,12 +104,12 @@ internal static class QueryFiles
                     var hexadecimalColumns = files.SelectMany(file => file.FindHexadecimalColumns());
                     return codes.BuildTypesOption(arguments, optionNames, [.. hexadecimalColumns]);
                 case FileReaders.Json:
-                    return FileTypes.OfJson(
+                    return FileTypes.BuildJsonOptions(
                         connection, $"read_json({arguments}", optionNames, codes, ref mayHaveMixedTypes);
                 case FileReaders.Parquet:
-                    var options = FileTypes.OfParquet(connection, reference.Paths, optionNames, source.Where);
+                    var options = FileTypes.BuildParquetOptions(connection, reference.Paths, optionNames, source.Where);
                     var table = $"read_parquet({arguments}{options})";
-                    codes.CheckTextColumns(table, SqlStatements.TryTypesOf(connection, $"FROM {table}"));
+                    codes.CheckTextColumns(table, SqlStatements.TryGetColumnTypes(connection, $"FROM {table}"));
                     return options;
                 default:
                     return "";

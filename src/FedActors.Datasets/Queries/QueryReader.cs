@@ -12,7 +12,6 @@ using DuckDB.NET.Data;
 using FedActors.Datasets.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Faults;
-using FedActors.Tables.Patients;
 using Column = FedActors.Tables.Patients.Column;
 using Table = FedActors.Tables.Patients.Table;
 

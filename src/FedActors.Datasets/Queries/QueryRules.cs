@@ -40,7 +40,7 @@ internal static partial class QueryRules
     {
         using var connection = new DuckDBConnection("DataSource=:memory:");
         connection.Open();
-        var tree = SqlStatements.TreeOf(connection, source.Query);
+        var tree = SqlStatements.ParseSyntaxTree(connection, source.Query);
         // DuckDB itself refuses a text that is not SQL, with a message that names the line.
         if (source.Database == PatientSource.Files && tree.Text("error_type") == "parser")
             return;

@@ -14,7 +14,7 @@ internal sealed record QueryTerm(string Shape, IReadOnlyList<string> Columns)
     private static readonly string[] ReformattingFunctions =
         ["||", "concat", "md5", "sha1", "sha256", "lower", "upper", "trim", "ltrim", "lpad"];
 
-    /// <summary>The column, if the expression is only this column; else null.</summary>
+    /// <summary>The column, if the expression is only this column; otherwise null.</summary>
     public string? Column => Shape is [Placeholder] ? Columns[0] : null;
 
     public static QueryTerm Of(string column) => new($"{Placeholder}", [column]);

@@ -9,7 +9,7 @@ namespace FedActors.Datasets.Queries;
 internal static class SqlStatements
 {
     /// <summary>DuckDB's syntax tree of a query.</summary>
-    internal static JsonNode TreeOf(DbConnection connection, string query) => JsonNode.Parse(
+    internal static JsonNode ParseSyntaxTree(DbConnection connection, string query) => JsonNode.Parse(
         ((string)Run(connection, $"SELECT json_serialize_sql({Sql.Text(query)})")!)
         // DuckDB writes 1e999 as Infinity, which is not JSON.
         .Replace(":Infinity", ":0", StringComparison.Ordinal).Replace(":-Infinity", ":0", StringComparison.Ordinal),
@@ -17,7 +17,7 @@ internal static class SqlStatements
         documentOptions: new JsonDocumentOptions { MaxDepth = 3000 })!;
 
     /// <summary>The columns that a query would return, with DuckDB's names of their types.</summary>
-    internal static List<(string Name, string Type)> TypesOf(DbConnection connection, string query)
+    internal static List<(string Name, string Type)> GetColumnTypes(DbConnection connection, string query)
     {
         using var command = connection.CreateCommand();
         command.CommandText = $"DESCRIBE {query}";
@@ -25,13 +25,13 @@ internal static class SqlStatements
         return [.. rows.Cast<DbDataRecord>().Select(row => (row.GetString(0), row.GetString(1)))];
     }
 
-    /// <summary>As <see cref="TypesOf"/>, but empty if a file cannot be read. The user's query then fails too, and its
-    /// error names the query's line.</summary>
-    internal static List<(string Name, string Type)> TryTypesOf(DbConnection connection, string query)
+    /// <summary>As <see cref="GetColumnTypes"/>, but empty if a file cannot be read. The user's query then fails too,
+    /// and its error names the query's line.</summary>
+    internal static List<(string Name, string Type)> TryGetColumnTypes(DbConnection connection, string query)
     {
         try
         {
-            return TypesOf(connection, query);
+            return GetColumnTypes(connection, query);
         }
         catch (DbException)
         {

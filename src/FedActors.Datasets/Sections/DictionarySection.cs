@@ -42,7 +42,7 @@ public static class DictionarySection
             column = ReadNumber(entry, column);
         if (column.Type == ColumnType.Category)
             column = ReadCategory(entry, column);
-        entry.Done();
+        entry.ReportUnknownKeys();
         return column;
     }
 

@@ -30,7 +30,7 @@ public static class PatientSection
         var description = new DataDescription(
             data.Text("title", ""), nouns.Text("positive", ""), nouns.Text("plural", ""), nouns.Text("case", ""),
             data.Text("attribution", ""), data.Text("files-from", ""));
-        nouns.Done();
+        nouns.ReportUnknownKeys();
         var source = new PatientSource(query, where)
         {
             Database = database,
@@ -44,7 +44,7 @@ public static class PatientSection
             TimeLimit = data.Duration("time-limit", TimeSpan.FromSeconds(1), TimeSpan.FromDays(1),
                 TimeSpan.FromMinutes(10)),
         };
-        data.Done();
+        data.ReportUnknownKeys();
         return source;
     }
 
@@ -90,7 +90,7 @@ public static class PatientSection
             else
                 section.Report(InputFaults.WrongType, "The value is not a SHA-256.", file, "Write 64 hex digits.");
         }
-        section.Done();
+        section.ReportUnknownKeys();
         return checksums.ToImmutable();
     }
 }

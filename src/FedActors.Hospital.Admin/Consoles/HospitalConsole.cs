@@ -240,7 +240,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     {
         var findings = doctor ? await hospital.ExamineAsync() : null;
         var faults = await hospital.CheckHealthAsync(request.CancellationToken);
-        var model = new HealthPage.Model(faults, hospital.Identity, hospital.Connectivity.HeardAt, findings);
+        var model = new HealthPage.Model(faults, hospital.Identity, hospital.Connectivity.LastContactAt, findings);
         return request.Show<HealthPage>("Health", model);
     }
 }

@@ -64,7 +64,8 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var description = CreateDescription(review, version);
         // A job that has arrived keeps its name. A planned job of that name then runs as its next run.
         var namesakes = review.Planned
-            .Where(planned => planned.Context.ShortName == job.Context.ShortName && planned.Run.Hash != job.Run.Hash).ToList();
+            .Where(planned => planned.Context.ShortName == job.Context.ShortName && planned.Run.Hash != job.Run.Hash)
+            .ToList();
         var refusal = review.CheckAccess(job) is { } accessFault ? $"{accessFault.Code}: {accessFault.What}" : null;
         string?[] warnings = [refusal, review.ReadSources(job.Run.Compiled).FindObstacle()];
         var planning = $"Version {review.RequestedVersion.Plan.Version} plans ANOTHER job named";

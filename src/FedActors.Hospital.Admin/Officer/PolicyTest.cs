@@ -35,7 +35,7 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun run)
     {
         get
         {
-            var count = Hospitals ?? run.Context.Participation.CountMin() + 1;
+            var count = Hospitals ?? run.Context.Participation.GetMinHospitals() + 1;
             var unnamed = Enumerable.Range(1, count).Select(number => new HospitalId($"hospital-{number}"));
             var hospitals = run.Context.Participation.Require.Union(unnamed).Take(count).Order();
             return StudyAccess.Derive(run, [.. hospitals], Limits.MinimumCount);
@@ -62,10 +62,10 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun run)
 
     /// <summary>One verdict for each rule. The hospital would take part if there is no refusal.</summary>
     /// <exception cref="FaultException">No noise reaches the job's epsilon.</exception>
-    public List<RuleVerdict> Judge(DateTimeOffset now)
+    public List<RuleVerdict> Evaluate(DateTimeOffset now)
     {
         var verdicts = PolicyRules.Check(policy, run, Invited).Select(RefineVerdict).ToList();
-        verdicts.Insert(0, JudgeAccess());
+        verdicts.Insert(0, EvaluateAccess());
         if (CheckCounts() is { Refusal: not null } counts)
             verdicts.Add(counts);
         if (PolicyRules.CheckWeight(policy, FindWeightCap()) is { Refusal: not null } weight)
@@ -77,7 +77,7 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun run)
         return verdicts;
     }
 
-    private RuleVerdict JudgeAccess()
+    private RuleVerdict EvaluateAccess()
     {
         var maximum = Limits.MaximumAccess;
         var refusal = Access.Check(maximum) is { } fault ? new PrivacyRefusal.PlanFaulty(fault) : null;
@@ -128,7 +128,7 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun run)
     {
         if (ledger.Scope != policy.Scope)
             return new PrivacyRefusal.LedgerOfAnotherScope(policy.Scope, ledger.Scope);
-        var grant = new CanonicalWriter("FA/policy-test/v2").Digest(run.Hash).Seal();
+        var grant = new CanonicalWriter("FA/policy-test/v2").Digest(run.Hash).ToDigest();
         var request = new ChargeRequest(run.Context.Name, grant, Round: 1, Attempt: 1, run.Budget!.Terms);
         return (ledger.Charge(request, policy.Lifetime, now) as LedgerDecision.Denied)?.Reason;
     }

@@ -113,16 +113,16 @@ public sealed class ReleaseListing(string? study, string? job)
         if (_jobs.Count > 0)
             output.WriteLine(TerminalTable.Of(
                 [.. JobTotal.Headings.Select(heading => heading.ToUpperInvariant())],
-                Jobs.Select(total => Array.ConvertAll(total.Summarise(), UntrustedText.Safe))) + "\n");
+                Jobs.Select(total => Array.ConvertAll(total.Summarise(), UntrustedText.Sanitize))) + "\n");
         foreach (var total in Jobs)
         {
-            output.WriteLine(UntrustedText.Safe($"Study {total.Study}, job {total.Job}"));
+            output.WriteLine(UntrustedText.Sanitize($"Study {total.Study}, job {total.Job}"));
             foreach (var (name, text) in total.ListFacts())
-                output.WriteLine(UntrustedText.Safe($"  {name,-10}  {text}"));
+                output.WriteLine(UntrustedText.Sanitize($"  {name,-10}  {text}"));
             output.WriteLine();
         }
         foreach (var line in Deletions.Concat(Gaps))
-            output.WriteLine(UntrustedText.Safe(line));
+            output.WriteLine(UntrustedText.Sanitize(line));
         if (_firstEntryTime is not { } begun)
         {
             output.WriteLine("The release record has no entry.");
@@ -169,7 +169,7 @@ public sealed class ReleaseListing(string? study, string? job)
     private static string FormatCell(object? value)
     {
         var text = Convert.ToString(value, CultureInfo.InvariantCulture) ?? "";
-        return UntrustedText.Safe(text);
+        return UntrustedText.Sanitize(text);
     }
 
     private static string DescribeDeletion(ChainedEntry<ReleaseEntry> line)

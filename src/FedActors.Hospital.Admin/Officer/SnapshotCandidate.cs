@@ -133,7 +133,7 @@ public sealed record SnapshotCandidate(
     {
         var datasets = node.Settings.Datasets;
         return datasets.FirstOrDefault(dataset => dataset.Name == name) ?? throw new FaultException(new Fault(
-            JobFaults.DatasetUnavailable, $"This hospital has no dataset '{UntrustedText.Safe(name)}'.",
+            JobFaults.DatasetUnavailable, $"This hospital has no dataset '{UntrustedText.Sanitize(name)}'.",
             $"{node.File}: node.hospital.datasets", "Describe the dataset there. The node needs no restart for this."));
     }
 

@@ -86,7 +86,7 @@ public sealed class StudyDecisions(DataOfficer officer)
     {
         var review = officer.ReviewWithoutSnapshot(name);
         var entry = review.HeldJobs.FirstOrDefault(held => held.Name == $"{name}.{job}");
-        if (entry?.Held is null || new ResultStore(officer.Node.Data).Identify(entry.Name) != entry.Held.Result)
+        if (entry?.Held is null || new ResultStore(officer.Node.Data).ComputeHash(entry.Name) != entry.Held.Result)
             throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
                 $"No result of job '{job}' waits for you, or this hospital lacks its copy.", name,
                 "'study show' lists the results that wait. If a copy is missing, check the disk and the node's log."));

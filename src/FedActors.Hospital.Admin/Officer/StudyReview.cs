@@ -29,7 +29,7 @@ namespace FedActors.Hospital.Admin.Officer;
 public sealed record StudyReview(
     HospitalNode Node, StudyReader Reader, StudyLog StudyLog, StudyEntry Study, DateTimeOffset Now)
 {
-    /// <summary>The snapshot that an approval would take, or has just taken; else null.</summary>
+    /// <summary>The snapshot that an approval would take, or has just taken; otherwise null.</summary>
     public SnapshotCandidate? Candidate { get; init; }
 
     /// <summary>Those of the candidate, or else of the approved snapshot.</summary>
@@ -480,7 +480,7 @@ public sealed record StudyReview(
         if (NeedsCount)
             yield return "The policy's nominal-patients are fewer than at the last approval, or are new. The study's "
                 + "jobs with differential privacy wait until you approve it again.";
-        if (Patients is { } patients && policy.Misjudges(patients) is { } misjudged)
+        if (Patients is { } patients && policy.CheckNominalPatients(patients) is { } misjudged)
             yield return FormatFault(misjudged);
         if (ReadLedger() is not { } ledger)
             yield break;

@@ -22,7 +22,7 @@ public sealed record ConsoleOptions(int? Port, TimeSpan LoginLifetime, OidcOptio
         var consoleOptions =
             new ConsoleOptions(port, reader.Duration("session", TimeSpan.FromMinutes(1), TimeSpan.FromHours(12)),
             OidcOptions.Read(reader.Section("intranet")));
-        reader.Done();
+        reader.ReportUnknownKeys();
         return consoleOptions;
     }
 }
@@ -51,11 +51,11 @@ public sealed record OidcOptions(
             reader.FilePath("key", ""), authority!, reader.Text("client-id", ""),
             reader.FilePath("client-secret-file", ""), [.. reader.Texts("scopes")], reader.Text("group-claim", ""),
             reader.Text("group", ""));
-        reader.Done();
+        reader.ReportUnknownKeys();
         if (address is null)
             return null;
         if (!System.Net.IPAddress.TryParse(options.Listen, out _))
-            reader.Report(RuntimeFaults.AddressMalformed, $"'{options.Listen}' is not an IP address.", "listen",
+            reader.Report(InfrastructureFaults.AddressMalformed, $"'{options.Listen}' is not an IP address.", "listen",
                 "Write an address of this machine, or 0.0.0.0 for all of them.");
         foreach (var key in Required.Where(key => reader.Text(key, "").Length == 0))
             reader.Report(InputFaults.MissingKey, $"The console on the intranet needs {key}.", key,

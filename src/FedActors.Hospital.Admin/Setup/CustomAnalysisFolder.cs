@@ -43,7 +43,7 @@ public sealed class CustomAnalysisFolder(string data)
                 Directory.Delete(_folder, recursive: true);
             if (analyses.Custom.IsEmpty)
                 return;
-            PrivateFile.MakeFolder(_folder);
+            PrivateFile.EnsureFolder(_folder);
             PrivateFile.WriteAllText(ListFile, JsonSerializer.Serialize(analyses.Custom));
         });
         AddPlans(analyses, jobs);
@@ -67,7 +67,7 @@ public sealed class CustomAnalysisFolder(string data)
 
     private string LocatePlan(string analysis, JsonElement settings)
     {
-        var key = new CanonicalWriter("FA/sum-plan/v1").Text(analysis).Text(settings.GetRawText()).Seal();
+        var key = new CanonicalWriter("FA/sum-plan/v1").Text(analysis).Text(settings.GetRawText()).ToDigest();
         return Path.Combine(_folder, $"{key}.json");
     }
 

@@ -23,7 +23,7 @@ internal enum HubConnectionMode
 /// <param name="Datasets">The queries that present the patients, with their dictionaries.</param>
 /// <param name="Privacy">The privacy policy and ledger. Null if the hospital declines all jobs with differential
 /// privacy.</param>
-/// <param name="Cluster">The hub's cluster if the hospital is a member of it; else null.</param>
+/// <param name="Cluster">The hub's cluster if the hospital is a member of it; otherwise null.</param>
 public sealed record HospitalOptions(
     ImmutableArray<HostPort> Hubs, ProxyOptions Proxy, ImmutableArray<DatasetOptions> Datasets,
     PrivacyFiles? Privacy = null, HubClusterOptions? Cluster = null)

@@ -52,7 +52,7 @@ public sealed class HospitalPatients
     }
 
     public static SnapshotFolder GetSnapshotFolder(HospitalNode node) =>
-        new(Path.Combine(node.Data, "snapshots"), FolderFlush.Of);
+        new(Path.Combine(node.Data, "snapshots"), FolderFlush.FlushParent);
 
     /// <summary>The key that decides which patients are held out. A hospital without a ledger draws it once.</summary>
     /// <exception cref="FaultException">FA-2041: the key is missing, or is not the one of the node's last
@@ -122,7 +122,7 @@ public sealed class HospitalPatients
         }
         isNew = ledger is null && lastStart?.Key is null;
         if (isNew)
-            return HoldoutKeyFile.Draw();
+            return HoldoutKeyFile.GenerateKey();
         throw CreateKeyException("The hospital's holdout key is missing.", ledger is not null && !File.Exists(ledger)
             ? "Restore the ledger and the key from their backup. If no job has used these patients yet, run 'fedactors "
                 + "privacy create', which makes both files."

@@ -34,7 +34,7 @@ public static class HospitalSection
             Management = ManagementOptions.Read(reader.Section("management"), isHub: false),
             Console = ConsoleOptions.Read(reader.Section("console")),
         };
-        reader.Done();
+        reader.ReportUnknownKeys();
         if (attachment == HubConnectionMode.Member && cluster is null)
             reader.Report(InputFaults.MissingKey, "A member of the hub's cluster needs a list of the hub's nodes.",
                 "cluster.nodes",
@@ -50,7 +50,7 @@ public static class HospitalSection
     {
         var policy = reader.FilePath("policy", "");
         var ledger = reader.FilePath("ledger", "");
-        reader.Done();
+        reader.ReportUnknownKeys();
         if (policy.Length == 0 != (ledger.Length == 0))
             reader.Report(HospitalFaults.PolicyWithoutLedger,
                 "A privacy policy needs a ledger, and a ledger needs a policy.",

@@ -36,8 +36,8 @@ public static class PolicyFile
         HoconReader.ReportStrayKeys(config, "policy", path, faults);
         var reader = HoconReader.Of(config, "policy", path, faults);
         var policy = Read(reader);
-        reader.Done();
-        faults.AddRange(policy.Faults().Where(fault => !reader.IsFaulty(fault.Where)).ToArray()
+        reader.ReportUnknownKeys();
+        faults.AddRange(policy.FindFaults().Where(fault => !reader.IsFaulty(fault.Where)).ToArray()
             .Select(fault => fault with { Where = $"{path}: {reader.GetPath(fault.Where)}" }));
         return faults.Count == 0 ? policy : throw new FaultException(faults);
     }
@@ -58,8 +58,8 @@ public static class PolicyFile
             reader.Integer("nominal-patients", 1, 1_000_000_000),
             (int)reader.Integer("minimum-hospitals", 1, 100_000),
             reader.Integer("minimum-patients", 0, 1_000_000_000),
-            ReadValidatedNumber(reader, "minimum-noise-multiplier", PrivacyRange.NoiseMultiplier),
-            ReadValidatedNumber(reader, "maximum-sampling-rate", PrivacyRange.SamplingRate),
+            ReadValidatedNumber(reader, "minimum-noise-multiplier", PrivacyRange.CheckNoiseMultiplier),
+            ReadValidatedNumber(reader, "maximum-sampling-rate", PrivacyRange.CheckSamplingRate),
             reader.Integer("maximum-rounds", 1, 100_000_000),
             (int)reader.Integer("minimum-survivors", 1, 100_000),
             (int)reader.Integer("assumed-colluders", 0, 100_000))
@@ -116,8 +116,8 @@ public static class PolicyFile
     }
 
     private static PrivacyBudget ReadBudget(HoconReader reader, string epsilon, string delta) =>
-        new(ReadValidatedNumber(reader, epsilon, PrivacyRange.Epsilon),
-            ReadValidatedNumber(reader, delta, PrivacyRange.Delta));
+        new(ReadValidatedNumber(reader, epsilon, PrivacyRange.CheckEpsilon),
+            ReadValidatedNumber(reader, delta, PrivacyRange.CheckDelta));
 
     private static double ReadValidatedNumber(HoconReader reader, string key, Func<double, IEnumerable<Fault>> check)
     {

@@ -3,8 +3,8 @@ using FedActors.Protocol.Machines;
 
 namespace FedActors.Hospital.Agent;
 
-/// <summary>Gives each job of a hospital its own <see cref="AggregationWorker"/>, so that a large job delays no other one.
-/// A worker stays until it has answered all its tasks. So a job's next party begins after the last one has closed.
+/// <summary>Gives each job of a hospital its own <see cref="AggregationWorker"/>, so that a large job delays no other
+/// one. A worker stays until it has answered all its tasks. So a job's next party begins after the last one has closed.
 /// </summary>
 internal sealed class AggregationWorkers(ReactionBuilder effects)
 {

@@ -107,7 +107,7 @@ public sealed class HospitalMachine : StateMachine
     {
         var isFromScheduler = input is StudyProtocol.IStudyQuestion or WitnessProtocol.LedgersAsked;
         if (isFromScheduler && sender != _scheduler)
-            AskKeeper(shown: null, sender);
+            ExchangeRecordHeads(shown: null, sender);
         Dispatch(input, sender);
     }
 
@@ -120,10 +120,10 @@ public sealed class HospitalMachine : StateMachine
                 Hold(input, sender);
                 break;
             case WitnessProtocol.HeadsShown shown:
-                AskKeeper(shown, sender);
+                ExchangeRecordHeads(shown, sender);
                 break;
             case RecordsGrown:
-                AskKeeper(shown: null, _scheduler);
+                ExchangeRecordHeads(shown: null, _scheduler);
                 break;
             case RollbackDetector.Exchanged exchanged:
                 OnExchanged(exchanged.Answer);
@@ -184,7 +184,7 @@ public sealed class HospitalMachine : StateMachine
     }
 
     // Only the hub can open a conversation. So the hospital sends its heads to the scheduler that asked last.
-    private void AskKeeper(WitnessProtocol.HeadsShown? shown, Peer scheduler)
+    private void ExchangeRecordHeads(WitnessProtocol.HeadsShown? shown, Peer scheduler)
     {
         _scheduler = scheduler;
         if (Site.RollbackDetector is not null)
@@ -217,7 +217,7 @@ public sealed class HospitalMachine : StateMachine
     private RoundParticipation? Join(IRoundMessage message, bool isAfterJob, Peer sender)
     {
         var name = message.Id.Job;
-        var authorizer = CreateJudge();
+        var authorizer = CreateAuthorizer();
         if (FindRefusal(authorizer, name, isAfterJob) is { } refusal)
         {
             Refuse(message, refusal, sender);
@@ -252,8 +252,8 @@ public sealed class HospitalMachine : StateMachine
         if (authorizer is null)
             return null;
         var answer = isAfterJob
-            ? authorizer.JudgeRelease(job)
-            : authorizer.Judge(_studyLog.FindJob(job)?.Hash ?? default);
+            ? authorizer.EvaluateRelease(job)
+            : authorizer.Evaluate(_studyLog.FindJob(job)?.Hash ?? default);
         return answer.Verdict == Verdict.Approved ? null : RoundRefusal.Unapproved(answer);
     }
 
@@ -271,12 +271,12 @@ public sealed class HospitalMachine : StateMachine
     // A job without approval keeps no patients, no program, no links and no vector.
     private void CheckApprovals()
     {
-        var authorizer = CreateJudge();
+        var authorizer = CreateAuthorizer();
         foreach (var job in _jobs.Values.ToArray())
         {
             if (FindRefusal(authorizer, job.Name, job.IsAfterJob) is { } refusal)
                 Leave(job, refusal);
-            else if (HasOutdatedPermit(authorizer, job))
+            else if (HasOutdatedAuthorization(authorizer, job))
                 Leave(
                     job, new RoundRefusal(DropReason.NeedsKeys, "The study has a new snapshot or other people here."));
             else
@@ -284,14 +284,14 @@ public sealed class HospitalMachine : StateMachine
         }
     }
 
-    private bool HasOutdatedPermit(JobAuthorizer? authorizer, RoundParticipation job)
+    private bool HasOutdatedAuthorization(JobAuthorizer? authorizer, RoundParticipation job)
     {
         var current = authorizer?.CreateAuthorization(_studyLog.FindJob(job.Name)!);
         return current is not null && !current.HasSameSnapshotAndReaders(job.Authorization);
     }
 
     // Null without studies. The roster must be the one that the parties get.
-    private JobAuthorizer? CreateJudge()
+    private JobAuthorizer? CreateAuthorizer()
     {
         if (Site.Studies is null)
             return null;
@@ -302,7 +302,8 @@ public sealed class HospitalMachine : StateMachine
     // JobClosed can get lost. But the hub names all unfinished jobs before it begins one.
     private void LeaveEndedJobs(StudyProtocol.AnswersRequested wanted)
     {
-        var ended = _jobs.Values.Where(job => !job.IsAfterJob && !wanted.Requests.Contains(job.Authorization.SignedJob.Hash));
+        var ended =
+            _jobs.Values.Where(job => !job.IsAfterJob && !wanted.Requests.Contains(job.Authorization.SignedJob.Hash));
         foreach (var job in ended.ToArray())
         {
             Effects.Info("{Hospital} leaves job {Job}, because the hub has ended it", Id, job.Name);
@@ -310,14 +311,14 @@ public sealed class HospitalMachine : StateMachine
         }
     }
 
-    private void AskInbox(object question, Peer asker)
+    private void AskInbox(object question, Peer replyTo)
     {
         if (_inbox is null)
         {
             _inbox = new Peer.Child("studies");
             Effects.Add(new StartInbox(_inbox));
         }
-        Effects.Forward(_inbox, question, asker);
+        Effects.Forward(_inbox, question, replyTo);
     }
 
     // The actor stops after a failed write. Withdraw from all rounds, or the hub waits until its timeout.

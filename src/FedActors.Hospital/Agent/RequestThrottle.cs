@@ -30,8 +30,8 @@ internal sealed class RequestThrottle(HospitalStudies studies)
     private readonly LruCache<Digest, Fault?> _obstacles = new(MaxRemembered);
     private readonly Dictionary<string, double> _spentInTurn = [];
 
-    /// <summary>Gives each person a new turn. Between two questions of the hub, she gets about one limit. So a flood of
-    /// her requests cannot hold back the answers about other studies.</summary>
+    /// <summary>Gives each person a new turn. Between two questions of the hub, they get about one limit. So a flood of
+    /// their requests cannot hold back the answers about other studies.</summary>
     public void BeginTurn() => _spentInTurn.Clear();
 
     /// <summary>Tries a request whose signature is checked, and returns its cost.</summary>
@@ -62,7 +62,7 @@ internal sealed class RequestThrottle(HospitalStudies studies)
             return null;
         var datasets = ListDatasets(study);
         var dictionary = SettingsJson.Write(datasets.ConvertAll(dataset => dataset.Columns));
-        var key = new CanonicalWriter("FA/obstacle/v1").Digest(study.Hash).Text(dictionary).Seal();
+        var key = new CanonicalWriter("FA/obstacle/v1").Digest(study.Hash).Text(dictionary).ToDigest();
         return _obstacles.GetOrAdd(key, () => trial.FindObstacle(study.Plan, datasets));
     }
 
@@ -85,7 +85,7 @@ internal sealed class RequestThrottle(HospitalStudies studies)
             var subject = job is null ? $"version {study.Plan.Version}" : $"job {job.Terms.Name}";
             var what = $"This hospital refuses {subject} of study {study.Plan.Name} by {author}. {e.Faults[0].What}";
             var refusal = new StudyEvent.RequestTooCostly(
-                studies.Clock.GetUtcNow(), request, author, UntrustedText.Safe(what), e.Faults[0].Fix);
+                studies.Clock.GetUtcNow(), request, author, UntrustedText.Sanitize(what), e.Faults[0].Fix);
             studies.StudyLog.Write(_ => refusal);
             throw new FaultException(refusal.ToFault());
         }

@@ -266,7 +266,8 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
     }
 
     private AggregationTask CreateTask(object request, Peer sender) =>
-        new(Party, request, new AggregationContext(hospital.Site, authorization, hospital.Witness, sender, hospital.Now));
+        new(Party, request,
+            new AggregationContext(hospital.Site, authorization, hospital.Witness, sender, hospital.Now));
 
     // The policy has changed while the party was masking the vector.
     private bool IsWithdrawn(Effect effect)
@@ -304,7 +305,8 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
         var run = turn.Round.Run;
         if (_logged.Add("offered"))
             Effects.Info("Job {Job} is offered to {Hospital}: {Work}, noise: {Noise}",
-                Name, hospital.Id, run.Limits.Method ?? run.Context.Settings.Analysis, EnumText.Of(run.Context.Privacy.Mode));
+                Name, hospital.Id, run.Limits.Method
+                    ?? run.Context.Settings.Analysis, EnumText.Of(run.Context.Privacy.Mode));
         if (StepRules.Check(turn.Round, hospital.Site) is { } refusal)
             DeclineStep(turn, refusal);
         else if (turn.Round.Step.Noise is null || TryReserve(turn))
@@ -318,7 +320,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
             Effects.Info("{Hospital} takes part in job {Job}", hospital.Id, Name);
         turn.Task = new StepExecutor.RunStep(turn.Offer, turn.Round, authorization, turn.CancellationToken)
         {
-            AsksOnly = turn.MustAsk,
+            IsDryRun = turn.MustAsk,
             HasVector = turn.HasVector,
             Buffers = _buffers,
             // The hub's deadline began before the offer arrived. The margin is wide, because a job chooses it.
@@ -355,7 +357,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
     // hospitals, and neither could run.
     private bool TryReserve(Turn turn)
     {
-        var charge = turn.Round.Price(turn.Offer.Id);
+        var charge = turn.Round.CreateChargeRequest(turn.Offer.Id);
         if (!hospital.IsReservedForOthers(charge))
         {
             Reservation = charge;

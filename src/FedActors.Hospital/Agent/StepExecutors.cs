@@ -145,6 +145,6 @@ internal sealed class StepExecutors(HospitalId hospital, int programsAtOnce, Rea
 
         public string Job => task.Offer.Id.Job;
 
-        public bool IsProgram => !task.AsksOnly && !task.HasVector && task.Round.Run.Limits.StartsProcess;
+        public bool IsProgram => !task.IsDryRun && !task.HasVector && task.Round.Run.Limits.StartsProcess;
     }
 }

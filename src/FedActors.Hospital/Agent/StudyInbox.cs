@@ -38,11 +38,13 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     /// <summary>The reply to a question; null if it needs none.</summary>
     public IWireMessage? Receive(StudyProtocol.IStudyQuestion question) => question switch
     {
-        AnswersRequested request => new Answered(site.Hospital, request.Number, [.. Judge(request.Requests)]),
+        AnswersRequested request =>
+            new Answered(site.Hospital, request.Number, [.. EvaluateRequests(request.Requests)]),
         StudyRelayed { Study: var study } =>
             Sign(StoreRequest(
                 study.Hash, $"study {study.Plan.Name} by {study.Author}", studyLog => AdmitStudy(studyLog, study))),
-        JobRelayed { Job: var job } => StoreRequest(job.Hash, $"{job.Compiled} by {job.Author}", log => AdmitJob(log, job)),
+        JobRelayed { Job: var job } =>
+            StoreRequest(job.Hash, $"{job.Compiled} by {job.Author}", log => AdmitJob(log, job)),
         DatasetsRequested => new DatasetsListed(
             site.Hospital, [.. _studies.ListDatasets().Select(dataset => dataset.SignedBy(site.Security.Key))]),
         _ => null,
@@ -51,7 +53,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     // Judges the requests in order, against a projected log in which each earlier approved job has begun. Two jobs can
     // each fit the remaining budget or allowance, so all hospitals reserve it for the earlier job. Otherwise each job
     // could win at some hospitals, and neither would run.
-    private IEnumerable<RequestVerdict> Judge(ImmutableArray<Digest> requests)
+    private IEnumerable<RequestVerdict> EvaluateRequests(ImmutableArray<Digest> requests)
     {
         _throttle.BeginTurn();
         _studies.OnAsked(requests);
@@ -61,10 +63,11 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         var projectedLog = studyLog;
         foreach (var request in requests.Distinct())
         {
-            var answer = authorizer.Judge(request);
+            var answer = authorizer.Evaluate(request);
             if (answer.Verdict == Verdict.Approved && studyLog.FindJob(request) is { Begun: null } job)
             {
-                if (new JobAuthorizer(_studies.Reader, projectedLog, facts).Judge(request).Verdict == Verdict.Approved)
+                if (new JobAuthorizer(_studies.Reader, projectedLog, facts).Evaluate(request)
+                    .Verdict == Verdict.Approved)
                     projectedLog = projectedLog.Apply(authorizer.CreateBegunEvent(job, plan: default));
                 else
                     answer = new RequestVerdict(request, Verdict.Pending,
@@ -102,7 +105,8 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     // A study stays approved if the node cannot run one of its jobs.
     private RequestVerdict WithFileObstacle(RequestVerdict answer, StudyLog studyLog)
     {
-        if (studyLog.FindJob(answer.Request) is { } entry && _studies.FindObstacle(entry.Signed.Compiled) is { } obstacle)
+        if (studyLog.FindJob(answer.Request) is { } entry
+            && _studies.FindObstacle(entry.Signed.Compiled) is { } obstacle)
         {
             var verdict = obstacle.ExitCode == ExitCode.NotReady ? Verdict.Pending : Verdict.Refused;
             if (verdict != answer.Verdict)
@@ -124,8 +128,9 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     {
         if (studyLog.FindStudy(answer.Request) is not { } study || study.Newest.Hash != answer.Request)
             return answer;
-        if (study.FindDeclinedJob(_studies.Reader) is not var (name, fault))
+        if (study.FindDeclinedJob(_studies.Reader) is not { } declined)
             return answer;
+        var (name, fault) = declined;
         var note = $"This hospital will decline job {name}. {fault.Code}: {fault.What} {fault.Fix}";
         return answer with { Reason = $"{answer.Reason} {note}".TrimStart() };
     }
@@ -177,7 +182,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             var answer = CreateVerdict(request, e.Faults[0]);
             if (TryMarkLogged(answer))
                 log(new Effect.Log(Severity.Warning, "A request from the hub ({Request}) is not kept: {Fault}",
-                    [UntrustedText.Safe(subject), UntrustedText.Safe($"{e.Faults[0]}")]));
+                    [UntrustedText.Sanitize(subject), UntrustedText.Sanitize($"{e.Faults[0]}")]));
             return new Answered(site.Hospital, Number: 0, [answer]);
         }
     }

@@ -23,7 +23,7 @@ public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobE
         entry.Decision is { IsApproved: true } || entry.Begun is { IsPlanned: true } || IsPlanned;
 
     /// <summary>Whether the job may take a model only from jobs that the officer has seen. In a study that explores,
-    /// she has accepted questions that she has not seen.</summary>
+    /// they have accepted questions that they have not seen.</summary>
     public bool NeedsReviewedSourceModel => !_job.HasNoise && study.Plan.Explore.Jobs == 0;
 
     /// <summary>Whether the job takes one of the study's exploring or unplanned jobs when it begins.</summary>
@@ -58,7 +58,7 @@ public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobE
 
     /// <summary>
     /// The first job among the sources of this job's model that the officer has not seen; null if there is none. A job
-    /// with noise may run unseen, and its author can shape its model. An exact job would then answer her question.
+    /// with noise may run unseen, and its author can shape its model. An exact job would then answer their question.
     /// </summary>
     public string? FindUnreviewedSource()
     {

@@ -17,26 +17,26 @@ namespace FedActors.Hospital.Approvals;
 public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, HospitalFacts site)
 {
     /// <summary>The answer about a study or a job, by its hash.</summary>
-    public RequestVerdict Judge(Digest request)
+    public RequestVerdict Evaluate(Digest request)
     {
         if (studyLog.Damage is not null)
             return new RequestVerdict(request, Verdict.Pending,
                 "This hospital cannot read its decisions, so it releases nothing.", HospitalFaults.StudyLogUnusable);
         if (studyLog.FindStudy(request) is { } study)
-            return JudgeVersion(study, study.FindVersion(request)!);
+            return EvaluateVersion(study, study.FindVersion(request)!);
         // The hub may have the same job with the signature of a newer key.
         if (studyLog.FindJob(request) is { } job && job.Signed.HasValidSignature(site.Roster))
-            return JudgeJob(job);
+            return EvaluateJob(job);
         return new RequestVerdict(request, Verdict.Unknown,
             "This hospital has no such request from a current researcher.", JobFaults.SignerUnknown);
     }
 
     /// <summary>The answer about a job that is about to read patients.</summary>
     /// <param name="plan">As <see cref="CompiledJob.Hash"/>, with the job's start.</param>
-    public RequestVerdict Judge(string name, Digest plan)
+    public RequestVerdict Evaluate(string name, Digest plan)
     {
         var job = studyLog.FindJob(name);
-        var answer = Judge(job?.Hash ?? default);
+        var answer = Evaluate(job?.Hash ?? default);
         if (answer.Verdict == Verdict.Approved && job!.Begun is { } begun && begun.Plan != plan)
             return CreateRefusedVerdict(
                 job, StudyFaults.JobRunsOnce, "The job has begun with another plan. Give it another name.");
@@ -44,15 +44,15 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
     }
 
     /// <summary>Whether the people of a job's study may get its result. This does not need the job's author.</summary>
-    public RequestVerdict JudgeRelease(string name)
+    public RequestVerdict EvaluateRelease(string name)
     {
         if (studyLog.Damage is not null || studyLog.FindJob(name) is not { } job)
-            return Judge(default);
-        var answer = JudgeStudy(studyLog.GetStudy(job));
-        return answer.Verdict == Verdict.Approved ? JudgePolicyFile(job) ?? answer : answer;
+            return Evaluate(default);
+        var answer = EvaluateStudy(studyLog.GetStudy(job));
+        return answer.Verdict == Verdict.Approved ? EvaluatePolicyFile(job) ?? answer : answer;
     }
 
-    /// <summary>The authorization of a job that <see cref="Judge(Digest)"/> has approved.</summary>
+    /// <summary>The authorization of a job that <see cref="Evaluate(Digest)"/> has approved.</summary>
     public JobAuthorization CreateAuthorization(JobEntry job)
     {
         var study = studyLog.GetStudy(job);
@@ -88,9 +88,9 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
     }
 
     // A version that is newer than the approved version is an amendment, and gets a separate verdict.
-    private RequestVerdict JudgeVersion(StudyEntry study, SignedStudy version)
+    private RequestVerdict EvaluateVersion(StudyEntry study, SignedStudy version)
     {
-        var answer = JudgeStudy(study);
+        var answer = EvaluateStudy(study);
         answer = answer with { Request = version.Hash, Readers = ListReaders(study) };
         if (answer.Verdict != Verdict.Approved || version.Plan.Version <= study.Plan.Version)
             return answer;
@@ -126,7 +126,7 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
     private static string FormatKeyOwners(ImmutableArray<MemberKey> keys) =>
         string.Join(", ", keys.Select(key => key.Name));
 
-    private RequestVerdict JudgeStudy(StudyEntry study)
+    private RequestVerdict EvaluateStudy(StudyEntry study)
     {
         var hash = study.Signed.Hash;
         var verdict = study.FindVerdict(site.Now);
@@ -157,10 +157,10 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         };
     }
 
-    private RequestVerdict JudgeJob(JobEntry job)
+    private RequestVerdict EvaluateJob(JobEntry job)
     {
         var study = studyLog.GetStudy(job);
-        if (JudgeStudy(study) is { Verdict: not Verdict.Approved } unapproved)
+        if (EvaluateStudy(study) is { Verdict: not Verdict.Approved } unapproved)
             return unapproved with { Request = job.Hash };
         if (job.Decision is { IsApproved: false } refusal)
             return CreateRefusedVerdict(
@@ -169,14 +169,15 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
             return CreateRefusedVerdict(
                 job, StudyFaults.JobRunsOnce, "The job has begun with patients that the hospital has since "
                 + "replaced. Run a planned job without differential privacy again, and give any other job a new name.");
-        if (JudgeRestore(job, study) is { } concern)
+        if (EvaluateRestore(job, study) is { } concern)
             return concern;
-        if (JudgePolicyFile(job) is { } unusable)
+        if (EvaluatePolicyFile(job) is { } unusable)
             return unusable;
         try
         {
-            return JudgeRevision(job) ?? JudgeOutline(job) ?? JudgeNoise(job, study) ?? JudgeStatus(job, study)
-                ?? JudgeSource(job) ?? JudgeNetwork(job) ?? new RequestVerdict(job.Hash, Verdict.Approved);
+            return EvaluateRevision(job) ?? EvaluateOutline(job) ?? EvaluateNoise(job, study)
+                ?? EvaluateStatus(job, study)
+                ?? EvaluateSource(job) ?? EvaluateNetwork(job) ?? new RequestVerdict(job.Hash, Verdict.Approved);
         }
         // A newer version may refuse a job that an older one has accepted.
         catch (FaultException e)
@@ -185,30 +186,30 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         }
     }
 
-    private RequestVerdict? JudgePolicyFile(JobEntry job) => site.PolicyFault is null
+    private RequestVerdict? EvaluatePolicyFile(JobEntry job) => site.PolicyFault is null
         ? null
         : CreatePendingVerdict(
             job, HospitalFaults.PolicyUnusable, "This hospital's policy file has a fault, so it releases nothing.");
 
-    private RequestVerdict? JudgeRevision(JobEntry job) =>
+    private RequestVerdict? EvaluateRevision(JobEntry job) =>
         ReadJob(job).RevisionFault is { } revisionFault
             ? CreateRefusedVerdict(job, revisionFault.Number, $"{revisionFault.What} {revisionFault.Fix}")
             : null;
 
     // The hub schedules by the outline, and shows it to operators.
-    private RequestVerdict? JudgeOutline(JobEntry job) => job.Signed.Outline == ReadJob(job).Run.Outline
+    private RequestVerdict? EvaluateOutline(JobEntry job) => job.Signed.Outline == ReadJob(job).Run.Outline
         ? null
         : CreateRefusedVerdict(
             job, JobFaults.OfferNotSigned, "The job's outline does not follow from its settings. Submit it with "
             + "the version of FedActors that this hospital has.");
 
     // Otherwise a job could run the network of another study, by naming its hash.
-    private RequestVerdict? JudgeNetwork(JobEntry job) =>
+    private RequestVerdict? EvaluateNetwork(JobEntry job) =>
         ReadJob(job).Limits.RunsNetwork && job.Signed.Terms.FindFile(AttachedFile.Network) is null
             ? CreateRefusedVerdict(job, JobFaults.CannotRunNetwork, "The job does not bring the file of its network.")
             : null;
 
-    private RequestVerdict? JudgeRestore(JobEntry job, StudyEntry study)
+    private RequestVerdict? EvaluateRestore(JobEntry job, StudyEntry study)
     {
         if (job.IsInBackup)
             return CreateRefusedVerdict(job, StudyFaults.JobRunsOnce, "The job is done. Give a new job another name.");
@@ -220,11 +221,11 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         return null;
     }
 
-    private RequestVerdict? JudgeNoise(JobEntry job, StudyEntry study)
+    private RequestVerdict? EvaluateNoise(JobEntry job, StudyEntry study)
     {
         if (!ReadJob(job).HasNoise)
-            return JudgeAccess(job, study);
-        if (!ReadJob(job).IsProvablyPrivate && JudgeAccess(job, study) is { } refusal)
+            return EvaluateAccess(job, study);
+        if (!ReadJob(job).IsProvablyPrivate && EvaluateAccess(job, study) is { } refusal)
             return refusal;
         if (site.Scope is not null && site.Scope != studyLog.Scope?.Scope)
             return CreatePendingVerdict(job, HospitalFaults.ScopeChanged,
@@ -240,12 +241,12 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         return null;
     }
 
-    private RequestVerdict? JudgeAccess(JobEntry job, StudyEntry study) =>
+    private RequestVerdict? EvaluateAccess(JobEntry job, StudyEntry study) =>
         CheckAccess(study, study.Signed, ReadJob(job)) is { } accessFault
             ? CreateRefusedVerdict(job, accessFault.Number, $"{accessFault.What} {accessFault.Fix}")
             : null;
 
-    private RequestVerdict? JudgeStatus(JobEntry job, StudyEntry study)
+    private RequestVerdict? EvaluateStatus(JobEntry job, StudyEntry study)
     {
         var status = FindStatus(job);
         var excess = status.FindExcess();
@@ -267,7 +268,7 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         return CreatePendingVerdict(job, JobFaults.ApprovalPending, objection + refusal);
     }
 
-    private RequestVerdict? JudgeSource(JobEntry job) => FindStatus(job).FindUnreviewedSource() is { } source
+    private RequestVerdict? EvaluateSource(JobEntry job) => FindStatus(job).FindUnreviewedSource() is { } source
         ? CreatePendingVerdict(job, JobFaults.ApprovalPending,
             $"The job has no noise, and its model comes from job {source}. The data officer must approve {source} too.")
         : null;

@@ -12,7 +12,7 @@ public sealed record PrivacyScope(string Scope, Digest Ledger)
 {
     public static PrivacyScope Identify(PrivacyLedger ledger) => new(ledger.Scope, ledger.Origin);
 
-    /// <summary>FA-8113 if this ledger belongs to another population; else null.</summary>
+    /// <summary>FA-8113 if this ledger belongs to another population; otherwise null.</summary>
     public Fault? FindChange(PrivacyLedger ledger) => Identify(ledger) == this ? null : new Fault(
         HospitalFaults.ScopeChanged,
         $"The ledger of '{ledger.Scope}' is not the one that this node has used for '{Scope}'. "

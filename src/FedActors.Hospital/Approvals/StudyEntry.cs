@@ -22,7 +22,7 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
 
     public SignedStudy Newest => Versions[^1].Study;
 
-    /// <summary>The newest version of an approved study, while it waits for the officer; else null.</summary>
+    /// <summary>The newest version of an approved study, while it waits for the officer; otherwise null.</summary>
     public SignedStudy? Amendment => Newest == Signed || RefusedAmendment is not null ? null : Newest;
 
     /// <summary>Null unless the officer has refused the newest version, and an earlier one stays in force.</summary>
@@ -60,8 +60,9 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     {
         get
         {
-            if (Approvals.LastOrDefault() is not { Number: var number })
+            if (Approvals.LastOrDefault() is not { } last)
                 return SnapshotName.None;
+            var number = last.Number;
             var first = Approvals.First(approval => approval.Number == number);
             return new SnapshotName(number, ToDay(first.At));
         }
@@ -146,7 +147,8 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
         Versions.SelectMany(version => version.Study.Plan.Jobs).Concat(Jobs.Select(job => job.Signed.Compiled));
 
     /// <summary>Whether exactly this job has begun at the hospital.</summary>
-    public bool HasBegun(StudyJob job) => Jobs.Exists(run => run.Begun is not null && run.Signed.Compiled.Hash == job.Hash);
+    public bool HasBegun(StudyJob job) =>
+        Jobs.Exists(run => run.Begun is not null && run.Signed.Compiled.Hash == job.Hash);
 
     private IEnumerable<JobEntry> ListAcceptedJobs() =>
         Jobs.Where(job => job.Begun is not null || job.Decision is { IsApproved: true });
@@ -196,7 +198,7 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     public bool NeedsNewApproval(JobEntry job) => IsRestored && job is { Decision: null, IsInBackup: false };
 
     /// <summary>The snapshots that no job may use any more.</summary>
-    /// <param name="confirmed">See <see cref="Agent.ClockRecord.FindConfirmedTime"/>.</param>
+    /// <param name="confirmed">See <see cref="Records.ClockRecord.FindConfirmedTime"/>.</param>
     public ImmutableHashSet<Digest> ListUnusedSnapshots(DateTimeOffset confirmed) =>
         FindVerdict(confirmed) == Verdict.Approved ? Snapshots.Remove(Approval!.Snapshot) : Snapshots;
 

@@ -126,7 +126,7 @@ public abstract record StudyEvent(DateTimeOffset At)
 
     /// <summary>A job has read patients, but has sent no sum. See <see cref="IncidentLog"/>.</summary>
     /// <param name="Job">STUDY.JOB.</param>
-    /// <param name="Cause">The kind and place of an error; else empty. It contains no value of a patient.</param>
+    /// <param name="Cause">The kind and place of an error; otherwise empty. It contains no value of a patient.</param>
     public sealed record ReadingFailed(DateTimeOffset At, string Job, int Round, DataAccessFailure Kind, string Cause)
         : StudyEvent(At)
     {

@@ -60,7 +60,7 @@ public sealed record StudyLog
 
     public StudyEntry GetStudy(JobEntry job) => FindStudy(job.Signed.Study)!;
 
-    /// <summary>FA-8404 if nobody has reconciled the ledger since a restore; else null.</summary>
+    /// <summary>FA-8404 if nobody has reconciled the ledger since a restore; otherwise null.</summary>
     /// <param name="reconciledAt">As <see cref="PrivacyLedger.ReconciledAt"/>; -1 without a ledger.</param>
     public Fault? FindReconciliationFault(long reconciledAt)
     {
@@ -74,7 +74,7 @@ public sealed record StudyLog
     }
 
     /// <summary>
-    /// FA-8140 while a study waits for the officer because the node's disk was rolled back; else null.
+    /// FA-8140 while a study waits for the officer because the node's disk was rolled back; otherwise null.
     /// </summary>
     public Fault? FindRollbackFault(DateTimeOffset now)
     {

@@ -246,7 +246,7 @@ internal sealed class ConnectionMachine(
                 break;
             case (_, SessionProtocol.Broken) when _openPoll is null:
                 Retry(NewSession(), new Fault(
-                    RuntimeFaults.HubUnreachable, "The hub does not accept this hospital's new session.", "",
+                    InfrastructureFaults.HubUnreachable, "The hub does not accept this hospital's new session.", "",
                     "If this continues, the hub probably has a different key for this hospital. Ask the federation's "
                         + "office."));
                 break;
@@ -263,7 +263,7 @@ internal sealed class ConnectionMachine(
     private void OnAcknowledged(SessionProtocol.Posted post, SessionProtocol.Acknowledged acknowledgement)
     {
         Close(post);
-        _outbox.Heard(acknowledgement.Number);
+        _outbox.Acknowledge(acknowledgement.Number);
         Post();
         if (_openPoll is null)
         {
@@ -334,7 +334,7 @@ internal sealed class ConnectionMachine(
     {
         Span<byte> jitter = stackalloc byte[1];
         random.Fill(jitter);
-        var (min, max) = _loggedFault?.Fault.Number == RuntimeFaults.ProxyLoginNeeded
+        var (min, max) = _loggedFault?.Fault.Number == InfrastructureFaults.ProxyLoginNeeded
             ? (FirstLoginPause, MaxLoginPause)
             : (MinRetryDelay, MaxRetryDelay);
         var pause = TimeSpan.FromTicks(Math.Clamp(_retryDelay.Ticks, min.Ticks, max.Ticks));
@@ -347,7 +347,7 @@ internal sealed class ConnectionMachine(
     private void Log(Fault fault)
     {
         if (_loggedFault is var (last, at) && last.Number == fault.Number
-            && (fault.Number != RuntimeFaults.HubUnreachable || last.Fix == fault.Fix || Now - at < LogInterval))
+            && (fault.Number != InfrastructureFaults.HubUnreachable || last.Fix == fault.Fix || Now - at < LogInterval))
             return;
         Effects.Warn("{Hospital} cannot reach its hub, and keeps trying. {Fault}", hospital, fault);
         _loggedFault = new LoggedFault(fault, Now);
@@ -356,7 +356,7 @@ internal sealed class ConnectionMachine(
     private Fault? ValidateChallenge(SessionProtocol.Challenge challenge, TimeSpan uptime)
     {
         if (challenge.Hospital != hospital || challenge.Nonce != _hello!.Nonce
-            || !roster().Coordinator.Verifies(challenge.Statement(), challenge.Signature))
+            || !roster().Coordinator.Verify(challenge.ComputeHash(), challenge.Signature))
             return new Fault(HospitalFaults.HubNotGenuine, "The answer does not have the hub's signature.", "",
                 "Check that hub and hospital have joined the same federation.");
         _hubTime = challenge.At is { } at ? new HubTime(at, uptime) : null;
@@ -413,7 +413,7 @@ internal sealed class ConnectionMachine(
         var isConnected = _openPoll is not null && _loggedFault is null;
         if (_posts.Count >= (isConnected ? MaxOpenPosts : 1))
             return;
-        if (_outbox.Batch() is not [.., var newest] envelopes)
+        if (_outbox.GetBatch() is not [.., var newest] envelopes)
             return;
         if (_posts.Exists(open => open.Messages[^1].Number >= newest.Number))
             return;
@@ -423,23 +423,24 @@ internal sealed class ConnectionMachine(
 
     private void PollForMessages()
     {
-        var poll = new SessionProtocol.MailRequested(hospital, _outbox.End!.Session, _outbox.End.Heard, _pollWait)
+        var poll = new SessionProtocol.MailRequested(
+            hospital, _outbox.Endpoint!.Session, _outbox.Endpoint.LastReceived, _pollWait)
         {
             Version = SoftwareVersion.Text,
         };
-        Ask(_openPoll = poll with { Signature = key.Sign(poll.Statement()) });
+        Ask(_openPoll = poll with { Signature = key.Sign(poll.ComputeHash()) });
     }
 
     /// <summary>False if only a new session can help.</summary>
     private bool TryProcessEnvelope(SessionProtocol.Envelope envelope)
     {
-        switch (_outbox.End!.Open(envelope))
+        switch (_outbox.Endpoint!.Open(envelope))
         {
-            case SessionStep.Whole whole:
+            case SessionStep.Complete whole:
                 if (WireSerializer.TryRead(whole.Manifest, whole.Bytes, out var message, out var reason))
                     Effects.Send(Inbox, new InboxMessage(whole.Conversation, message, whole.Bytes.Length));
                 else
-                    Effects.Warn("A message of the hub cannot be read: {Reason}", UntrustedText.Safe(reason));
+                    Effects.Warn("A message of the hub cannot be read: {Reason}", UntrustedText.Sanitize(reason));
                 return true;
             case SessionStep.SessionRefused refused:
                 Effects.Warn("A message in the name of the hub is refused: {Reason}", refused.Reason);
@@ -447,7 +448,7 @@ internal sealed class ConnectionMachine(
             case SessionStep.SessionBroken broken:
                 Effects.Warn("{Hospital} starts a new session with its hub: {Reason}", hospital, broken.Reason);
                 return false;
-            case SessionStep.Known:
+            case SessionStep.NoMessage:
                 return true;
             case var other:
                 throw new InvalidOperationException($"Unknown step of a session: {other.GetType().Name}.");

@@ -24,7 +24,7 @@ public sealed class Download(Digest name, int length)
     /// <summary>Hears of each piece; null if nobody watches.</summary>
     public TransferProgress? Progress { get; init; }
 
-    /// <inheritdoc cref="Sessions.ExpectedFile.Buffers"/>
+    /// <inheritdoc cref="Site.ExpectedFile.Buffers"/>
     public JobBuffers? Buffers { get; init; }
 
     /// <summary>The number of bytes that are here. The download continues with the next one.</summary>

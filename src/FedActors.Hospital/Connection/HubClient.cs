@@ -186,7 +186,7 @@ public sealed class HubClient : IHubClient
             }, timeout, cancellationToken);
         }
         catch (HubException e)
-            when (e.Fault.Number == RuntimeFaults.ProxyLoginNeeded && _proxy.TryFallBackToBasic(isRepeated))
+            when (e.Fault.Number == InfrastructureFaults.ProxyLoginNeeded && _proxy.TryFallBackToBasic(isRepeated))
         {
             return await AskAsync(exchange, timeout, cancellationToken, isRepeated: true);
         }
@@ -279,7 +279,7 @@ public sealed class HubClient : IHubClient
                 new HubException(new Fault(HospitalFaults.FileNotOffered,
                 "The hub does not offer or expect this file.", $"{hub}",
                 "Ignore this error if it happens once. The round may be over."), isFinal: true),
-            HttpStatusCode.InternalServerError => new HubException(new Fault(RuntimeFaults.EndpointFailed,
+            HttpStatusCode.InternalServerError => new HubException(new Fault(InfrastructureFaults.EndpointFailed,
                 "An unexpected error occurred at the hub (HTTP status 500).", $"{hub}",
                 "The hospital tries again. If this does not end, ask the hub's operator to read the hub's log.")),
             var status => CreateBadResponseException(hub, $"The answer has the status {(int)status}."),
@@ -293,7 +293,7 @@ public sealed class HubClient : IHubClient
 
     private bool ValidateHubCertificate(X509Certificate2? certificate)
     {
-        var isHub = _admission.RefusalOf(certificate) is null;
+        var isHub = _admission.FindRefusal(certificate) is null;
         _certificateFault = isHub ? null : CreateCertificateFault(certificate);
         return isHub;
     }
@@ -305,10 +305,10 @@ public sealed class HubClient : IHubClient
         // Another federation can have the same name.
         if (certificate?.Issuer == root.Subject
             && Certificates.ValidateIgnoringExpiry(certificate, root, Certificates.ServerUsage, now, "")
-            is var fault && fault?.Number != RuntimeFaults.CertificateUntrusted)
+            is var fault && fault?.Number != InfrastructureFaults.CertificateUntrusted)
             return new Fault(HospitalFaults.HubNotGenuine,
                 $"The hub's certificate does not fit the members file. {fault?.What ?? "The file has another key."}",
-                "", fault?.Number == RuntimeFaults.CertificateNotYetValid
+                "", fault?.Number == InfrastructureFaults.CertificateNotYetValid
                     ? fault.Fix
                     : "The hospital fetches a newer file by itself. A hub with a new key must restart.");
         return new Fault(HospitalFaults.HubNotGenuine,
@@ -323,7 +323,7 @@ public sealed class HubClient : IHubClient
     private Uri? GetProxyAddress(HostPort hub) => _proxy.GetProxy(new Uri($"https://{hub}"));
 
     private static HubException CreateBadResponseException(HostPort hub, string what) =>
-        new(new Fault(RuntimeFaults.HubUnreachable,
+        new(new Fault(InfrastructureFaults.HubUnreachable,
         $"The hub's answer cannot be used: {what}", $"{hub}",
         "Check that hub and hospital run the same version of FedActors."));
 
@@ -339,7 +339,7 @@ public sealed class HubClient : IHubClient
             // The handler checks each TLS connection against the hub's certificate, also one to a proxy.
             HttpRequestException or OperationCanceledException when GetProxyAddress(hub) is { Scheme: "https" } =>
                 CreateException(
-                    RuntimeFaults.HubUnreachable,
+                    InfrastructureFaults.HubUnreachable,
                     $"The address of the proxy {GetProxyAuthority(hub)} begins with https://.",
                     "Write http:// in the variable HTTPS_PROXY. The connection to the hub stays encrypted.",
                     isFinal: true),
@@ -347,10 +347,10 @@ public sealed class HubClient : IHubClient
             HttpRequestException { HttpRequestError: HttpRequestError.ProxyTunnelError } tunnel =>
                 (int?)tunnel.StatusCode switch
                 {
-                    407 or 401 => CreateException(RuntimeFaults.ProxyLoginNeeded,
+                    407 or 401 => CreateException(InfrastructureFaults.ProxyLoginNeeded,
                         $"The proxy {GetProxyAuthority(hub)} demands a login, or refuses the one it got.",
                         "Set node.hospital.proxy.user and password-file.", isFinal: true),
-                    var status => CreateException(RuntimeFaults.HubUnreachable,
+                    var status => CreateException(InfrastructureFaults.HubUnreachable,
                         $"The proxy {GetProxyAuthority(hub)} does not connect to the hub."
                             + (status is not null ? $" Its answer has the status {status}." : ""),
                         "Check that the hub runs. Ask the proxy's administrator to allow connections to this address.",
@@ -364,23 +364,24 @@ public sealed class HubClient : IHubClient
                 HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError,
             } http when GetProxyAuthority(hub) is { } proxy =>
                 CreateException(
-                    RuntimeFaults.HubUnreachable, $"The proxy {proxy} does not answer: {DescribeCause(http)}.",
+                    InfrastructureFaults.HubUnreachable, $"The proxy {proxy} does not answer: {DescribeCause(http)}.",
                     $"Check {_proxy.Setting}, and that the proxy runs."),
             HttpRequestException { HttpRequestError: HttpRequestError.NameResolutionError } =>
-                CreateException(RuntimeFaults.HubUnreachable, $"This machine finds no address for the name {hub.Host}.",
+                CreateException(
+                    InfrastructureFaults.HubUnreachable, $"This machine finds no address for the name {hub.Host}.",
                     "Check the name. If only a proxy can reach the internet, set node.hospital.proxy. " + IfMoved),
             // With TLS 1.3, a client hears of a refused certificate only in this way.
             HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded } =>
-                CreateException(RuntimeFaults.HubUnreachable, "The hub ended the connection without an answer.",
+                CreateException(InfrastructureFaults.HubUnreachable, "The hub ended the connection without an answer.",
                     "If this does not end soon, the hub refuses this hospital's certificate, for example because it "
                         + "is revoked. Ask the federation's office."),
-            HttpRequestException http => CreateException(RuntimeFaults.HubUnreachable,
+            HttpRequestException http => CreateException(InfrastructureFaults.HubUnreachable,
                 $"The hub does not answer: {DescribeCause(http)}.",
                 $"Check that the hub runs, and that {firewall}. {IfMoved}"),
             OperationCanceledException =>
-                CreateException(RuntimeFaults.HubUnreachable, "The hub does not answer in time.",
+                CreateException(InfrastructureFaults.HubUnreachable, "The hub does not answer in time.",
                 $"Check that the hub runs, and that {firewall}. {IfMoved}"),
-            IOException or SerializationException => CreateException(RuntimeFaults.HubUnreachable,
+            IOException or SerializationException => CreateException(InfrastructureFaults.HubUnreachable,
                 $"The connection to the hub failed: {DescribeCause(failure)}.", $"Check that {firewall}."),
             _ => null,
         };
@@ -395,7 +396,7 @@ public sealed class HubClient : IHubClient
 
         // The message can quote a proxy's answer.
         static string DescribeCause(Exception e) =>
-            UntrustedText.Safe(e.GetBaseException().Message.Split('\n')[0].TrimEnd('.'));
+            UntrustedText.Sanitize(e.GetBaseException().Message.Split('\n')[0].TrimEnd('.'));
     }
 
     private static TimeSpan Min(TimeSpan span, TimeSpan other) => span < other ? span : other;

@@ -63,7 +63,7 @@ public sealed class HubConnection(HubConnection.ConnectionSettings settings, IAc
         if (message is MembersFileWatcher.Changed)
             message = new ConnectionMachine.MembersChanged();
         base.OnReceive(message);
-        settings.Connectivity?.MarkProblem(((ConnectionMachine)Machine).Problem);
+        settings.Connectivity?.RecordProblem(((ConnectionMachine)Machine).Problem);
     }
 
     protected override void CarryOut(Effect effect)
@@ -87,7 +87,7 @@ public sealed class HubConnection(HubConnection.ConnectionSettings settings, IAc
                 settings.ReportTime(hub.At);
                 break;
             case ConnectionMachine.MarkHeard heard:
-                settings.Connectivity?.MarkHeard(heard.At);
+                settings.Connectivity?.RecordContact(heard.At);
                 break;
             default:
                 base.CarryOut(effect);
@@ -103,7 +103,7 @@ public sealed class HubConnection(HubConnection.ConnectionSettings settings, IAc
         if (failure is HubException known)
             return new(known.Fault, known.WasCut);
         var what = $"The hub does not answer: {failure.Message.TrimEnd('.')}.";
-        return new(new Fault(RuntimeFaults.HubUnreachable, what, "", "Wait."), WasCut: false);
+        return new(new Fault(InfrastructureFaults.HubUnreachable, what, "", "Wait."), WasCut: false);
     }
 
     private ConnectionMachine.Fetched EndFetch(ConnectionMachine.FetchMembers fetch, string? failure) =>

@@ -11,22 +11,22 @@ namespace FedActors.Hospital.Connection;
 public sealed class HubConnectivity(string folder)
 {
     /// <summary>The file whose time of change says when the hub last answered.</summary>
-    public const string HeardMark = "hub-heard";
+    public const string LastContactFileName = "hub-heard";
 
     /// <summary>A hub that is silent for longer counts as unreachable.</summary>
     public static readonly TimeSpan MaxSilence = TimeSpan.FromMinutes(1);
 
-    private readonly string _heard = Path.Combine(folder, HeardMark);
+    private readonly string _heard = Path.Combine(folder, LastContactFileName);
     private readonly string _lost = Path.Combine(folder, "hub-lost");
     private volatile Fault? _problem;
 
     /// <summary>When the hub was last heard; null if it never was.</summary>
-    public DateTimeOffset? HeardAt => File.Exists(_heard) ? File.GetLastWriteTimeUtc(_heard) : null;
+    public DateTimeOffset? LastContactAt => File.Exists(_heard) ? File.GetLastWriteTimeUtc(_heard) : null;
 
     /// <summary>Why the hospital is out of contact; null if it is in contact.</summary>
     public Fault? FindFault(DateTimeOffset now)
     {
-        if (HeardAt is not { } heard)
+        if (LastContactAt is not { } heard)
             return Explain("The node has not reached the hub yet.");
         if (now - heard > MaxSilence)
             return Explain($"The last contact with the hub was {TimeText.Ago(heard, now)}.");
@@ -34,18 +34,18 @@ public sealed class HubConnectivity(string folder)
     }
 
     /// <summary>Notes that the hub has answered.</summary>
-    public void MarkHeard(DateTimeOffset at) => TryWrite(() =>
+    public void RecordContact(DateTimeOffset at) => TryWrite(() =>
     {
-        PrivateFile.Make(_heard);
+        PrivateFile.EnsureFile(_heard);
         File.SetLastWriteTimeUtc(_heard, at.UtcDateTime);
     });
 
     /// <summary>Notes the <see cref="ConnectionMachine.Problem"/>.</summary>
-    public void MarkProblem(Fault? problem)
+    public void RecordProblem(Fault? problem)
     {
         _problem = problem;
         if (problem is not null)
-            TryWrite(() => PrivateFile.Make(_lost));
+            TryWrite(() => PrivateFile.EnsureFile(_lost));
         else if (File.Exists(_lost))
             TryWrite(() => File.Delete(_lost));
     }
@@ -64,5 +64,5 @@ public sealed class HubConnectivity(string folder)
 
     private Fault Explain(string what) => _problem is { } cause
         ? cause with { What = $"{what} {cause.What}" }
-        : new Fault(RuntimeFaults.HubUnreachable, what, "", "The node keeps trying. Read its log.");
+        : new Fault(InfrastructureFaults.HubUnreachable, what, "", "The node keeps trying. Read its log.");
 }

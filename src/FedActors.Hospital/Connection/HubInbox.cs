@@ -23,7 +23,7 @@ namespace FedActors.Hospital.Connection;
 /// </summary>
 internal sealed class HubInbox : ReceiveActor
 {
-    private sealed record Answer(InboxMessage Letter) : INoSerializationVerificationNeeded;
+    private sealed record Answer(InboxMessage Incoming) : INoSerializationVerificationNeeded;
 
     /// <param name="Bytes">Null if the file did not arrive.</param>
     private sealed record Fetched(Transfer Transfer, byte[]? Bytes, Exception? Failure)
@@ -48,7 +48,7 @@ internal sealed class HubInbox : ReceiveActor
         _backlog = backlog;
         Receive<InboxMessage>(Admit);
         Receive<Transfer>(BeginDownload);
-        Receive<Answer>(answer => Send(answer.Letter));
+        Receive<Answer>(answer => Send(answer.Incoming));
         Receive<Fetched>(OnFetched);
         Receive<Uploaded>(done => End(_uploads, done.Transfer));
         Receive<Withdrawn>(_ => { });
@@ -66,22 +66,22 @@ internal sealed class HubInbox : ReceiveActor
             transfer.Stop.Cancel();
     }
 
-    private void Admit(InboxMessage letter)
+    private void Admit(InboxMessage incoming)
     {
         // Answers and the log repeat the job's name.
-        if (letter.Message is IRoundMessage { Id.Job: var job } && !HospitalId.IsPlain(job))
+        if (incoming.Message is IRoundMessage { Id.Job: var job } && !HospitalId.IsPlain(job))
             _log.Warning("A message of the hub names no valid job");
-        else if (_backlog.TryAdd(letter.Bytes))
-            Route(letter);
+        else if (_backlog.TryAdd(incoming.Bytes))
+            Route(incoming);
         else
             _log.Warning("A message of the hub is dropped, because too many earlier ones still wait");
         if (_backlog.TakeReceipt() is { } receipt)
             _agent.Tell(receipt);
     }
 
-    private void Route(InboxMessage letter)
+    private void Route(InboxMessage incoming)
     {
-        switch (letter.Message)
+        switch (incoming.Message)
         {
             case SessionProtocol.FileRequested wanted:
                 BeginUpload(wanted);
@@ -91,14 +91,14 @@ internal sealed class HubInbox : ReceiveActor
                 return;
             // A transfer of an attempt that is over would only delay the next one.
             case RoundProtocol.AttemptClosed or RoundProtocol.JobClosed:
-                var id = ((IRoundMessage)letter.Message).Id;
+                var id = ((IRoundMessage)incoming.Message).Id;
                 if (_uploads.GetValueOrDefault(id.Job) is { } upload && !id.IsBefore(upload.Message.Id))
                     End(_uploads, upload);
-                if (letter.Message is RoundProtocol.JobClosed)
+                if (incoming.Message is RoundProtocol.JobClosed)
                     CloseDownloads(id);
                 break;
         }
-        _agent.Tell(letter.Message, new Relay(Self, letter.Conversation));
+        _agent.Tell(incoming.Message, new Relay(Self, incoming.Conversation));
     }
 
     // The hub asks for the file when it has the message.
@@ -128,8 +128,8 @@ internal sealed class HubInbox : ReceiveActor
     {
         if (message is not RoundProtocol.Upload upload)
             return message.With(message.GetPayload().WithHash());
-        return upload.Vector.Words is Payload.Leased lent
-            ? lent.Lease.Read(upload.WithChunkChecksums)
+        return upload.Vector.Words is Payload.Leased leased
+            ? leased.Lease.Read(upload.WithChunkChecksums)
             : upload.WithChunkChecksums();
     }
 
@@ -164,14 +164,14 @@ internal sealed class HubInbox : ReceiveActor
             BeforePiece?.Invoke(transfer.Message, offset);
             var piece = bytes.Slice((int)offset, (int)Math.Min(copy.Length, bytes.Length - offset));
             progress.Report(offset + piece.Length, bytes.Length);
-            return payload is Payload.Leased lent ? lent.Lease.Read(() => Copy(piece)) : ByteString.Own(piece);
+            return payload is Payload.Leased leased ? leased.Lease.Read(() => Copy(piece)) : ByteString.Wrap(piece);
         }
 
         // The connection keeps a piece for as long as the hub makes it wait. The loan may end meanwhile.
         ByteString Copy(ReadOnlyMemory<byte> piece)
         {
             piece.CopyTo(copy);
-            return ByteString.Own(copy.AsMemory(0, piece.Length));
+            return ByteString.Wrap(copy.AsMemory(0, piece.Length));
         }
     }
 

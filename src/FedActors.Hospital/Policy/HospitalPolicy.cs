@@ -58,24 +58,24 @@ public sealed record HospitalPolicy(
     /// the privacy bound does not cover rounding errors, so no study with differential privacy is approved. If it is
     /// larger, the noise drowns the patients, and the officer gets a warning.
     /// </summary>
-    public const int MostPatientsPerNominal = StepNoise.MaxPatientsPerNominal;
+    public const int MaxPatientsPerNominal = StepNoise.MaxPatientsPerNominal;
 
     /// <summary>
     /// Why <see cref="NominalPatients"/> is too far from the true number; null if it is not. This depends on the
     /// patients, so it is shown only at the hospital and never sent.
     /// </summary>
     /// <param name="patients">The true number of patients that the hospital trains on.</param>
-    public Fault? Misjudges(long patients)
+    public Fault? CheckNominalPatients(long patients)
     {
-        if (NominalPatients <= MostPatientsPerNominal * patients)
+        if (NominalPatients <= MaxPatientsPerNominal * patients)
             return Understates(patients);
         return DescribeMisjudgement(patients, "The noise will hide this hospital's patients completely.");
     }
 
-    /// <summary>As <see cref="Misjudges"/>, but only if the public number is too small.</summary>
+    /// <summary>As <see cref="CheckNominalPatients"/>, but only if the public number is too small.</summary>
     public Fault? Understates(long patients)
     {
-        if (patients <= MostPatientsPerNominal * NominalPatients)
+        if (patients <= MaxPatientsPerNominal * NominalPatients)
             return null;
         return DescribeMisjudgement(patients, "No study with differential privacy can be approved.");
     }
@@ -83,11 +83,11 @@ public sealed record HospitalPolicy(
     private Fault DescribeMisjudgement(long patients, string consequence) => new(HospitalFaults.NominalPatientsFarOff,
         Invariant(
             $"The policy says nominal-patients = {NominalPatients}, but the data have {patients:#,0} patients. These ")
-            + $"numbers differ by a factor of more than {MostPatientsPerNominal}. {consequence}",
+            + $"numbers differ by a factor of more than {MaxPatientsPerNominal}. {consequence}",
         "nominal-patients", "Write a rounded number that is nearer to the truth. It is public.");
 
     /// <summary>The contradictions in the policy. Each fault names a key of the policy.</summary>
-    public IEnumerable<Fault> Faults()
+    public IEnumerable<Fault> FindFaults()
     {
         if (PerJob.Epsilon > Lifetime.Epsilon)
             yield return Contradiction(

@@ -54,7 +54,7 @@ public static class PolicyRules
     /// <summary>Checks that the hospital's public number of patients is at most the weight cap. The check never uses
     /// the true number, because the hub could find that number by trying different caps.</summary>
     /// <param name="cap">Null if the job has no weight cap.</param>
-    public static RuleVerdict CheckWeight(HospitalPolicy policy, int? cap) => RuleVerdict.Judge(
+    public static RuleVerdict CheckWeight(HospitalPolicy policy, int? cap) => RuleVerdict.Create(
         "nominal-patients", cap is null || policy.NominalPatients <= cap, InputFaults.ValueOutOfRange,
         cap is null ? "no weight-cap" : $"weight-cap {cap}", $"a weight-cap of at least {policy.NominalPatients}");
 
@@ -63,10 +63,10 @@ public static class PolicyRules
     public static RuleVerdict CheckSize(UpdateLimits limits, AnalysisLimits analysis)
     {
         if (analysis.PatientsPerCoefficient < limits.PatientsPerCoefficient)
-            return RuleVerdict.Judge("patients-per-coefficient", holds: false, JobFaults.TableTooLarge,
+            return RuleVerdict.Create("patients-per-coefficient", holds: false, JobFaults.TableTooLarge,
                 $"patients-per-coefficient {analysis.PatientsPerCoefficient}",
                 $"at least {limits.PatientsPerCoefficient}");
-        return RuleVerdict.Judge("maximum-cells", analysis.MaxCells <= limits.MaximumCells,
+        return RuleVerdict.Create("maximum-cells", analysis.MaxCells <= limits.MaximumCells,
             JobFaults.TableTooLarge,
             $"a table of up to {analysis.MaxCells} cells", $"at most {limits.MaximumCells}");
     }
@@ -111,7 +111,7 @@ public static class PolicyRules
     private static IEnumerable<RuleVerdict> CheckWithoutDifferentialPrivacy(HospitalPolicy policy, AnalysisRun run)
     {
         var rounds = Math.Max(1, run.Model?.Rounds ?? 1);
-        yield return RuleVerdict.Judge("maximum-rounds", rounds <= policy.MaximumRounds,
+        yield return RuleVerdict.Create("maximum-rounds", rounds <= policy.MaximumRounds,
             HospitalFaults.RoundsAbovePolicy,
             $"{rounds} rounds", $"at most {policy.MaximumRounds}");
     }
@@ -121,17 +121,17 @@ public static class PolicyRules
     {
         var privacy = run.Context.Privacy;
         var modes = string.Join(" or ", policy.Modes.Select(mode => EnumText.Of(mode)));
-        yield return RuleVerdict.Judge("modes", policy.Modes.Contains(privacy.Mode), PrivacyFaults.ModeNotAllowed,
+        yield return RuleVerdict.Create("modes", policy.Modes.Contains(privacy.Mode), PrivacyFaults.ModeNotAllowed,
             EnumText.Of(privacy.Mode), modes.Length > 0 ? modes : "no noise at all");
 
         // The cost is rounded up, so that a refusal always shows a cost above the limit.
         var cost = run.ComputePrivacyCost();
         var limit = policy.PerJob;
-        yield return RuleVerdict.Judge("epsilon-per-job", cost.Epsilon <= limit.Epsilon,
-            HospitalFaults.JobBudgetAbovePolicy, $"epsilon {NumberText.Above(cost.Epsilon, 6)}",
+        yield return RuleVerdict.Create("epsilon-per-job", cost.Epsilon <= limit.Epsilon,
+            HospitalFaults.JobBudgetAbovePolicy, $"epsilon {NumberText.RoundUp(cost.Epsilon, 6)}",
             $"at most {RuleVerdict.Write(limit.Epsilon)}");
-        yield return RuleVerdict.Judge("delta-per-job", cost.Delta <= limit.Delta, HospitalFaults.JobBudgetAbovePolicy,
-            $"delta {NumberText.Above(cost.Delta, 6)}", $"at most {RuleVerdict.Write(limit.Delta)}");
+        yield return RuleVerdict.Create("delta-per-job", cost.Delta <= limit.Delta, HospitalFaults.JobBudgetAbovePolicy,
+            $"delta {NumberText.RoundUp(cost.Delta, 6)}", $"at most {RuleVerdict.Write(limit.Delta)}");
 
         // Check the noise of all steps now, so that the job does not fail after earlier steps have spent budget.
         foreach (var verdict in CheckReleases(policy, run, run.Limits.Noise))
@@ -140,9 +140,9 @@ public static class PolicyRules
             yield break;
 
         var survivors = privacy.CountSurvivors(invited ?? 0);
-        yield return RuleVerdict.Judge("minimum-survivors", survivors >= policy.MinimumSurvivors,
+        yield return RuleVerdict.Create("minimum-survivors", survivors >= policy.MinimumSurvivors,
             HospitalFaults.SurvivorsBelowPolicy, $"{survivors} survivors", $"at least {policy.MinimumSurvivors}");
-        yield return RuleVerdict.Judge("assumed-colluders", privacy.AssumedColluders >= policy.AssumedColluders,
+        yield return RuleVerdict.Create("assumed-colluders", privacy.AssumedColluders >= policy.AssumedColluders,
             HospitalFaults.SurvivorsBelowPolicy, $"{privacy.AssumedColluders} assumed to collude",
             $"at least {policy.AssumedColluders}");
     }
@@ -151,25 +151,25 @@ public static class PolicyRules
         HospitalPolicy policy, AnalysisRun run, ImmutableArray<StepNoise> steps)
     {
         var multiplier = steps.Min(noise => noise.Multiplier);
-        yield return RuleVerdict.Judge("minimum-noise-multiplier", multiplier >= policy.MinimumNoiseMultiplier,
+        yield return RuleVerdict.Create("minimum-noise-multiplier", multiplier >= policy.MinimumNoiseMultiplier,
             HospitalFaults.NoiseBelowPolicy, $"noise {RuleVerdict.Write(multiplier)}",
             $"at least {RuleVerdict.Write(policy.MinimumNoiseMultiplier)}");
 
         var rate = steps.Max(noise => noise.Privacy.SamplingRate);
-        yield return RuleVerdict.Judge("maximum-sampling-rate", rate <= policy.MaximumSamplingRate,
+        yield return RuleVerdict.Create("maximum-sampling-rate", rate <= policy.MaximumSamplingRate,
             HospitalFaults.SamplingAbovePolicy, $"rate {RuleVerdict.Write(rate)}",
             $"at most {RuleVerdict.Write(policy.MaximumSamplingRate)}");
 
         var releases = run.Limits.MaxRounds + run.Outline.SpareReleases;
-        yield return RuleVerdict.Judge("maximum-rounds", releases <= policy.MaximumRounds,
+        yield return RuleVerdict.Create("maximum-rounds", releases <= policy.MaximumRounds,
             HospitalFaults.RoundsAbovePolicy, $"{releases} rounds, spare ones included",
             $"at most {policy.MaximumRounds}");
     }
 
     private static RuleVerdict CheckParticipants(HospitalPolicy policy, Quorum quorum, int? invited)
     {
-        var hospitals = Math.Min(quorum.CountMin(invited ?? 0), invited ?? int.MaxValue);
-        return RuleVerdict.Judge(
+        var hospitals = Math.Min(quorum.GetMinHospitals(invited ?? 0), invited ?? int.MaxValue);
+        return RuleVerdict.Create(
             "minimum-hospitals", hospitals >= policy.MinimumHospitals, PrivacyFaults.HospitalsBelowPolicy,
             $"rounds with {hospitals} hospitals", $"at least {policy.MinimumHospitals}");
     }
@@ -177,7 +177,7 @@ public static class PolicyRules
     private static RuleVerdict CheckPatients(HospitalPolicy policy, long patients)
     {
         var description = patients > 0 ? $"{patients} patients in all" : "no number of patients (job.patients)";
-        return RuleVerdict.Judge("minimum-patients", patients >= policy.MinimumPatients,
+        return RuleVerdict.Create("minimum-patients", patients >= policy.MinimumPatients,
             HospitalFaults.PatientsBelowPolicy, description, $"at least {policy.MinimumPatients}");
     }
 }

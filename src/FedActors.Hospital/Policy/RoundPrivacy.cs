@@ -18,7 +18,7 @@ public sealed record RoundPrivacy(
 
     /// <summary>Compares the ledger with its heads that the hub holds. If the records do not lead to one of them, every
     /// charge stops.</summary>
-    public PrivacyRefusal? Compare(ImmutableArray<SignedLedgerHead> heads, HospitalId hospital)
+    public PrivacyRefusal? CheckWitnessedHeads(ImmutableArray<SignedLedgerHead> heads, HospitalId hospital)
     {
         foreach (var head in heads.Where(head => head.Hospital == hospital))
         {
@@ -30,7 +30,7 @@ public sealed record RoundPrivacy(
     }
 
     /// <summary>Why the ledger would refuse this charge now; null if it would accept. Charges nothing.</summary>
-    public PrivacyRefusal? Try(ChargeRequest request)
+    public PrivacyRefusal? CheckCharge(ChargeRequest request)
     {
         if (Ledger.Refusal is { } unusable)
             return unusable;

@@ -25,7 +25,8 @@ public sealed record UpdateLimits(IModelLimits Training)
     /// <summary>The most bytes that the files of one author's unapproved jobs may occupy.</summary>
     public long MaximumUnapprovedFiles { get; init; }
 
-    /// <summary>FA-8132 if a study with these jobs needs more than <see cref="MaximumAccess"/>; else null.</summary>
+    /// <summary>FA-8132 if a study with these jobs needs more than <see cref="MaximumAccess"/>; otherwise
+    /// null.</summary>
     public Fault? CheckAccess(StudyPlan study, IEnumerable<StudyJob> jobs) =>
         StudyAccess.Derive(study, jobs, MinimumCount).Check(MaximumAccess);
 }

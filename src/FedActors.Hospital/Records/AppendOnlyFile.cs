@@ -41,7 +41,7 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
     public long GetLength() => new FileInfo(LinesPath) is { Exists: true } file ? file.Length : 0;
 
     /// <summary>Checks that an entry can be added. Begins the file if it is missing.</summary>
-    public FileHead Check() => WriteUnderLock((_, head) => head);
+    public FileHead RequireWritable() => WriteUnderLock((_, head) => head);
 
     /// <summary>Adds an entry durably.</summary>
     public FileHead Append(DateTimeOffset time, T entry) =>
@@ -111,7 +111,7 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
     private void CreateHead()
     {
         RequireHead();
-        PrivateFile.MakeFolder(folder);
+        PrivateFile.EnsureFolder(folder);
         try
         {
             PrivateFile.Create(HeadPath).Dispose();
@@ -125,8 +125,8 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
     // Both files are durable before the first line. So no crash leaves lines without a head.
     private FileHead Initialize(FileStream headFile)
     {
-        PrivateFile.Make(LinesPath);
-        FolderFlush.Of(LinesPath);
+        PrivateFile.EnsureFile(LinesPath);
+        FolderFlush.FlushParent(LinesPath);
         WriteHead(headFile, default);
         headFile.Flush(flushToDisk: true);
         return default;

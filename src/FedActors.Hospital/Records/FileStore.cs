@@ -45,8 +45,8 @@ public sealed class FileStore(string data)
     public async Task<bool> ReceiveAsync(string study, AttachedFile file, Func<int, Task<byte[]?>> fetchPart)
     {
         var draft = $"{Locate(study, file)}.part";
-        PrivateFile.MakeFolder(_folder);
-        PrivateFile.MakeFolder(Path.Combine(_folder, study));
+        PrivateFile.EnsureFolder(_folder);
+        PrivateFile.EnsureFolder(Path.Combine(_folder, study));
         await using (var stream = new FileStream(draft, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.Delete))
         {
             stream.Position = stream.Length - stream.Length % AttachedFile.PartBytes;
@@ -98,7 +98,7 @@ public sealed class FileStore(string data)
     {
         if (ReadObstacles().ToHashSet().SetEquals(obstacles))
             return;
-        PrivateFile.MakeFolder(_folder);
+        PrivateFile.EnsureFolder(_folder);
         PrivateFile.WriteAllText(ObstaclesPath, JsonSerializer.Serialize(obstacles));
     }
 

@@ -18,7 +18,7 @@ public static class HoldoutKeyFile
     public static string BesideLedger(string ledger) => ledger + ".holdout-key";
 
     /// <summary>Draws a new key. No file holds it yet.</summary>
-    public static byte[] Draw() => RandomNumberGenerator.GetBytes(KeyedHoldout.KeyBytes);
+    public static byte[] GenerateKey() => RandomNumberGenerator.GetBytes(KeyedHoldout.KeyBytes);
 
     /// <summary>
     /// Writes the key and returns when it is on the disk. After a crash, the file is either complete or missing.
@@ -30,7 +30,7 @@ public static class HoldoutKeyFile
             throw new IOException("The file already holds a key.");
         var line = Encoding.ASCII.GetBytes(Convert.ToHexStringLower(key) + "\n");
         PrivateFile.WriteAllBytes(path, line, isFlushed: true, overwrite: false);
-        FolderFlush.Of(path);
+        FolderFlush.FlushParent(path);
     }
 
     /// <exception cref="FaultException">FA-2041: the file cannot be read, or holds no key.</exception>
@@ -38,7 +38,7 @@ public static class HoldoutKeyFile
     {
         try
         {
-            PrivateFile.Make(path);
+            PrivateFile.EnsureFile(path);
             var text = File.ReadAllText(path).Trim();
             if (text.Length == 2 * KeyedHoldout.KeyBytes && text.All(char.IsAsciiHexDigit))
                 return Convert.FromHexString(text);

@@ -88,7 +88,7 @@ public sealed class JobFolder(string folder, bool isFlushed = true) : IJobStore
 
     private bool Replace(string path, ImmutableArray<ReadOnlyMemory<byte>> parts)
     {
-        PrivateFile.MakeFolder(folder);
+        PrivateFile.EnsureFolder(folder);
         File.Delete($"{path}.tmp");
         using (var stream = PrivateFile.Create($"{path}.tmp"))
         {
@@ -97,7 +97,7 @@ public sealed class JobFolder(string folder, bool isFlushed = true) : IJobStore
         }
         File.Move($"{path}.tmp", path, overwrite: true);
         if (isFlushed)
-            FolderFlush.Of(path);
+            FolderFlush.FlushParent(path);
         return true;
     }
 

@@ -8,7 +8,7 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Hospital.Records;
 
-/// <summary>What a person does to a privacy ledger while no job charges it: she creates, reads and reconciles it.
+/// <summary>What a person does to a privacy ledger while no job charges it: creating, reading and reconciling it.
 /// </summary>
 public sealed class LedgerMaintenance(string path)
 {
@@ -23,7 +23,7 @@ public sealed class LedgerMaintenance(string path)
     {
         try
         {
-            HoldoutKeyFile.Write(file, HoldoutKeyFile.Draw());
+            HoldoutKeyFile.Write(file, HoldoutKeyFile.GenerateKey());
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -76,7 +76,7 @@ public sealed class PrivacyLedgerFile : IStoredLedger
         using var file = Create(path, policy.Scope, policy.Rule, isFlushed: true, now, policy.Lifetime);
         var key = HoldoutKeyFile.BesideLedger(path);
         if (!File.Exists(key))
-            HoldoutKeyFile.Write(key, HoldoutKeyFile.Draw());
+            HoldoutKeyFile.Write(key, HoldoutKeyFile.GenerateKey());
         return file.Ledger;
     }
 
@@ -100,7 +100,7 @@ public sealed class PrivacyLedgerFile : IStoredLedger
             var created = Begin(file, () => file.Flush(isFlushed), firstRecord, path);
             // If a power failure removed the new file's name, the next ledger would start with nothing spent.
             if (isFlushed)
-                FolderFlush.Of(path);
+                FolderFlush.FlushParent(path);
             return created;
         }
         catch
@@ -221,7 +221,7 @@ public sealed class PrivacyLedgerFile : IStoredLedger
         file.ReadExactly(intact);
         PrivateFile.WriteAllBytes(
             path, [.. intact, .. repaired.Records.SelectMany(LedgerCodec.Serialize)], isFlushed: true);
-        FolderFlush.Of(path);
+        FolderFlush.FlushParent(path);
         return repaired.Next;
     }
 
@@ -340,7 +340,7 @@ public sealed class PrivacyLedgerFile : IStoredLedger
     private static FileStream OpenLocked(string path)
     {
         if (File.Exists(path))
-            PrivateFile.Make(path);
+            PrivateFile.EnsureFile(path);
         var file = new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite, bufferSize: 0);
         try
         {

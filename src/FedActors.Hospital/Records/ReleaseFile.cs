@@ -54,7 +54,7 @@ public sealed class ReleaseFile : IReleaseRecord, IHashChain
 
     /// <inheritdoc/>
     /// <remarks>Begins a record if the folder has none.</remarks>
-    public void RequireWritable() => Use("written", _file.Check);
+    public void RequireWritable() => Use("written", _file.RequireWritable);
 
     /// <inheritdoc/>
     public Digest Append(ReleaseEntry entry) => Use("written", () => _file.Append(_clock.GetUtcNow(), entry)).Link;

@@ -16,9 +16,9 @@ public sealed class ResultStore(string data)
 
     /// <param name="job">The name of an approved job, so it is a plain name.</param>
     /// <exception cref="IOException">The folder cannot be written.</exception>
-    public void Keep(string job, JobOutcome outcome)
+    public void Save(string job, JobOutcome outcome)
     {
-        PrivateFile.MakeFolder(_folder);
+        PrivateFile.EnsureFolder(_folder);
         if (outcome.Fault is { } fault)
             PrivateFile.WriteAllBytes(NameFailure(job), Encoding.UTF8.GetBytes($"{fault}"), isFlushed: true);
         if (outcome.Result is { } result)
@@ -30,7 +30,7 @@ public sealed class ResultStore(string data)
 
     /// <summary>Names what an officer sees of the job, as <see cref="ResultClaim.Result"/> does; null if there is
     /// nothing.</summary>
-    public Digest? Identify(string job) => ((string[])[Locate(job), NameFailure(job)]).Where(File.Exists)
+    public Digest? ComputeHash(string job) => ((string[])[Locate(job), NameFailure(job)]).Where(File.Exists)
         .Select(Digest? (file) => Digest.Of(File.ReadAllBytes(file))).FirstOrDefault();
 
     public bool Holds(string job) => File.Exists(Locate(job));

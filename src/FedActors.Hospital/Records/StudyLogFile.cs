@@ -105,7 +105,7 @@ public sealed class StudyLogFile : IStoredStudyLog, IHashChain
         {
             lock (_writeLock)
             {
-                PrivateFile.MakeFolder(_folder);
+                PrivateFile.EnsureFolder(_folder);
                 using var folderLock = FolderLock.WaitFor(_folder);
                 var studyLog = ReadOrThrow();
                 if (decide(studyLog) is not { } @event)
@@ -114,7 +114,7 @@ public sealed class StudyLogFile : IStoredStudyLog, IHashChain
                 var text = JsonSerializer.Serialize(@event, Json);
                 _ = studyLog.Apply(JsonSerializer.Deserialize<StudyEvent>(text, Json)!);
                 _file.Append(@event.At, @event);
-                FolderFlush.Of(_folder);
+                FolderFlush.FlushParent(_folder);
             }
         }
         catch (InvalidDataException e)
@@ -137,7 +137,7 @@ public sealed class StudyLogFile : IStoredStudyLog, IHashChain
         lock (_readLock)
         {
             ReadOrThrow();
-            PrivateFile.MakeFolder(copy._folder);
+            PrivateFile.EnsureFolder(copy._folder);
             _file.CopyTo(copy._file, _head);
             copy.Logged.TryWrite(Math.Min(Logged.Read(), _head.Entries));
         }

@@ -90,7 +90,7 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
         if (!run.Context.HasNoise)
             return entry;
         var cost = run.ComputePrivacyCost();
-        var epsilon = double.Parse(NumberText.Above(cost.Epsilon, EpsilonDigits), CultureInfo.InvariantCulture);
+        var epsilon = double.Parse(NumberText.RoundUp(cost.Epsilon, EpsilonDigits), CultureInfo.InvariantCulture);
         return entry with { Epsilon = epsilon, Delta = cost.Delta };
     }
 

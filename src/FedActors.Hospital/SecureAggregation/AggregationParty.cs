@@ -32,7 +32,7 @@ internal sealed class AggregationParty(ISumProtection protection, JobBuffers buf
     // The unmasked update, cached for another attempt of the same round.
     private CachedVector? _cachedUpdate;
     private Sent? _lastAnswer;
-    private LentWords? _leasedUpload;
+    private LeasedBuffer? _leasedUpload;
 
     // The iteration of the newest masked update. A guarded attempt uploads it in a later call.
     private int _maskedIteration;
@@ -97,10 +97,10 @@ internal sealed class AggregationParty(ISumProtection protection, JobBuffers buf
         {
             case KeyProtocol.AnnouncementRequested requested:
                 _replay.AcceptJobAnnouncement(requested, context);
-                protection.Exchange(requested, _replay.FindLastRound(context), context);
+                protection.HandleKeyMessage(requested, _replay.FindLastRound(context), context);
                 break;
             case KeyProtocol.Members or KeyProtocol.AllKeys:
-                protection.Exchange((IRoundMessage)request, lastRound: 0, context);
+                protection.HandleKeyMessage((IRoundMessage)request, lastRound: 0, context);
                 break;
             case RoundProtocol.Offered or ResultProtocol.ResultRequested or ResultProtocol.ResultOffered:
                 Answer(new Question((IRoundMessage)request, context.Sender), context);
@@ -268,7 +268,7 @@ internal sealed class AggregationParty(ISumProtection protection, JobBuffers buf
             throw new RoundRefusedException(
                 new RoundRefusal(DropReason.OtherDraw, "The step needs other hospitals.") { Subject = draw });
         var last = _replay.ReadLastRelease(context);
-        protection.Check(offer, round, last, context);
+        protection.RequireValidOffer(offer, round, last, context);
         if (last.Round == offer.Id.Round && ShouldCacheUpdate(context))
             _cachedUpdate ??= CachedVector.Read(context);
         var hasVector = _cachedUpdate?.Plan == history.GetSumShape(round).Plan;
@@ -323,9 +323,9 @@ internal sealed class AggregationParty(ISumProtection protection, JobBuffers buf
         var words = upload.Vector.Words;
         if (!words.IsLarge || !protection.RepeatsAnswers)
             return upload;
-        _leasedUpload ??= new LentWords(words.Bytes, new BufferLease());
-        var lent = new Payload.Leased(words.Length, words.Bytes, words.FileHash, _leasedUpload.Loan);
-        return upload with { Vector = upload.Vector with { Words = lent } };
+        _leasedUpload ??= new LeasedBuffer(words.Bytes, new BufferLease());
+        var leasedPayload = new Payload.Leased(words.Length, words.Bytes, words.FileHash, _leasedUpload.Lease);
+        return upload with { Vector = upload.Vector with { Words = leasedPayload } };
     }
 
     private IRoundAnswer Send(IRoundAnswer answer, AggregationContext context)
@@ -377,7 +377,7 @@ internal sealed class AggregationParty(ISumProtection protection, JobBuffers buf
     {
         _lastAnswer = null;
         protection.EndAttempt();
-        if (_leasedUpload is not null && _leasedUpload.Loan.TryEnd())
+        if (_leasedUpload is not null && _leasedUpload.Lease.TryEnd())
             buffers.ReturnIfRented(_leasedUpload.Words.AsMemory());
         _leasedUpload = null;
     }
@@ -446,5 +446,5 @@ internal sealed class AggregationParty(ISumProtection protection, JobBuffers buf
     private sealed record Sent(Digest Offer, IRoundAnswer Answer);
 
     /// <summary>The buffer of the newest upload, which the connection may still be reading.</summary>
-    private sealed record LentWords(ByteString Words, BufferLease Loan);
+    private sealed record LeasedBuffer(ByteString Words, BufferLease Lease);
 }

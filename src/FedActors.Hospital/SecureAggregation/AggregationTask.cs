@@ -7,8 +7,9 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.SecureAggregation;
 
-/// <summary>One request to a <see cref="AggregationParty"/>. The job's <see cref="AggregationWorker"/> runs such tasks one
-/// after the other, so that the <see cref="HospitalMachine"/> can answer meanwhile. No task sees a patient.</summary>
+/// <summary>One request to a <see cref="AggregationParty"/>. The job's <see cref="AggregationWorker"/> runs such tasks
+/// one after the other, so that the <see cref="HospitalMachine"/> can answer meanwhile. No task sees a
+/// patient.</summary>
 /// <param name="Request">A message of the hub, or a <see cref="AggregationRequest"/>.</param>
 internal sealed record AggregationTask(AggregationParty Party, object Request, AggregationContext Context)
 {

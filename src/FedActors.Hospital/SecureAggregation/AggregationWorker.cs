@@ -2,8 +2,8 @@ using Akka.Actor;
 
 namespace FedActors.Hospital.SecureAggregation;
 
-/// <summary>Runs each <see cref="AggregationTask"/> of one job, on a thread of its own. Parent: HospitalAgent. Children:
-/// none.</summary>
+/// <summary>Runs each <see cref="AggregationTask"/> of one job, on a thread of its own. Parent: HospitalAgent.
+/// Children: none.</summary>
 internal sealed class AggregationWorker : ReceiveActor
 {
     public AggregationWorker() => Receive<AggregationTask>(task => Sender.Tell(task.Run()));

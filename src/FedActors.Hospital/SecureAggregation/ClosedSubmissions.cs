@@ -21,7 +21,8 @@ internal static class ClosedSubmissions
     {
         if (context.Read(context.JobName, JobFileKind.Closed) is not { } closed)
             return false;
-        return Contains(closed, Name(HasValidSignature(submission, context) ? submission : context.SignedJob.Signature));
+        return Contains(
+            closed, Name(HasValidSignature(submission, context) ? submission : context.SignedJob.Signature));
     }
 
     /// <summary>Returns when the end is on the disk.</summary>

@@ -21,13 +21,13 @@ public interface ISumProtection : IDisposable
 
     /// <summary>Answers a message of the <see cref="KeyProtocol"/>.</summary>
     /// <param name="lastRound">As <see cref="KeyAnnouncement.LastRound"/>.</param>
-    void Exchange(IRoundMessage message, int lastRound, AggregationContext context);
+    void HandleKeyMessage(IRoundMessage message, int lastRound, AggregationContext context);
 
     /// <summary>The job key of the current key generation, which must be this one. Do not dispose it.</summary>
     SecretKey RequireGeneration(Digest generation, AggregationContext context);
 
     /// <summary>Checks that the hospital may mask a vector for this offer.</summary>
-    void Check(RoundOffer offer, RoundTask round, LastRelease last, AggregationContext context);
+    void RequireValidOffer(RoundOffer offer, RoundTask round, LastRelease last, AggregationContext context);
 
     /// <summary>The words of a true sum; null for any other sum.</summary>
     /// <param name="isWellFormed">Whether a true sum of this offer may have these hospitals.</param>

@@ -66,7 +66,8 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
         Math.Max(ReadLastRelease(context).Round, History?.Rounds.Count ?? 0);
 
     public LastRelease ReadLastRelease(AggregationContext context) =>
-        _lastRelease ??= context.UseDisk(() => context.Site.ReleaseRecord?.FindLast(context.JobName)) ?? LastRelease.None;
+        _lastRelease ??= context.UseDisk(() => context.Site.ReleaseRecord?.FindLast(context.JobName))
+            ?? LastRelease.None;
 
     /// <summary>The release record has a vector for the next round.</summary>
     public void RecordRelease() => _lastRelease = _lastRelease!.AfterVector(History!.NextRound, History.StateHash);
@@ -75,7 +76,8 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     /// between.</summary>
     public void RequireOpen(AggregationContext context)
     {
-        _hasLastResult ??= !context.SignedJob.Outline.HasNoise && StoredResult.Read(context.JobName, context) is not null;
+        _hasLastResult ??= !context.SignedJob.Outline.HasNoise
+            && StoredResult.Read(context.JobName, context) is not null;
         if (_hasLastResult.Value)
             throw new RoundRefusedException(DropReason.NotApproved, StudyFaults.JobRunsOnce,
                 "The hospital has signed a result of this job. To go on, submit a new job with start-from.");
@@ -151,8 +153,8 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
         _unstoredBytes = 0;
     }
 
-    /// <summary>Lets a later model use the memory of the model before the last sum. Call this only when the executor has
-    /// answered the newest round. Until then, it may still read that model for a round that has ended.</summary>
+    /// <summary>Lets a later model use the memory of the model before the last sum. Call this only when the executor
+    /// has answered the newest round. Until then, it may still read that model for a round that has ended.</summary>
     public void ReturnFormerModel()
     {
         var state = History!.State;

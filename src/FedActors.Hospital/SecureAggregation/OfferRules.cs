@@ -25,7 +25,7 @@ internal static class OfferRules
         var min = Math.Max(round.Thresholds.MinSurvivors, Thresholds.MinHospitals);
         if (offer.Invited.Length < min)
             return Weak($"{offer.Invited.Length} hospitals are invited, and a secure sum of this job needs {min}.");
-        if (round.KeepsCode && !job.NeedsAll
+        if (round.HasFixedEncoding && !job.NeedsAll
             && offer.Participants.Length > round.Quorum.Participation.CountInvited(study.Length))
             return Weak("The aggregation has more participants than the job invites.");
         if (round.Overflows())

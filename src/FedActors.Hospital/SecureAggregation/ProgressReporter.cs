@@ -36,7 +36,7 @@ internal sealed class ProgressReporter : IDisposable
     public EncryptedProgress Explain(RoundRefusal refusal, AggregationContext context)
     {
         var fault = new Fault(
-            refusal.Number ?? JobFaults.JobFailed, UntrustedText.Safe(refusal.Detail), Where: "", Fix: "");
+            refusal.Number ?? JobFaults.JobFailed, UntrustedText.Sanitize(refusal.Detail), Where: "", Fix: "");
         return Write(new JobProgressReport([], fault), round: 0, context);
     }
 
@@ -48,9 +48,10 @@ internal sealed class ProgressReporter : IDisposable
         if (_writer is null || !ReferenceEquals(_roster, context.Roster))
         {
             _writer?.Dispose();
-            _writer = new ProgressEncryptor(context.SignedJob.Hash, context.Hospital, context.ListReaders(), context.Random);
+            _writer =
+                new ProgressEncryptor(context.SignedJob.Hash, context.Hospital, context.ListReaders(), context.Random);
             _roster = context.Roster;
         }
-        return _writer.Write(round, news.ToBytes(), news.MeasureCapacity(), context.Site.Security.Key);
+        return _writer.Write(round, news.ToBytes(), news.GetPaddedLength(), context.Site.Security.Key);
     }
 }

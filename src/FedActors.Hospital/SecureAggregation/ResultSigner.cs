@@ -35,11 +35,12 @@ internal static class ResultSigner
         if (StoredResult.Read(context.JobName, context) is { } stored && JobOutcome.Parse(stored.Outcome) is { } signed
             && local.FindDifference(signed) is null)
             local = signed;
-        using var key = SecretKey.Draw(context.Random);
+        using var key = SecretKey.Generate(context.Random);
         var bytes = local.ToBytes();
         var paddedLength = OutcomePadding.Measure(history, bytes.Length);
         var result =
-            SealedResult.Pack(jobKey, history.Link, key, bytes, paddedLength, local.Fault is not null, context.Random);
+            SealedResult.Encrypt(
+                jobKey, history.Link, key, bytes, paddedLength, local.Fault is not null, context.Random);
         return new ResultProtocol.ResultProposed(id, context.Hospital, result);
     }
 
@@ -49,7 +50,7 @@ internal static class ResultSigner
     {
         using var key = offered.Result.Unwrap(jobKey, history.Link) ?? throw CreateBadResultException();
         var local = history.CreateOutcome(context.StudyHospitals).ToBytes();
-        var length = Cipher.MeasurePadded(OutcomePadding.Measure(history, local.Length));
+        var length = Cipher.GetPaddedLength(OutcomePadding.Measure(history, local.Length));
         return offered.Result.Content.Length == length
             ? new ExpectedFile(offered, length)
             : throw CreateBadResultException();
@@ -109,7 +110,7 @@ internal static class ResultSigner
                 Payload.Of(ResultPart.Model.Encrypt(key, weights.AsSpan(), context.Random, stored.PaddedModelLength));
         }
 
-        var wrappedKeys = WrappedKey.PackForAll(key, context.ListReaders(), context.Random);
+        var wrappedKeys = WrappedKey.WrapForAll(key, context.ListReaders(), context.Random);
         return new ResultProtocol.Released(request.Id, context.Hospital, request.Result, wrappedKeys, model);
     }
 
@@ -201,7 +202,8 @@ internal static class ResultSigner
         return Sign(claim, ResultVerdict.Differs, difference, context);
     }
 
-    private static ResultAnswer Sign(ResultClaim claim, ResultVerdict verdict, string detail, AggregationContext context)
+    private static ResultAnswer Sign(
+        ResultClaim claim, ResultVerdict verdict, string detail, AggregationContext context)
     {
         var statement = $"The hospital {ResultAnswer.Describe(verdict)}. SHA-256 of result.json: {claim.Result}";
         var link = context.UseDisk(

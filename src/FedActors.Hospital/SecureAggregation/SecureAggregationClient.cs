@@ -27,7 +27,7 @@ internal sealed class SecureAggregationClient : ISumProtection
     private KeyGeneration? _generation;
     private GuardedAttempt? _guarded;
 
-    public void Exchange(IRoundMessage message, int lastRound, AggregationContext context)
+    public void HandleKeyMessage(IRoundMessage message, int lastRound, AggregationContext context)
     {
         if (message is KeyProtocol.AnnouncementRequested request)
         {
@@ -56,9 +56,9 @@ internal sealed class SecureAggregationClient : ISumProtection
     public SecretKey RequireGeneration(Digest generation, AggregationContext context) =>
         GetGeneration(context).Id == generation ? _keys!.Find(_generation!.KeyId)! : throw CreateMissingKeysException();
 
-    public void Check(RoundOffer offer, RoundTask round, LastRelease last, AggregationContext context)
+    public void RequireValidOffer(RoundOffer offer, RoundTask round, LastRelease last, AggregationContext context)
     {
-        GetGeneration(context).Check(offer);
+        GetGeneration(context).RequireUnusedLinks(offer);
         if (OfferRules.Check(offer, round, last, context.SignedJob, context.StudyHospitals) is { } refusal)
             throw new RoundRefusedException(refusal);
     }
@@ -71,7 +71,7 @@ internal sealed class SecureAggregationClient : ISumProtection
             throw new RoundRefusedException(DropReason.CannotCatchUp, SumFaults.CannotCatchUp,
                 $"No other hospital has given this hospital a key for the sum of aggregation {offer.Id.Round}.");
         var cipher = new SumCipher(key, offer, shape);
-        isWellFormed = cipher.Fits(sum)
+        isWellFormed = cipher.MatchesOffer(sum)
             && OfferRules.CheckHospitals(offer, context.SignedJob, context.StudyHospitals) is null;
         if (!isWellFormed || cipher.Open(sum) is not { } words)
             return null;
@@ -170,7 +170,7 @@ internal sealed class SecureAggregationClient : ISumProtection
     {
         var rules = context.Site.Privacy;
         var refusal = rules?.ForRound(context.Site.Security.Key.Public) is { } privacy
-            ? privacy.Compare(request.Ledgers, context.Hospital)
+            ? privacy.CheckWitnessedHeads(request.Ledgers, context.Hospital)
             : rules?.Unavailable ?? new PrivacyRefusal.PolicyMissing();
         if (refusal is not null)
             throw new RoundRefusedException(RoundRefusal.Of(refusal));

@@ -39,7 +39,8 @@ internal sealed class StartWeights(long nominalPatients, AggregationContext cont
 
     /// <summary>Whether the earlier job's result can have the length of this file.</summary>
     public bool Expects(Payload file) =>
-        file.Length <= Math.Min(ImportTimeout + ModelsPerImport * context.SignedJob.Outline.ModelBytes, Array.MaxLength);
+        file.Length <= Math.Min(
+            ImportTimeout + ModelsPerImport * context.SignedJob.Outline.ModelBytes, Array.MaxLength);
 
     private static RoundRefusedException Refuse(string what) =>
         new(DropReason.Refused, SumFaults.SecaggStartUnknown, what);

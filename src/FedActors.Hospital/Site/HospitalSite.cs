@@ -76,7 +76,7 @@ public sealed record HospitalSite(
     {
         if (Privacy?.Ledger?.Ledger is not { } ledger)
             return null;
-        return SignedLedgerHead.By(Security.Key, Hospital, ledger.Scope, ledger.Head);
+        return SignedLedgerHead.Sign(Security.Key, Hospital, ledger.Scope, ledger.Head);
     }
 
     /// <summary>What <see cref="JobAuthorizer"/> must know, under the rules that this site has.</summary>

@@ -33,7 +33,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         RoundOffer Offer, RoundTask Round, JobAuthorization Authorization, CancellationToken CancellationToken)
     {
         /// <summary>If true, the task gets all checks, but no update and no charge.</summary>
-        public bool AsksOnly { get; init; }
+        public bool IsDryRun { get; init; }
 
         /// <summary>Whether the hospital has kept its vector from an earlier attempt. It is only recorded again.
         /// </summary>
@@ -53,8 +53,8 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     public abstract record Result(RunStep Task);
 
     /// <summary>
-    /// The encoded update, which the machine now owns. Once the executor has read patients, this is the usual answer. So
-    /// a problem with one patient's values shows only in the masked sum.
+    /// The encoded update, which the machine now owns. Once the executor has read patients, this is the usual answer.
+    /// So a problem with one patient's values shows only in the masked sum.
     /// </summary>
     /// <param name="Update">Null if the task <see cref="RunStep.HasVector"/>.</param>
     public sealed record Computed(RunStep Task, byte[]? Update) : Result(Task);
@@ -113,7 +113,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         IDisposable? reservation = null;
         try
         {
-            if (!task.HasVector && !task.AsksOnly)
+            if (!task.HasVector && !task.IsDryRun)
                 reservation = await _gate!.ReserveAsync(task.Round.Step.Sets, task.CancellationToken);
         }
         catch (OperationCanceledException)
@@ -158,7 +158,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
                 return new PrivacyRefused(task, rules?.Unavailable ?? new PrivacyRefusal.PolicyMissing());
             privacy = privacy with { RunsOnce = !rules!.AllowsRepeats };
         }
-        if (task.AsksOnly)
+        if (task.IsDryRun)
             return CheckLedger(task, privacy);
         if (BeginJob(task) is { } objection)
             return new Unapproved(task, objection);
@@ -194,7 +194,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
             studies.StudyLog.Write(studyLog =>
             {
                 var authorizer = new JobAuthorizer(studies.Reader, studyLog, site.GatherFacts());
-                answer = authorizer.Judge(task.Offer.Id.Job, task.Round.Run.Hash);
+                answer = authorizer.Evaluate(task.Offer.Id.Job, task.Round.Run.Hash);
                 if (answer.Verdict != Verdict.Approved)
                     return null;
                 if (studyLog.FindJob(task.Offer.Id.Job) is not { Begun: null } job)
@@ -214,7 +214,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
 
     private static Result CheckLedger(RunStep task, RoundPrivacy? privacy)
     {
-        var refusal = privacy?.Try(task.Round.Price(task.Offer.Id));
+        var refusal = privacy?.CheckCharge(task.Round.CreateChargeRequest(task.Offer.Id));
         return refusal is null ? new Prepared(task) : new PrivacyRefused(task, refusal);
     }
 
@@ -257,7 +257,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     // Each new attempt at a round is charged again.
     private async ValueTask<Result> ChargeAndAnswerAsync(RunStep task, RoundPrivacy privacy)
     {
-        var decision = privacy.Charge(task.Round.Price(task.Offer.Id));
+        var decision = privacy.Charge(task.Round.CreateChargeRequest(task.Offer.Id));
         if (decision is not LedgerDecision.Allowed charge)
             return new PrivacyRefused(task, ((LedgerDecision.Denied)decision).Reason);
         if (IsVerbose)
@@ -408,7 +408,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     private void LogShortened(RoundId id, string tensor) => Log(Severity.Warning,
         "{Number}: {Hospital} shortened its update for {RoundId}, because the tensor '{Tensor}' exceeded "
             + "job.secure-aggregation.range. The job has noise, so the researcher does not get this warning",
-        JobFaults.UpdatesShortened.Code(), site.Hospital, id, UntrustedText.Safe(tensor));
+        JobFaults.UpdatesShortened.Code(), site.Hospital, id, UntrustedText.Sanitize(tensor));
 
     private void LogCharge(RoundOffer offer, PrivacyLedger ledger)
     {
@@ -416,7 +416,8 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         var grant = ledger.Grants.Last(grant => grant.Job == offer.Id.Job);
         Log(Severity.Info, "{Hospital} charged {RoundId} to its privacy ledger. {Left} of {Releases} parts of this "
             + "job's budget are left. All jobs together have spent epsilon {Spent} of {Limit}",
-            site.Hospital, offer.Id, grant.Left, grant.Terms.Releases, NumberText.Above(ledger.Spent.Epsilon, 4),
+            site.Hospital, offer.Id, grant.RemainingReleases, grant.Terms.Releases,
+            NumberText.RoundUp(ledger.Spent.Epsilon, 4),
             NumberText.Of(limit.Epsilon, 4));
     }
 }

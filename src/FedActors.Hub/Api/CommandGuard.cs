@@ -40,7 +40,7 @@ public static class CommandGuard
     {
         var caller = hub.Caller;
         var entry = new TrailEntry(hub.Clock.GetUtcNow(), caller.Name, EnumNames.Of(caller.Role), action.Command,
-            UntrustedText.Safe(action.Object), "begun");
+            UntrustedText.Sanitize(action.Object), "begun");
         if (FindRefusal(hub, action) is { } refusal)
         {
             await WriteWithQuotaAsync(hub, entry with { Outcome = $"refused {refusal.Code}" });
@@ -61,7 +61,7 @@ public static class CommandGuard
         }
         if (action.IsJournaled)
         {
-            var fullObject = $"{UntrustedText.Safe(describe?.Invoke(result) ?? "")} {entry.Object}".Trim();
+            var fullObject = $"{UntrustedText.Sanitize(describe?.Invoke(result) ?? "")} {entry.Object}".Trim();
             await WriteAsync(hub, entry with { Object = fullObject, Outcome = "accepted" });
         }
         return result;
@@ -116,7 +116,7 @@ public static class CommandGuard
     {
         var caller = hub.Caller;
         if (!action.Roles.Contains(caller.Role))
-            return new Fault(RuntimeFaults.RoleRefused,
+            return new Fault(InfrastructureFaults.RoleRefused,
                 $"The role {EnumNames.Of(caller.Role)} may not run '{action.Command}'.", caller.Name,
                 $"Use the identity of a person with one of these roles: {ListRoles(action)}.");
         // An expired members file may still list a revoked person. So people may then run only the 'members' commands,
@@ -133,7 +133,7 @@ public static class CommandGuard
     // journaled action, which has a "begun" entry to close.
     private static bool ShouldRecordRefusal(FaultException refused, HubAction action)
     {
-        if (refused.Faults[0].Number == RuntimeFaults.NodeNotLeading)
+        if (refused.Faults[0].Number == InfrastructureFaults.NodeNotLeading)
             return action.IsJournaled;
         return refused.Faults[0].Number != JobFaults.HubNotReady;
     }

@@ -16,7 +16,7 @@ internal static class JobCommands
         OperatorHub hub, SubmitJob request, CancellationToken cancellationToken)
     {
         var signed = StudyCommands.ReadSigned<SignedJob>(hub, request.Signed, job => job.Author);
-        var submit = new SchedulerProtocol.Submit(signed, UntrustedText.Safe(request.FilePath))
+        var submit = new SchedulerProtocol.Submit(signed, UntrustedText.Sanitize(request.FilePath))
         {
             KnownEnds = request.KnownEnds,
         };

@@ -11,7 +11,7 @@ using static FedActors.Infrastructure.Commands.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 
-/// <summary>Hands a researcher what the hospitals have encrypted to her. The hub can read none of it.</summary>
+/// <summary>Hands a researcher what the hospitals have encrypted to them. The hub can read none of it.</summary>
 public static class JobResults
 {
     /// <summary>The weights of a job's result, under the result's key.</summary>
@@ -38,10 +38,10 @@ public static class JobResults
         var view = await hub.GetJobAsync(request.Name, cancellationToken);
         var job = view.Scheduled;
         var records = await hub.GetRecordsAsync(view, cancellationToken);
-        var letters = records.Progress.Where(progress => progress.Round == 0 || progress.Round > request.After)
+        var reports = records.Progress.Where(progress => progress.Round == 0 || progress.Round > request.After)
             .Select(
                 encryptedProgress => encryptedProgress with { Boxes = SelectOwn(encryptedProgress.Boxes, hub.Caller) });
-        return new SealedLetters(job.Signed, records.Committed.Length, !job.Signers.IsEmpty, [.. letters]);
+        return new SealedLetters(job.Signed, records.Committed.Length, !job.Signers.IsEmpty, [.. reports]);
     }
 
     internal static async Task<HubReply> ExportAsync(
@@ -60,7 +60,7 @@ public static class JobResults
         var own = result with
         {
             Result = sealedResult,
-            Boxes = await FindBoxesAsync(hub, job.Name, result, cancellationToken),
+            Boxes = await FindWrappedKeysAsync(hub, job.Name, result, cancellationToken),
             Model = result.Model.WithoutBytes(),
         };
         var study = (await hub.GetViewAsync(cancellationToken))
@@ -80,18 +80,18 @@ public static class JobResults
         $"The hub has deleted the model of job '{job}', because its study ended over {ModelRetention.Period.Days} "
             + "days ago.", "", fix));
 
-    private static ImmutableArray<WrappedKey> SelectOwn(ImmutableArray<WrappedKey> boxes, Caller caller) =>
-        boxes.RemoveAll(wrappedKey => wrappedKey.Reader != caller.Key);
+    private static ImmutableArray<WrappedKey> SelectOwn(ImmutableArray<WrappedKey> wrappedKeys, Caller caller) =>
+        wrappedKeys.RemoveAll(wrappedKey => wrappedKey.Reader != caller.Key);
 
     // A key that is newer than the result has no wrapped key yet.
-    private static async Task<ImmutableArray<WrappedKey>> FindBoxesAsync(
+    private static async Task<ImmutableArray<WrappedKey>> FindWrappedKeysAsync(
         OperatorHub hub, string job, ReleasedResult result, CancellationToken cancellationToken)
     {
         if (SelectOwn(result.Boxes, hub.Caller) is [_, ..] known)
             return known;
         var wanted = new SchedulerProtocol.WrappedKeysRequested(job, result.Result.ComputeHash(), hub.Caller.Key);
-        if ((await hub.AskAsync<SchedulerProtocol.WrappedKeys>(wanted, cancellationToken)).All is [_, ..] boxes)
-            return boxes;
+        if ((await hub.AskAsync<SchedulerProtocol.WrappedKeys>(wanted, cancellationToken)).All is [_, ..] wrappedKeys)
+            return wrappedKeys;
         throw new FaultException(new Fault(JobFaults.KeyNotApproved,
             $"No hospital has encrypted the result of job '{job}' to your key.", "",
             "A hospital that has signed the result must be connected, and its officer must have approved your key. "

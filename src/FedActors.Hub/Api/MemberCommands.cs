@@ -47,11 +47,11 @@ internal static class MemberCommands
             text, "yyyy-MM-dd", CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var day))
             return day;
         throw new FaultException(new Fault(
-            InputFaults.Usage, $"'{UntrustedText.Safe(text)}' is not a day.", "--since",
+            InputFaults.Usage, $"'{UntrustedText.Sanitize(text)}' is not a day.", "--since",
             "Write, for example, 2027-01-31."));
     }
 
     private static T Require<T>(T? service) where T : class => service ?? throw new FaultException(
-        new Fault(RuntimeFaults.NodeNotLeading, "This node cannot answer for the hub.", "",
+        new Fault(InfrastructureFaults.NodeNotLeading, "This node cannot answer for the hub.", "",
             "Run the command at a node with the role coordinator. 'cluster show' lists the nodes."));
 }

@@ -64,5 +64,5 @@ internal static class NodeCommands
     // A member hospital has written its own reasons.
     private static NodeListing.Node DescribeNode(HubNode node) => new(
         node.Name, node.Address, node.Roles, node.Status, node.IsLeader, node.Version, Ready: node.Faults.IsEmpty,
-        Reason: UntrustedText.Safe(string.Join(' ', node.Faults)));
+        Reason: UntrustedText.Sanitize(string.Join(' ', node.Faults)));
 }

@@ -142,7 +142,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
             return payload;
         var request = new SchedulerProtocol.BlobRequested(payload.FileHash!.Value);
         var found = await AskAsync<BlobProtocol.Found>(request, ModelTimeout, cancellationToken);
-        return Payload.Of(ByteString.Own(found.Bytes.AsMemory()));
+        return Payload.Of(ByteString.Wrap(found.Bytes.AsMemory()));
     }
 
     /// <summary>The SHA-256 of each file that a study's jobs name, and that the hub lacks.</summary>
@@ -304,12 +304,12 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
 
     // The management endpoint of a node can only be reached on the node's own machine.
     private Fault CreateNotLeadingFault() => Nodes().FirstOrDefault(node => node.IsLeader) is { } leader
-        ? new Fault(RuntimeFaults.NodeNotLeading,
+        ? new Fault(InfrastructureFaults.NodeNotLeading,
             $"This node does not lead the hub. The leader is {leader.Address}.", "",
             "Add --identity, and the command finds the leader by itself. "
                 + "Or run it on the leader's machine, or connect to that with "
                 + $"'ssh -L 7072:127.0.0.1:PORT {leader.Host}'. PORT is the leader's management port.")
-        : new Fault(RuntimeFaults.NodeNotLeading, "The hub has no leader at the moment.", "",
+        : new Fault(InfrastructureFaults.NodeNotLeading, "The hub has no leader at the moment.", "",
             "Try again in a moment. A majority of the hub's nodes must run. 'cluster show' lists them.");
 
     // Two commands may write these values at the same time. Either value is correct.

@@ -29,5 +29,5 @@ internal static class Replies
         [.. hospitals.Select(hospital => $"{hospital}")];
 
     public static string ReasonOrDefault(string? reason) =>
-        string.IsNullOrEmpty(reason) ? "No reason given." : UntrustedText.Safe(reason);
+        string.IsNullOrEmpty(reason) ? "No reason given." : UntrustedText.Sanitize(reason);
 }

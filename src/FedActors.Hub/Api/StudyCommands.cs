@@ -107,7 +107,7 @@ internal static class StudyCommands
                 $"No hospital offers a dataset '{request.Name}'.", "", "'datasets list' shows the datasets."));
         var dictionary = DictionaryFile.Write(commonVersion.Columns);
         var notes =
-            others.Select(other => UntrustedText.Safe($"At {string.Join(", ", other.Hospitals)}, these columns are "
+            others.Select(other => UntrustedText.Sanitize($"At {string.Join(", ", other.Hospitals)}, these columns are "
             + $"missing or declared otherwise: {string.Join(", ", ListDifferences(commonVersion, other))}.")).ToList();
         return new DatasetDetails(
             request.Name, Replies.ListNames(commonVersion.Hospitals), dictionary, commonVersion.Columns,

@@ -16,7 +16,7 @@ public sealed class WaitingRequests(MemberIdentity hub, RequestStore store)
     /// <param name="sender">The invitation's certificate, which TLS has checked.</param>
     public JoinAnswer Take(JoinRequest request, X509Certificate2 sender)
     {
-        var answer = Judge(request, sender, hub.Members);
+        var answer = Evaluate(request, sender, hub.Members);
         if (answer != JoinAnswer.Waiting)
             return answer;
         var text = Encoding.UTF8.GetString(MembershipJson.Write(request));
@@ -38,7 +38,7 @@ public sealed class WaitingRequests(MemberIdentity hub, RequestStore store)
         return [.. waiting.OrderBy(request => request.Name, StringComparer.Ordinal)];
     }
 
-    private static JoinAnswer Judge(JoinRequest request, X509Certificate2 sender, MembersFile members)
+    private static JoinAnswer Evaluate(JoinRequest request, X509Certificate2 sender, MembersFile members)
     {
         var senderKey = Certificates.GetPublicKey(sender);
         if (request.Name != Certificates.GetName(sender))

@@ -155,7 +155,7 @@ public sealed class BlobStore : ReceiveActor
         try
         {
             var answer = work(Connect());
-            // Note the success before answering. Else the note could erase a failure of the sender's next write.
+            // Note the success before answering. Otherwise the note could erase a failure of the sender's next write.
             if (isWrite)
                 _storage.RecordSuccessfulWrite();
             else
@@ -166,7 +166,7 @@ public sealed class BlobStore : ReceiveActor
         {
             _storage.RecordFailure(e);
             Sender.Tell(new BlobFailed(name, e.Message));
-            LeaderFencing.EndsAt(e, Context.System);
+            LeaderFencing.StopNodeIfFenced(e, Context.System);
         }
         // The requester closes its file if it has waited too long.
         catch (Exception e) when (e is IOException or ObjectDisposedException)

@@ -18,7 +18,7 @@ namespace FedActors.Hub.Cluster;
 public sealed class AggregatorHost : ReceiveActor
 {
     /// <summary>Both nodes sign their session under this name.</summary>
-    internal static readonly HospitalId LineName = new("aggregator");
+    internal static readonly HospitalId SessionName = new("aggregator");
 
     /// <summary>The largest message, in bytes. Fits the shares of the largest round.</summary>
     internal const int MessageBytes = 16 << 20;
@@ -40,12 +40,12 @@ public sealed class AggregatorHost : ReceiveActor
             // Without an answer, the leading node adds the vectors itself.
             if (ProtocolVersion.Check("The leading node", hello.Protocol) is { } mismatch)
                 LogMismatch(mismatch);
-            else if (hello.Hospital == LineName)
+            else if (hello.Hospital == SessionName)
                 Sender.Tell(acceptor.Answer(hello));
         });
         Receive<SessionProtocol.Envelope>(piece =>
         {
-            if (piece.Hospital == LineName
+            if (piece.Hospital == SessionName
                 && acceptor.Begin(piece, identity.Key.Public, MessageBytes) is { } end)
                 Context.ActorOf(Akka.Actor.Props.Create<AggregatorSlot>(end, Sender));
         });
@@ -70,26 +70,26 @@ public sealed class AggregatorHost : ReceiveActor
         private sealed record Tick : INoSerializationVerificationNeeded;
 
         private readonly ILoggingAdapter _log = Context.GetLogger();
-        private readonly FlowControlledSession _line;
+        private readonly FlowControlledSession _session;
         private IActorRef _aggregator = ActorRefs.Nobody;
-        private int _silent;
+        private int _silentTicks;
 
         public AggregatorSlot(SessionEndpoint end, IActorRef leader)
         {
-            _line = new FlowControlledSession(end, leader, Self);
+            _session = new FlowControlledSession(end, leader, Self);
             Receive<SessionProtocol.Heartbeat>(_ => Sender.Path.Address.Equals(leader.Path.Address), heartbeat =>
             {
-                _silent = 0;
-                _line.Heard(heartbeat);
+                _silentTicks = 0;
+                _session.OnHeartbeat(heartbeat);
             });
             Receive<SessionProtocol.Envelope>(Take);
-            Receive<AggregationProtocol.IAggregationMessage>(_line.Say);
+            Receive<AggregationProtocol.IAggregationMessage>(_session.Send);
             Receive<Tick>(_ =>
             {
-                if (++_silent * Interval > Timeout)
+                if (++_silentTicks * Interval > Timeout)
                     Context.Stop(Self);
                 else
-                    _line.Pulse();
+                    _session.SendHeartbeat();
             });
         }
 
@@ -104,15 +104,15 @@ public sealed class AggregatorHost : ReceiveActor
 
         protected override void PreStart()
         {
-            _line.Pulse();
+            _session.SendHeartbeat();
             Timers.StartPeriodicTimer(nameof(Tick), new Tick(), Interval);
         }
 
         private void Take(SessionProtocol.Envelope piece)
         {
-            switch (_line.Open(piece))
+            switch (_session.Open(piece))
             {
-                case SessionStep.Whole whole:
+                case SessionStep.Complete whole:
                     Read(whole);
                     break;
                 case SessionStep.SessionRefused refused:
@@ -125,7 +125,7 @@ public sealed class AggregatorHost : ReceiveActor
             }
         }
 
-        private void Read(SessionStep.Whole whole)
+        private void Read(SessionStep.Complete whole)
         {
             if (!FlowControlledSession.TryRead(whole, out var message, out var reason))
             {

@@ -12,32 +12,32 @@ namespace FedActors.Hub.Cluster;
 /// </summary>
 internal sealed class FlowControlledSession(SessionEndpoint end, IActorRef peer, IActorRef self)
 {
-    private const int WindowPieces = 32;
-    private const int PulseEvery = 8;
+    private const int WindowSize = 32;
+    private const int AckInterval = 8;
 
     private readonly Queue<SessionProtocol.Envelope> _due = new();
-    private long _heardThere;
-    private long _pulsed;
+    private long _peerAcknowledged;
+    private long _lastAckSent;
 
-    public void Say(IWireMessage message)
+    public void Send(IWireMessage message)
     {
         foreach (var piece in Seal(conversation: 0, message))
             _due.Enqueue(piece);
-        Flow();
+        SendWithinWindow();
     }
 
     public SessionStep Open(SessionProtocol.Envelope piece)
     {
         var step = end.Open(piece);
-        if (end.Heard - _pulsed >= PulseEvery)
-            Pulse();
+        if (end.LastReceived - _lastAckSent >= AckInterval)
+            SendHeartbeat();
         return step;
     }
 
     /// <summary>Reads a message from the other node.</summary>
     /// <param name="reason">Why it cannot be read.</param>
     public static bool TryRead(
-        SessionStep.Whole whole, [NotNullWhen(true)] out IWireMessage? message,
+        SessionStep.Complete whole, [NotNullWhen(true)] out IWireMessage? message,
         [NotNullWhen(false)] out string? reason)
     {
         if (whole.Manifest == ControlSerializer.Manifest)
@@ -47,16 +47,16 @@ internal sealed class FlowControlledSession(SessionEndpoint end, IActorRef peer,
     }
 
     /// <summary>Confirms the received pieces. Not signed: a forged pulse can only speed up the sender.</summary>
-    public void Pulse()
+    public void SendHeartbeat()
     {
-        _pulsed = end.Heard;
-        peer.Tell(new SessionProtocol.Heartbeat(end.Heard), self);
+        _lastAckSent = end.LastReceived;
+        peer.Tell(new SessionProtocol.Heartbeat(end.LastReceived), self);
     }
 
-    public void Heard(SessionProtocol.Heartbeat heartbeat)
+    public void OnHeartbeat(SessionProtocol.Heartbeat heartbeat)
     {
-        _heardThere = Math.Max(_heardThere, heartbeat.Heard);
-        Flow();
+        _peerAcknowledged = Math.Max(_peerAcknowledged, heartbeat.Heard);
+        SendWithinWindow();
     }
 
     private IReadOnlyList<SessionProtocol.Envelope> Seal(long conversation, IWireMessage message)
@@ -69,9 +69,9 @@ internal sealed class FlowControlledSession(SessionEndpoint end, IActorRef peer,
         return end.Seal(conversation, manifest, codec.ToBytes(message));
     }
 
-    private void Flow()
+    private void SendWithinWindow()
     {
-        while (_due.TryPeek(out var next) && next.Number <= _heardThere + WindowPieces)
+        while (_due.TryPeek(out var next) && next.Number <= _peerAcknowledged + WindowSize)
             peer.Tell(_due.Dequeue(), self);
     }
 }

@@ -84,7 +84,7 @@ public sealed class HubLeader(HubLeader.LeaderSettings settings)
                 Context.System.Terminate();
                 break;
             case LeaderMachine.StopFormerLeader:
-                LeaderFencing.End(Context.System);
+                LeaderFencing.StopNode(Context.System);
                 break;
             default:
                 base.CarryOut(effect);

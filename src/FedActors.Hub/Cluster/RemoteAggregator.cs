@@ -31,9 +31,9 @@ internal sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
     private readonly SigningKey _key;
     private readonly RemoteNode _node;
     private readonly Digest _nonce = SessionProtocol.GenerateNonce(SecureRandomSource.Instance);
-    private SessionEndpoint? _end;
-    private FlowControlledSession? _line;
-    private int _silent;
+    private SessionEndpoint? _endpoint;
+    private FlowControlledSession? _session;
+    private int _silentTicks;
 
     /// <param name="key">The hub's key.</param>
     public RemoteAggregator(SigningKey key, RemoteNode node)
@@ -41,10 +41,10 @@ internal sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
         _key = key;
         _node = node;
         Receive<SessionProtocol.Challenge>(Attach);
-        Receive<SessionProtocol.Heartbeat>(OnPulse);
+        Receive<SessionProtocol.Heartbeat>(OnHeartbeat);
         Receive<SessionProtocol.Envelope>(Take);
-        Receive<Tick>(_ => Beat());
-        Receive<AggregationProtocol.IAggregationMessage>(Say);
+        Receive<Tick>(_ => OnTick());
+        Receive<AggregationProtocol.IAggregationMessage>(Send);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -56,78 +56,78 @@ internal sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
 
     protected override void PreStart()
     {
-        _node.Host.Tell(new SessionProtocol.SessionHello(AggregatorHost.LineName, _nonce), Self);
+        _node.Host.Tell(new SessionProtocol.SessionHello(AggregatorHost.SessionName, _nonce), Self);
         Timers.StartPeriodicTimer(nameof(Tick), new Tick(), AggregatorHost.Interval);
     }
 
     private void Attach(SessionProtocol.Challenge challenge)
     {
-        if (_end is not null || challenge.Hospital != AggregatorHost.LineName || challenge.Nonce != _nonce
-            || !_key.Public.Verifies(challenge.Statement(), challenge.Signature))
+        if (_endpoint is not null || challenge.Hospital != AggregatorHost.SessionName || challenge.Nonce != _nonce
+            || !_key.Public.Verify(challenge.ComputeHash(), challenge.Signature))
             return;
-        var session = SessionProtocol.ComputeSessionId(AggregatorHost.LineName, _nonce, challenge.HubNonce);
-        _end = new SessionEndpoint(
-            session, AggregatorHost.LineName, isHospital: true, _key, _key.Public, AggregatorHost.MessageBytes);
-        foreach (var piece in WireSerializer.Seal(_end, 0, new SessionProtocol.Attach(_nonce)))
+        var session = SessionProtocol.ComputeSessionId(AggregatorHost.SessionName, _nonce, challenge.HubNonce);
+        _endpoint = new SessionEndpoint(
+            session, AggregatorHost.SessionName, isHospital: true, _key, _key.Public, AggregatorHost.MessageBytes);
+        foreach (var piece in WireSerializer.Seal(_endpoint, 0, new SessionProtocol.Attach(_nonce)))
             _node.Host.Tell(piece, Self);
     }
 
-    private void OnPulse(SessionProtocol.Heartbeat heartbeat)
+    private void OnHeartbeat(SessionProtocol.Heartbeat heartbeat)
     {
-        if (_end is null || !Sender.Path.Address.Equals(_node.Host.Path.Address))
+        if (_endpoint is null || !Sender.Path.Address.Equals(_node.Host.Path.Address))
             return;
-        _silent = 0;
-        if (_line is null)
+        _silentTicks = 0;
+        if (_session is null)
         {
-            _line = new FlowControlledSession(_end, Sender, Self);
+            _session = new FlowControlledSession(_endpoint, Sender, Self);
             Stash.UnstashAll();
         }
-        _line.Heard(heartbeat);
+        _session.OnHeartbeat(heartbeat);
     }
 
-    private void Say(IWireMessage message)
+    private void Send(IWireMessage message)
     {
-        if (_line is null)
+        if (_session is null)
             Stash.Stash();
         else
-            _line.Say(message);
+            _session.Send(message);
     }
 
     private void Take(SessionProtocol.Envelope piece)
     {
-        switch (_line?.Open(piece))
+        switch (_session?.Open(piece))
         {
-            case SessionStep.Whole whole:
+            case SessionStep.Complete whole:
                 Read(whole);
                 break;
             case SessionStep.SessionRefused refused:
                 _log.Warning("A message of the aggregator is refused: {Reason}", refused.Reason);
                 break;
             case SessionStep.SessionBroken broken:
-                Lose(broken.Reason);
+                ReportLost(broken.Reason);
                 break;
         }
     }
 
-    private void Read(SessionStep.Whole whole)
+    private void Read(SessionStep.Complete whole)
     {
         if (!FlowControlledSession.TryRead(whole, out var message, out var reason))
-            Lose(reason);
+            ReportLost(reason);
         else if (message is AggregationProtocol.IAggregationMessage)
             _supervisor.Tell(message);
     }
 
-    private void Beat()
+    private void OnTick()
     {
         if (!_node.IsThere())
-            Lose("The node is gone.");
-        else if (++_silent * AggregatorHost.Interval > AggregatorHost.Timeout)
-            Lose("It does not answer.");
+            ReportLost("The node is gone.");
+        else if (++_silentTicks * AggregatorHost.Interval > AggregatorHost.Timeout)
+            ReportLost("It does not answer.");
         else
-            _line?.Pulse();
+            _session?.SendHeartbeat();
     }
 
-    private void Lose(string reason)
+    private void ReportLost(string reason)
     {
         _supervisor.Tell(new AggregationProtocol.AggregatorLost($"{_node.Host.Path.Address}", reason));
         Context.Stop(Self);

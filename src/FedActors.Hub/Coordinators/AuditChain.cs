@@ -16,18 +16,18 @@ internal static class AuditChain
 {
     /// <summary>Link 0.</summary>
     public static Digest Begin(FederationEvent.JobOpened job) => new CanonicalWriter("FA/audit-job/v1")
-        .Int64(job.At.UtcTicks).Text(job.Job).Digest(job.Signed).Hospitals(job.Roster).Seal();
+        .Int64(job.At.UtcTicks).Text(job.Job).Digest(job.Signed).Hospitals(job.Roster).ToDigest();
 
     /// <summary>The link after a change of the hospitals. The next committed round's link covers it.</summary>
     /// <param name="previous">The link before it.</param>
     public static Digest After(Digest previous, FederationEvent.RosterChanged change) =>
         new CanonicalWriter("FA/audit-roster/v1").Digest(previous).Int64(change.At.UtcTicks).Hospitals(change.Roster)
-            .Seal();
+            .ToDigest();
 
     /// <summary>The link after hospitals have rejected the last committed sum.</summary>
     /// <param name="previous">The link of that sum.</param>
     public static Digest After(Digest previous, FederationEvent.AttemptFailed rejection) =>
-        new CanonicalWriter("FA/audit-rejection/v1").Digest(previous).Int64(rejection.At.UtcTicks).Seal();
+        new CanonicalWriter("FA/audit-rejection/v1").Digest(previous).Int64(rejection.At.UtcTicks).ToDigest();
 
     /// <summary>
     /// The link of a committed round. It covers the hospitals in the sum, the dropouts with their reasons, the sealed
@@ -47,6 +47,6 @@ internal static class AuditChain
         writer.Int32(round.Ledgers.Length);
         foreach (var head in round.Ledgers)
             SignedLedgerHead.Write(head, writer);
-        return writer.Seal();
+        return writer.ToDigest();
     }
 }

@@ -39,7 +39,7 @@ internal sealed class Coordinator : JournalingActor
     // The federation's members must not change during an attempt, so the supervisor gets a snapshot of them.
     private void StartSupervisor(CoordinatorMachine.StartSupervisor start)
     {
-        var context = _hub.Context with { Identity = _hub.Context.Identity.AtThisMoment() };
+        var context = _hub.Context with { Identity = _hub.Context.Identity.WithFixedRoster() };
         Host.Start(start.Child, RoundSupervisor.Props(start.Offer, start.IsMeasured, _hub with { Context = context }));
     }
 }

@@ -265,7 +265,7 @@ internal sealed class CoordinatorMachine : StateMachine
         if (!_hub.HospitalsUseMasks)
             return false;
         var hasLeavers = _refusals.Values.Any(refusal =>
-            refusal.LacksApproval && HospitalSet.Holds(generation.Members, refusal.Hospital));
+            refusal.LacksApproval && HospitalSet.Contains(generation.Members, refusal.Hospital));
         return hasLeavers || _hub.Identity.Roster.HashKeys(generation.Members) != generation.MemberKeys;
     }
 
@@ -283,7 +283,7 @@ internal sealed class CoordinatorMachine : StateMachine
             return;
         _opening = null;
         job.ExcludedHospitals.Clear();
-        foreach (var dropout in opening.Outside)
+        foreach (var dropout in opening.Excluded)
             NoteOutside(job, dropout);
         if (opening.Generation is not { } generation)
         {
@@ -327,7 +327,7 @@ internal sealed class CoordinatorMachine : StateMachine
     {
         var offer = job.CreateOffer(_state, participants, _refusals);
         var quorum = job.Signed.ChooseQuorum(participants);
-        if (!QuorumCheck.AreEnough(offer.Invited, quorum, participants.Length))
+        if (!QuorumCheck.IsMet(offer.Invited, quorum, participants.Length))
         {
             var absent = ListAbsent(job, offer);
             OnAttemptFailed(job, QuorumCheck.Explain(offer.Id, offer.Invited, quorum, participants.Length, absent));
@@ -383,7 +383,7 @@ internal sealed class CoordinatorMachine : StateMachine
     {
         if (_state.Generation is not { } generation)
             return;
-        if (HospitalSet.Holds(generation.Members, answer.Hospital))
+        if (HospitalSet.Contains(generation.Members, answer.Hospital))
             return;
         if (answer is KeyProtocol.AnnouncementSent)
             job.NeedsNewKeys = true;

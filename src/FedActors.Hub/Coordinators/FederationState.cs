@@ -37,7 +37,7 @@ internal sealed record FederationState
     /// <summary>The serial of that key generation's last offer.</summary>
     public long Serial { get; private init; }
 
-    /// <summary>The offer whose attempt has not ended; else null.</summary>
+    /// <summary>The offer whose attempt has not ended; otherwise null.</summary>
     public FederationEvent.OfferMade? Open { get; private init; }
 
     /// <summary>Committed rounds in order. Round r has index r - 1.</summary>

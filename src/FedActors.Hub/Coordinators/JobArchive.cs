@@ -108,7 +108,7 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
             AskNextHolder(sent.Id, generation);
     }
 
-    /// <summary>Takes an answer of the blob store. Returns why a payload could not be kept; else null.</summary>
+    /// <summary>Takes an answer of the blob store. Returns why a payload could not be kept; otherwise null.</summary>
     public string? Receive(object answer)
     {
         switch (answer)
@@ -124,7 +124,7 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
                 TakeFetches(failed.Name);
                 break;
             case BlobProtocol.Found found:
-                var loaded = new Payload.Plain(found.Bytes.Length, ByteString.Own(found.Bytes.AsMemory()), found.Name);
+                var loaded = new Payload.Plain(found.Bytes.Length, ByteString.Wrap(found.Bytes.AsMemory()), found.Name);
                 _newest ??= loaded;
                 Answer(found.Name, loaded);
                 break;

@@ -65,7 +65,8 @@ public static class JobProtocol
     }
 
     /// <summary>Scheduler → coordinator. Stop, once the earlier questions are answered.</summary>
-    /// <param name="Ended">The signature of the submission whose end the scheduler has journaled; else null.</param>
+    /// <param name="Ended">The signature of the submission whose end the scheduler has journaled; otherwise
+    /// null.</param>
     public sealed record Dismiss(Signature? Ended = null) : IJobMessage;
 
     /// <summary>Scheduler → coordinator. Heads of privacy ledgers that hospitals sent after the job had begun.
@@ -122,7 +123,7 @@ public static class JobProtocol
     /// may follow: start the job again.</summary>
     public sealed record JobWaits(string Job, string Reason) : IJobMessage
     {
-        /// <summary>The hospitals of an exact job that has a sum. Else empty.</summary>
+        /// <summary>The hospitals of an exact job that has a sum. Otherwise empty.</summary>
         public ImmutableArray<HospitalId> Required { get; init; } = [];
     }
 }

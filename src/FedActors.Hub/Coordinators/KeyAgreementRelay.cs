@@ -40,7 +40,7 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
     public bool HasReviewer => _announcements.Values.Any(announcement => announcement.Reviews);
 
     /// <summary>The hospitals that are no members, with the reasons.</summary>
-    public ImmutableArray<Dropout> Outside => [.. _excluded.Values];
+    public ImmutableArray<Dropout> Excluded => [.. _excluded.Values];
 
     /// <summary>The question that begins a key generation for one hospital.</summary>
     public static AnnouncementRequested CreateQuestion(RoundId id, long ticket, RunningJob job, HospitalId hospital)
@@ -57,7 +57,7 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
     }
 
     public RoundStatus Describe(ImmutableArray<HospitalId> roster) =>
-        new(id, RoundPhase.Keys, OpenedAt, _pending.Deadline, roster, Ready: [], Outside);
+        new(id, RoundPhase.Keys, OpenedAt, _pending.Deadline, roster, Ready: [], Excluded);
 
     /// <summary>Takes an answer of a hospital, or the message of a timer.</summary>
     public void Receive(object input, DateTimeOffset now)
@@ -161,7 +161,7 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
             ExcludeAll(announcements);
         else
         {
-            _generation = KeyAnnouncement.NameGeneration(announcements);
+            _generation = KeyAnnouncement.ComputeGenerationId(announcements);
             _pending.Begin(RoundPhase.Keys, _announcements.Keys, job.Terms.PhaseDeadline, now);
             var members = new Members(id, announcements);
             foreach (var member in _announcements.Keys)

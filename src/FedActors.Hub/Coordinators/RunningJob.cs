@@ -53,10 +53,10 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
     /// <summary>The <see cref="RoundOffer.Draw"/> that the hospitals have asked for; null if they have not.</summary>
     public int? WantedDraw { get; set; }
 
-    /// <summary>Why an operator has aborted or paused the job; else null.</summary>
+    /// <summary>Why an operator has aborted or paused the job; otherwise null.</summary>
     public string? AbortReason { get; set; }
 
-    /// <summary>The hospitals of an exact job that has a sum; else empty.</summary>
+    /// <summary>The hospitals of an exact job that has a sum; otherwise empty.</summary>
     public ImmutableArray<HospitalId> ListFixedHospitals(FederationState state) =>
         Signed.Outline.IsExact && !state.Rounds.IsEmpty ? state.Rounds[0].Record.Included : [];
 
@@ -75,7 +75,7 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
         ImmutableArray<HospitalId> candidates, GenerationName generation, DateTimeOffset at)
     {
         var due = new List<HospitalId>();
-        foreach (var hospital in candidates.Where(hospital => !HospitalSet.Holds(generation.Members, hospital)))
+        foreach (var hospital in candidates.Where(hospital => !HospitalSet.Contains(generation.Members, hospital)))
         {
             if (hub.Hospitals.ExplainAbsence(hospital) is not null)
                 _lastProbedAt.Remove(hospital);
@@ -110,7 +110,7 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
         IReadOnlyDictionary<HospitalId, Dropout> refusals)
     {
         var generation = state.Generation!;
-        var invited = participants.RemoveAll(hospital => !HospitalSet.Holds(generation.Members, hospital)
+        var invited = participants.RemoveAll(hospital => !HospitalSet.Contains(generation.Members, hospital)
             || hub.Hospitals.IsGone(hospital) || refusals.GetValueOrDefault(hospital)?.IsLasting == true);
         var isGuarded = hub.HospitalsUseMasks && Signed.ChooseQuorum(participants).AllowsDropouts(participants)
             && (!Signed.Outline.HasNoise || IsLossLikely(state, invited, refusals));

@@ -58,7 +58,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
     public sealed record EffectFailed(Effect Effect, Exception Cause);
 
     /// <summary>The machine gets <see cref="Signal.ChildStopped"/> from this actor when it ends.</summary>
-    public sealed record Watch(Peer Asker) : Effect;
+    public sealed record Watch(Peer Requester) : Effect;
 
     /// <summary>Lets hospitals read and send files.</summary>
     public sealed record OpenFiles(HospitalPresence Hospitals) : Effect;
@@ -77,7 +77,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
 
     /// <summary>Gives the message to its asker when its file has arrived. The host answers at once with
     /// <see cref="FileAwaited"/>.</summary>
-    public sealed record AwaitFile(HospitalId Hospital, long Conversation, ICarriesPayload Message, Peer Asker)
+    public sealed record AwaitFile(HospitalId Hospital, long Conversation, ICarriesPayload Message, Peer ReplyTo)
         : Effect
     {
         /// <summary>Whether the asker has offered the message's attempt as a direct one.</summary>
@@ -212,7 +212,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
             return;
         }
         // A hello has no signature. Its version counts only until the hospital has a session.
-        if (GetOrAddMailbox(hello.Hospital).End is null)
+        if (GetOrAddMailbox(hello.Hospital).Endpoint is null)
             Hospitals.RecordVersion(hello.Hospital, hello.Version);
         if (ProtocolVersion.Check($"{hello.Hospital}", hello.Protocol) is { } mismatch)
         {
@@ -240,7 +240,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
         {
             if (envelope.Hospital != posted.Hospital)
                 return;
-            if (mailbox.End?.Session != envelope.Session)
+            if (mailbox.Endpoint?.Session != envelope.Session)
             {
                 if (!TryAttach(mailbox, envelope, key))
                 {
@@ -249,13 +249,13 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
                 }
                 continue;
             }
-            switch (mailbox.End.Open(envelope))
+            switch (mailbox.Endpoint.Open(envelope))
             {
-                case SessionStep.Whole whole:
+                case SessionStep.Complete whole:
                     RecordContact(posted.Hospital, mailbox);
                     Read(posted.Hospital, whole);
                     break;
-                case SessionStep.Known:
+                case SessionStep.NoMessage:
                     RecordContact(posted.Hospital, mailbox);
                     break;
                 case SessionStep.SessionRefused refused:
@@ -269,14 +269,14 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
                     return;
             }
         }
-        Effects.Send(sender, new SessionProtocol.Acknowledged(mailbox.End?.Heard ?? 0));
+        Effects.Send(sender, new SessionProtocol.Acknowledged(mailbox.Endpoint?.LastReceived ?? 0));
     }
 
     private bool TryAttach(Mailbox mailbox, SessionProtocol.Envelope envelope, SigningPublicKey key)
     {
         if (_acceptor!.Begin(envelope, key, MaxMessageBytes) is not { } end)
             return false;
-        if (mailbox.End is not null && mailbox.Losses.Add(envelope.Hospital, Now) is { } duplicateNodeFault)
+        if (mailbox.Endpoint is not null && mailbox.Losses.Add(envelope.Hospital, Now) is { } duplicateNodeFault)
             Effects.Warn("{Fault}", duplicateNodeFault);
         Reply(mailbox, new SessionProtocol.Mail([]));
         mailbox.Outbox.Restart(end);
@@ -288,7 +288,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
         return true;
     }
 
-    private void Read(HospitalId hospital, SessionStep.Whole whole)
+    private void Read(HospitalId hospital, SessionStep.Complete whole)
     {
         if (!WireSerializer.TryRead(whole.Manifest, whole.Bytes, out var message, out var reason))
             LogRefusal(hospital, $"It cannot be read: {reason}");
@@ -344,7 +344,8 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
         if (Now - mailbox.RefusalLogged < Interval)
             return;
         mailbox.RefusalLogged = Now;
-        Effects.Warn("A message in the name of {Hospital} is refused: {Reason}", hospital, UntrustedText.Safe(reason));
+        Effects.Warn(
+            "A message in the name of {Hospital} is refused: {Reason}", hospital, UntrustedText.Sanitize(reason));
     }
 
     private void OnMailRequested(SessionProtocol.MailRequested request, Peer sender)
@@ -352,19 +353,19 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
         if (identity.Roster.KeyOf(request.Hospital) is not { } key)
             return;
         var mailbox = GetOrAddMailbox(request.Hospital);
-        if (mailbox.End?.Session != request.Session)
+        if (mailbox.Endpoint?.Session != request.Session)
         {
             Effects.Send(sender, new SessionProtocol.Broken(request.Session));
             return;
         }
-        if (!key.Verifies(request.Statement(), request.Signature))
+        if (!key.Verify(request.ComputeHash(), request.Signature))
         {
             LogRefusal(request.Hospital, "Its signature is wrong.");
             return;
         }
         RecordContact(request.Hospital, mailbox);
         Hospitals.RecordVersion(request.Hospital, request.Version);
-        mailbox.Outbox.Heard(request.Heard);
+        mailbox.Outbox.Acknowledge(request.Heard);
         // The newest question counts. An older one belongs to a connection that failed.
         Reply(mailbox, new SessionProtocol.Mail([]));
         var wait = TimeSpan.FromTicks(Math.Clamp(request.Wait.Ticks, 0, Hospitals.Timeout.Ticks / 2));
@@ -375,7 +376,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
 
     private void SendReady(Mailbox mailbox)
     {
-        if (mailbox.Poll is not null && mailbox.Outbox.Batch() is { IsEmpty: false } messages)
+        if (mailbox.Poll is not null && mailbox.Outbox.GetBatch() is { IsEmpty: false } messages)
             SendMail(mailbox, messages);
     }
 
@@ -448,7 +449,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
         {
             if (Now >= mailbox.Poll?.Until)
                 SendMail(mailbox, []);
-            if (mailbox.End is null || mailbox.IsAway)
+            if (mailbox.Endpoint is null || mailbox.IsAway)
                 continue;
             var isCut = mailbox.LostAt is { } lost && Now - lost >= Interval;
             if (!isCut && Now - Hospitals.LastHeard(hospital) <= Hospitals.Timeout)
@@ -469,7 +470,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
                 continue;
             Effects.Warn(
                 "{Hospital} is not a member any more, or has another key. The hub ends its connections", hospital);
-            Reply(mailbox, new SessionProtocol.Broken(mailbox.End?.Session ?? default));
+            Reply(mailbox, new SessionProtocol.Broken(mailbox.Endpoint?.Session ?? default));
             Effects.Add(new CloseHospitalFiles(hospital));
         }
         // All hospitals learn the new list at once.
@@ -536,7 +537,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
     {
         public Outbox Outbox { get; } = new(keepsLast: true, OutboxLimit);
 
-        public SessionEndpoint? End => Outbox.End;
+        public SessionEndpoint? Endpoint => Outbox.Endpoint;
 
         public SessionLossCounter Losses { get; } = new();
 

@@ -92,7 +92,10 @@ public sealed class HospitalFiles(string folder)
     /// <summary>Records that a hospital has downloaded a file up to this offset.</summary>
     public void RecordDownloadProgress(HospitalId hospital, Digest name, long end)
     {
-        if (FindOffered(hospital, name) is not var (job, file) || end <= file.Sent)
+        if (FindOffered(hospital, name) is not { } offered)
+            return;
+        var (job, file) = offered;
+        if (end <= file.Sent)
             return;
         job.AddTransferredBytes(end - file.Sent);
         file.Sent = end;

@@ -41,7 +41,7 @@ public sealed class HospitalGateway(HubIdentity identity, TimeProvider clock, Ho
         switch (effect)
         {
             case GatewayMachine.Watch watch:
-                Context.Watch(Host.Find(watch.Asker));
+                Context.Watch(Host.Find(watch.Requester));
                 break;
             case GatewayMachine.OpenFiles open:
                 files.Open();
@@ -63,9 +63,9 @@ public sealed class HospitalGateway(HubIdentity identity, TimeProvider clock, Ho
                 files.Offer(offer.Hospital, offer.Message);
                 break;
             case GatewayMachine.AwaitFile file:
-                var asker = Host.Find(file.Asker);
+                var replyTo = Host.Find(file.ReplyTo);
                 var isAllowed = files.TryExpectUpload(file.Hospital, file.Message,
-                    whole => asker.Tell(whole, ActorRefs.NoSender), directAttemptId: file.IsDirect
+                    whole => replyTo.Tell(whole, ActorRefs.NoSender), directAttemptId: file.IsDirect
                         ? file.Conversation
                         : null);
                 OnReceive(new GatewayMachine.FileAwaited(file, isAllowed));

@@ -40,7 +40,7 @@ internal class HospitalPresence(Func<ImmutableArray<HospitalId>> members, TimeSp
 
     public string? ExplainAbsence(HospitalId hospital)
     {
-        if (!HospitalSet.Holds(Members, hospital))
+        if (!HospitalSet.Contains(Members, hospital))
             return "no member any more";
         if (Suspended.Contains(hospital))
             return "suspended";
@@ -49,7 +49,7 @@ internal class HospitalPresence(Func<ImmutableArray<HospitalId>> members, TimeSp
         return null;
     }
 
-    public bool IsGone(HospitalId hospital) => !HospitalSet.Holds(Members, hospital) || Suspended.Contains(hospital)
+    public bool IsGone(HospitalId hospital) => !HospitalSet.Contains(Members, hospital) || Suspended.Contains(hospital)
         || clock.GetUtcNow() - (_heard.TryGetValue(hospital, out var last) ? last.At : _start) > timeout;
 
     public HospitalView Describe(HospitalId hospital) =>

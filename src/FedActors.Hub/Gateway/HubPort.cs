@@ -56,7 +56,8 @@ public sealed class HubPort : IAsyncDisposable
     /// connection carries one request at a time, so this also limits a flood of requests.</summary>
     public const int MaxConnectionsPerHospital = 16;
 
-    // Only a person may use HTTP/2. Her command watches a job, and fetches its progress reports on the same connection.
+    // Only a person may use HTTP/2. Their command watches a job, and fetches its progress reports on the same
+    // connection.
     private const int MaxRequestsOfOneConnection = 8;
 
     private const int MaxMessageLength = 1 << 17;
@@ -267,7 +268,7 @@ public sealed class HubPort : IAsyncDisposable
     {
         var refusal = certificate is not null && Certificates.IsInvitation(certificate)
             ? CheckInvitation(certificate)
-            : _admission.RefusalOf(certificate);
+            : _admission.FindRefusal(certificate);
         if (refusal is null)
             return true;
         LogRefusal(address, refusal);
@@ -290,7 +291,7 @@ public sealed class HubPort : IAsyncDisposable
         var now = Environment.TickCount64;
         var last = Interlocked.Read(ref _refusalLogged);
         if (now - last >= 1000 && Interlocked.CompareExchange(ref _refusalLogged, now, last) == last)
-            _log.Warning("A connection from {Address} is refused: {Reason}", address, UntrustedText.Safe(reason));
+            _log.Warning("A connection from {Address} is refused: {Reason}", address, UntrustedText.Sanitize(reason));
     }
 
     private static Peer FindPeer(HttpContext context) =>

@@ -173,7 +173,7 @@ internal sealed class IncomingFile(
         var bytes = LargeObjectCollector.Allocate((int)_length);
         spool.Position = 0;
         spool.ReadExactly(bytes);
-        return new Payload.Plain(_length, ByteString.Own(bytes), Name);
+        return new Payload.Plain(_length, ByteString.Wrap(bytes), Name);
     }
 
     private sealed record Receiver(ICarriesPayload Message, Action<ICarriesPayload> Deliver);

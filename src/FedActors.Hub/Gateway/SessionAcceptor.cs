@@ -26,7 +26,7 @@ internal sealed class SessionAcceptor(SigningKey key, Digest nonce, long term)
     public SessionProtocol.Challenge Answer(SessionProtocol.SessionHello hello)
     {
         var challenge = new SessionProtocol.Challenge(hello.Hospital, hello.Nonce, NonceFor(hello.Hospital), term);
-        return challenge with { Signature = key.Sign(challenge.Statement()) };
+        return challenge with { Signature = key.Sign(challenge.ComputeHash()) };
     }
 
     /// <summary>
@@ -44,7 +44,7 @@ internal sealed class SessionAcceptor(SigningKey key, Digest nonce, long term)
         if (!WireSerializer.TryRead(piece.Manifest, piece.Bytes.Span.ToArray(), out var message, out _)
             || message is not SessionProtocol.Attach attach
             || SessionProtocol.ComputeSessionId(piece.Hospital, attach.Nonce, NonceFor(piece.Hospital)) != piece.Session
-            || used.Contains(attach.Nonce) || end.Open(piece) is not SessionStep.Whole)
+            || used.Contains(attach.Nonce) || end.Open(piece) is not SessionStep.Complete)
             return null;
         used.Add(attach.Nonce);
         if (used.Count == NonceLimit)

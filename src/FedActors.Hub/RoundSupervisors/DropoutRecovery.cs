@@ -92,8 +92,9 @@ internal sealed class DropoutRecovery(
 
     private void Take(Consistency consistency, DateTimeOffset now)
     {
-        var sets = GuardedAttempt.DescribeSets(deals[0].View, [.. deals.Select(deal => deal.Hospital)], _survivors);
-        if (roster.KeyOf(consistency.Hospital)?.Verifies(sets, consistency.Signature) != true)
+        var sets =
+            GuardedAttempt.ComputeConsistencyHash(deals[0].View, [.. deals.Select(deal => deal.Hospital)], _survivors);
+        if (roster.KeyOf(consistency.Hospital)?.Verify(sets, consistency.Signature) != true)
         {
             pending.Drop(consistency.Hospital, SumFaults.SecaggBadSignature, "It has not signed the survivors.");
             return;

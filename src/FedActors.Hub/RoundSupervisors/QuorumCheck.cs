@@ -15,7 +15,7 @@ internal static class QuorumCheck
     private const int MaxReasonsShown = 5;
 
     /// <summary>Whether a sum of these participants may hold only these hospitals.</summary>
-    public static bool AreEnough(IReadOnlyCollection<HospitalId> present, Quorum quorum, int participants)
+    public static bool IsMet(IReadOnlyCollection<HospitalId> present, Quorum quorum, int participants)
     {
         if (present.Count < quorum.CountNeeded(participants))
             return false;
@@ -30,7 +30,7 @@ internal static class QuorumCheck
         var (number, reason) = FindLack(present, quorum, participants);
         var restarted = dropped.Where(drop => drop.Reason == DropReason.NeedsKeys).Select(drop => drop.Hospital)
             .ToList();
-        if (restarted.Count > 0 && AreEnough([.. present, .. restarted], quorum, participants))
+        if (restarted.Count > 0 && IsMet([.. present, .. restarted], quorum, participants))
             (number, reason) = (SumFaults.SecaggSecretsLost, "The aggregation must start again.");
         return new SupervisionProtocol.RoundFailed(id, number, AddReasons(reason, dropped), dropped);
     }

@@ -39,14 +39,14 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
     private RoundEvent.DealersFixed? _dealers;
     private RoundEvent.SurvivorsFixed? _survivors;
     private BeginRound _request = null!;
-    private PendingHospitals _roll = null!;
+    private PendingHospitals _pending = null!;
     private DropoutRecovery? _recovery;
     private RoundClosed? _collected;                                            // waits for its vector, or for the disk
     private DateTimeOffset _openedAt;
     private bool _isConfirmed;
     private bool _isOver;
 
-    public RoundPhase Phase => _roll?.Phase ?? RoundPhase.NotOpened;
+    public RoundPhase Phase => _pending?.Phase ?? RoundPhase.NotOpened;
 
     private RoundOffer Offer => _request.Offered.Offer;
 
@@ -106,18 +106,18 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
     {
         switch (input)
         {
-            case IRoundAnswer answer when answer.Id == Id && HospitalSet.Holds(Offer.Invited, answer.Hospital):
+            case IRoundAnswer answer when answer.Id == Id && HospitalSet.Contains(Offer.Invited, answer.Hospital):
                 OnAnswer(answer);
                 break;
-            case Signal.Undelivered undelivered when _roll.Awaited.Contains(undelivered.Hospital):
-                _roll.DropAbsent(undelivered.Hospital);
+            case Signal.Undelivered undelivered when _pending.Awaited.Contains(undelivered.Hospital):
+                _pending.DropAbsent(undelivered.Hospital);
                 AdvancePhase();
                 break;
-            case PendingHospitals.Due when _roll.Awaited.Count > 0:
-                if (!_roll.TryExtend(Now))
+            case PendingHospitals.Due when _pending.Awaited.Count > 0:
+                if (!_pending.TryExtend(Now))
                     DropSilent();
                 break;
-            case PendingHospitals.Tick when _roll.Awaited.Count > 0:
+            case PendingHospitals.Tick when _pending.Awaited.Count > 0:
                 if (CanEndWithoutDisconnected())
                     DropSilent();
                 break;
@@ -139,7 +139,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
                 FixSurvivors(_collected);
                 break;
             case BlobProtocol.Found found:
-                var words = Payload.Of(ByteString.Own(found.Bytes.AsMemory()));
+                var words = Payload.Of(ByteString.Wrap(found.Bytes.AsMemory()));
                 BeginRecovery(_survivors!.Sum.With(words));
                 break;
             case BlobProtocol.Missing missing:
@@ -161,7 +161,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
     {
         var trained = _dealers?.Deals.Select(deal => deal.Hospital) ?? _deals.Hospitals.Union(_uploads.Hospitals);
         return new RoundStatus(
-            Id, Phase, _openedAt, _roll.Deadline, Offer.Participants, [.. trained.Order()], _roll.Dropped);
+            Id, Phase, _openedAt, _pending.Deadline, Offer.Participants, [.. trained.Order()], _pending.Dropped);
     }
 
     // After a restart, the attempt goes on from its last event. The hospitals repeat their answers.
@@ -169,10 +169,10 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
     {
         _request = request;
         _openedAt = Now;
-        _roll = new PendingHospitals(Id.Job, Terms.PhaseDeadline, hub.Hospitals, Effects);
+        _pending = new PendingHospitals(Id.Job, Terms.PhaseDeadline, hub.Hospitals, Effects);
         var dropped = _survivors?.Dropped ?? _dealers?.Dropped ?? request.Absent;
         foreach (var dropout in dropped)
-            _roll.Drop(dropout);
+            _pending.Drop(dropout);
         if (_survivors is not null)
             ResumeRecovery(_survivors.Sum);
         else if (_dealers is not null)
@@ -190,15 +190,15 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
             BeginRecovery(masked);
             return;
         }
-        _roll.Begin(RoundPhase.Consistency, [], Terms.PhaseDeadline, Now);
+        _pending.Begin(RoundPhase.Consistency, [], Terms.PhaseDeadline, Now);
         Effects.Send(Peer.Blobs, new BlobProtocol.Get(words.FileHash.Value));
     }
 
     private void MakeOffer()
     {
-        _roll.Begin(RoundPhase.Training, Offer.Invited, Terms.Participation.Deadline, Now);
+        _pending.Begin(RoundPhase.Training, Offer.Invited, Terms.Participation.Deadline, Now);
         Effects.Info("Aggregation {RoundId} is open for {Hospitals} hospitals until {Deadline}",
-            Id, Offer.Invited.Length, Invariant($"{_roll.Deadline.ToUniversalTime():u}"));
+            Id, Offer.Invited.Length, Invariant($"{_pending.Deadline.ToUniversalTime():u}"));
         foreach (var hospital in Offer.Invited)
             Effects.Tell(hospital, _request.Offered);
     }
@@ -210,7 +210,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
             Effects.Send(Peer.Parent, answer);
             return;
         }
-        if (!_roll.Awaited.Contains(answer.Hospital))
+        if (!_pending.Awaited.Contains(answer.Hospital))
             return;
 
         switch (answer)
@@ -245,14 +245,14 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
         if (_queued.Add(hospital))
             Effects.Info("Aggregation {RoundId} waits for a program's turn at {Hospital}", Id, hospital);
         if (Now - _openedAt - Terms.Participation.Deadline < MaxQueueTime)
-            _roll.Restart(Terms.Participation.Deadline, Now);
+            _pending.Restart(Terms.Participation.Deadline, Now);
     }
 
     private void Take(Deal deal)
     {
         if (!IsWellFormed(deal))
-            _roll.Drop(deal.Hospital, SumFaults.SecaggMalformed, "Its shares have a wrong number or length.");
-        else if (_roll.Take(deal.Hospital))
+            _pending.Drop(deal.Hospital, SumFaults.SecaggMalformed, "Its shares have a wrong number or length.");
+        else if (_pending.Take(deal.Hospital))
             _deals.Add(deal.View, deal.Hospital, deal);
     }
 
@@ -271,11 +271,11 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
     {
         if (!IsWellFormed(upload))
         {
-            _roll.Drop(upload.Hospital, SumFaults.SecaggMalformed, "Its upload is not a vector.");
+            _pending.Drop(upload.Hospital, SumFaults.SecaggMalformed, "Its upload is not a vector.");
             return;
         }
 
-        _roll.Take(upload.Hospital);
+        _pending.Take(upload.Hospital);
         var vector = upload.Vector;
         var shape = new UploadShape(upload.View, vector.WordBits, vector.Words.Length, upload.Iteration);
         var header = upload with { Vector = vector with { Words = Payload.Empty }, Pieces = default };
@@ -302,8 +302,8 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
 
     private void Drop(Declined declined)
     {
-        var dropout = _roll.Describe(declined);
-        _roll.Drop(dropout);
+        var dropout = _pending.Describe(declined);
+        _pending.Drop(dropout);
         var wantsOtherStep = declined.Reason is DropReason.Done or DropReason.OtherDraw;
         if (!wantsOtherStep)
             Log(dropout);
@@ -313,7 +313,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
     }
 
     private bool RejectsPreviousSum(Declined declined) => declined.Reason == DropReason.Rejected
-        && declined.Subject == Id.Round - 1 && HospitalSet.Holds(_request.Previous, declined.Hospital);
+        && declined.Subject == Id.Round - 1 && HospitalSet.Contains(_request.Previous, declined.Hospital);
 
     // One hospital may lie. So the hub believes a claim about the job only if enough hospitals make it.
     private void CountVote(Declined declined)
@@ -321,7 +321,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
         var claim = (declined.Reason, declined.Subject);
         _votes[claim] = _votes.GetValueOrDefault(claim) + 1;
         if (_votes[claim] >= Thresholds.SignatureThreshold)
-            End(new Agreed(Id, declined.Reason, declined.Subject, _roll.Dropped), isOverFor: []);
+            End(new Agreed(Id, declined.Reason, declined.Subject, _pending.Dropped), isOverFor: []);
     }
 
     // Skips a refusal that an earlier round has logged.
@@ -345,29 +345,29 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
                 Id, dropout.Hospital, dropout.Reason, dropout.Detail);
     }
 
-    private bool IsIn(HospitalId hospital) => !_roll.HasDropped(hospital);
+    private bool IsIn(HospitalId hospital) => !_pending.HasDropped(hospital);
 
-    private bool AreEnough(IEnumerable<HospitalId> hospitals) =>
-        QuorumCheck.AreEnough([.. hospitals], Quorum, Offer.Participants.Length);
+    private bool HasQuorum(IEnumerable<HospitalId> hospitals) =>
+        QuorumCheck.IsMet([.. hospitals], Quorum, Offer.Participants.Length);
 
     private bool CanMakeSum(IReadOnlyCollection<HospitalId> hospitals)
     {
         var needsAll = !Offer.IsGuarded && hub.HospitalsUseMasks;
         if (needsAll && hospitals.Count != Offer.Invited.Length)
             return false;
-        return AreEnough(hospitals);
+        return HasQuorum(hospitals);
     }
 
     // Whether the phase can end before its deadline, because it waits only for disconnected hospitals.
     private bool CanEndWithoutDisconnected()
     {
-        var silent = _roll.Awaited.Where(hospital => _isConfirmed || !_ready.Contains(hospital)).ToList();
+        var silent = _pending.Awaited.Where(hospital => _isConfirmed || !_ready.Contains(hospital)).ToList();
         if (!silent.TrueForAll(hub.Hospitals.IsGone))
             return false;
-        if (_recovery is not null || AreEnough(Answered))
+        if (_recovery is not null || HasQuorum(Answered))
             return true;
         // The others are too few. Wait for a reconnection, unless even that cannot reach the quorum.
-        return !AreEnough(Answered.Union(_roll.Awaited));
+        return !HasQuorum(Answered.Union(_pending.Awaited));
     }
 
     // A hospital that is ready has answered the only question so far.
@@ -376,9 +376,9 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
         if (AwaitsConfirmation)
         {
             foreach (var hospital in _ready)
-                _roll.Take(hospital);
+                _pending.Take(hospital);
         }
-        _roll.DropSilent();
+        _pending.DropSilent();
         AdvancePhase();
     }
 
@@ -392,7 +392,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
             AdvanceRecovery(_recovery);
         else if (AwaitsConfirmation && _ready.Count > 0)
             CheckReadiness();
-        else if (_roll.Awaited.Count > 0)
+        else if (_pending.Awaited.Count > 0)
             return;
         else if (Phase == RoundPhase.Training && Offer.IsGuarded)
             FixDealers();
@@ -405,7 +405,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
         var willing = Answered.ToList();
         if (CanMakeSum(willing))
             Confirm(willing);
-        else if (_roll.Awaited.All(_ready.Contains))
+        else if (_pending.Awaited.All(_ready.Contains))
             FailBelowQuorum(willing);
     }
 
@@ -413,13 +413,13 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
     private void Confirm(List<HospitalId> willing)
     {
         _isConfirmed = true;
-        foreach (var dropout in _roll.Dropped.Where(dropout => dropout.IsRefusal))
+        foreach (var dropout in _pending.Dropped.Where(dropout => dropout.IsRefusal))
             Log(dropout);
         var done = _deals.Hospitals.Union(_uploads.Hospitals);
-        var awaited = _roll.Awaited.Union(willing).Except(done).ToList();
-        _roll.Begin(RoundPhase.Training, awaited, Terms.Participation.Deadline, Now);
+        var awaited = _pending.Awaited.Union(willing).Except(done).ToList();
+        _pending.Begin(RoundPhase.Training, awaited, Terms.Participation.Deadline, Now);
         var confirmed = _request.Offered with { Stage = OfferStage.Confirmed };
-        foreach (var hospital in Offer.Invited.Where(_roll.Awaited.Contains))
+        foreach (var hospital in Offer.Invited.Where(_pending.Awaited.Contains))
             Effects.Tell(hospital, confirmed);
         AdvancePhase();
     }
@@ -432,7 +432,8 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
         var group = answers.FindLargest();
         var hospitals = group?.Hospitals ?? [];
         foreach (var other in answers.Hospitals.Except(hospitals))
-            _roll.Drop(other, SumFaults.SecaggViewMismatch, "It has another state or plan than most other hospitals.");
+            _pending.Drop(
+                other, SumFaults.SecaggViewMismatch, "It has another state or plan than most other hospitals.");
         if (CanMakeSum(hospitals))
             return group;
         FailBelowQuorum(hospitals);
@@ -443,7 +444,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
     {
         if (ChooseGroup(_deals) is not { } group)
             return;
-        Record(new RoundEvent.DealersFixed(Now, group.Answers, _roll.Dropped));
+        Record(new RoundEvent.DealersFixed(Now, group.Answers, _pending.Dropped));
         SendInboxes();
     }
 
@@ -451,7 +452,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
     {
         var deals = _dealers!.Deals;
         ImmutableArray<HospitalId> dealers = [.. deals.Select(deal => deal.Hospital)];
-        _roll.Begin(RoundPhase.MaskedInput, dealers, Terms.PhaseDeadline, Now);
+        _pending.Begin(RoundPhase.MaskedInput, dealers, Terms.PhaseDeadline, Now);
         foreach (var holder in dealers)
         {
             var position = Offer.Invited.BinarySearch(holder);
@@ -467,7 +468,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
         var uploads = group.Answers;
         var sum = new SealedSum(Offer, [.. uploads.Select(upload => upload.Contribution)], uploads[0].Vector);
         var stored = uploads.Select(upload => Math.Clamp(upload.Stored, 0, Id.Round - 1));
-        _collected = new RoundClosed(sum, group.Key.Iteration, [.. stored], _roll.Dropped);
+        _collected = new RoundClosed(sum, group.Key.Iteration, [.. stored], _pending.Dropped);
         Aggregator.Ask(new AggregationProtocol.SumRequested(Id, group.Number));
     }
 
@@ -501,7 +502,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
     private void BeginRecovery(SealedSum masked)
     {
         _recovery =
-            new DropoutRecovery(masked, _dealers!.Deals, Thresholds.Quorum, hub.Identity.Roster, _roll, Effects);
+            new DropoutRecovery(masked, _dealers!.Deals, Thresholds.Quorum, hub.Identity.Roster, _pending, Effects);
         _recovery.Begin(Terms.PhaseDeadline, Now);
     }
 
@@ -510,7 +511,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
         if (recovery.TakeRequest() is { } request)
             Aggregator.Ask(request);
         else if (recovery.FindFailure() is { } fault)
-            Fail(fault.Number, QuorumCheck.AddReasons(fault.What, _roll.Dropped));
+            Fail(fault.Number, QuorumCheck.AddReasons(fault.What, _pending.Dropped));
     }
 
     // One failure may be chance. After a second failure, the attempt ends.
@@ -529,10 +530,10 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
     }
 
     private void FailBelowQuorum(IReadOnlyCollection<HospitalId> present) =>
-        End(QuorumCheck.Explain(Id, present, Quorum, Offer.Participants.Length, _roll.Dropped), Offer.Invited);
+        End(QuorumCheck.Explain(Id, present, Quorum, Offer.Participants.Length, _pending.Dropped), Offer.Invited);
 
     private void Fail(FaultNumber number, string reason) =>
-        End(new RoundFailed(Id, number, reason, _roll.Dropped), Offer.Invited);
+        End(new RoundFailed(Id, number, reason, _pending.Dropped), Offer.Invited);
 
     /// <param name="isOverFor">The hospitals that may stop their work. The others go on with the next offer.</param>
     private void End(ISupervisionMessage outcome, IEnumerable<HospitalId> isOverFor)

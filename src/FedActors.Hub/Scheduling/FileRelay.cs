@@ -35,7 +35,8 @@ internal sealed class FileRelay(SchedulerMachine scheduler)
     /// <summary>Deletes the files that no study needs any more.</summary>
     public void DeleteUnneeded()
     {
-        var jobs = State.Studies.SelectMany(study => study.Plan.Jobs).Concat(State.Jobs.Select(job => job.Signed.Compiled));
+        var jobs =
+            State.Studies.SelectMany(study => study.Plan.Jobs).Concat(State.Jobs.Select(job => job.Signed.Compiled));
         var withFiles = jobs.Where(job => !job.Terms.Files.IsEmpty).Select(job => job.Terms.Study);
         var studies = State.Studies.Select(study => study.Plan.Name).Intersect(withFiles).ToList();
         if (studies.Count > 0)

@@ -57,7 +57,8 @@ internal static class JobAdmission
         var signed = submit.Job;
         if (!signed.HasValidSignature(roster))
             throw CreateSignatureException(signed.Author);
-        if (state.FindStudy(signed.Study) is not { Plan: var study } || !study.People.Contains(signed.Author)
+        var study = state.FindStudy(signed.Study)?.Plan;
+        if (study is null || !study.People.Contains(signed.Author)
             || !state.GetNewestStudyVersion(signed).Plan.People.Contains(signed.Author))
             throw new FaultException(new Fault(JobFaults.NotInStudy, $"{signed.Author} has no such study.",
                 "--study", "'fedactors study list' shows your studies."));
@@ -117,7 +118,7 @@ internal static class JobAdmission
     }
 
     private static FaultException CreateSignatureException(string author) => new(new Fault(
-        JobFaults.SignerUnknown, $"The signature is not that of a researcher '{UntrustedText.Safe(author)}'.", "",
+        JobFaults.SignerUnknown, $"The signature is not that of a researcher '{UntrustedText.Sanitize(author)}'.", "",
         "Only a researcher who is a member now can sign. Use that person's identity."));
 
     private static void ThrowIfEnded(StudyPlan study, DateTimeOffset now)

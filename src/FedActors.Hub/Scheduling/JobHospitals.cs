@@ -30,7 +30,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
 
     /// <summary>The study's hospitals that are still members.</summary>
     public ImmutableArray<HospitalId> Members =>
-        Study.Plan.Hospitals.RemoveAll(hospital => !HospitalSet.Holds(View.Members, hospital));
+        Study.Plan.Hospitals.RemoveAll(hospital => !HospitalSet.Contains(View.Members, hospital));
 
     private ScheduledJob Job => scheduler.State.Find(name)!;
 
@@ -103,10 +103,11 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
     private Fault? CheckAuthor()
     {
         var signed = Job.Signed;
-        if (scheduler.Hub.Identity.Roster.FindPerson(signed.Author) is not { Key: var key })
+        if (scheduler.Hub.Identity.Roster.FindPerson(signed.Author) is not { } author)
             return new Fault(JobFaults.SignerUnknown, $"{signed.Author} is no longer a member.", "",
                 "Another person of the study can submit the job under another name.");
-        if (!key.Equals(_authorKey) && !key.Verifies(signed.Hash, signed.Signature))
+        var key = author.Key;
+        if (!key.Equals(_authorKey) && !key.Verify(signed.Hash, signed.Signature))
             return new Fault(JobFaults.SignerUnknown, $"{signed.Author} has signed the job with a former key.", "",
                 "Submit the job again when the officers have approved the new key. The job then continues.");
         _authorKey = key;

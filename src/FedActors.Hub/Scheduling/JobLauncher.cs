@@ -470,7 +470,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         var invited = Hospitals.ListWilling();
         var silentHospitals = invited.RemoveAll(scheduler.NominalPatients.ContainsKey);
         var names = string.Join(", ", silentHospitals);
-        if (invited.Length - silentHospitals.Length < Terms.Participation.CountMin())
+        if (invited.Length - silentHospitals.Length < Terms.Participation.GetMinHospitals())
         {
             TryAgain($"No answer from {names} about the public number of patients.");
             return;

@@ -37,7 +37,7 @@ public sealed class JobScheduler : JournalingActor
                 break;
             case SchedulerMachine.StartAudit audit:
                 var journal = SchedulerMachine.NameJournal(audit.Job);
-                Host.Start(audit.Child, JournalAudit.Props(_hub.Journal, journal, Host.Find(audit.Asker)));
+                Host.Start(audit.Child, JournalAudit.Props(_hub.Journal, journal, Host.Find(audit.ReplyTo)));
                 break;
             case SchedulerMachine.SetSuspended suspended:
                 _hub.Hospitals.Suspend(suspended.Hospitals);

@@ -15,18 +15,18 @@ namespace FedActors.Hub.Scheduling;
 internal sealed class JournalAudit : ReceivePersistentActor
 {
     private readonly List<Digest> _links = [];
-    private readonly IActorRef _asker;
+    private readonly IActorRef _replyTo;
     private FederationState _state = FederationState.Empty;
 
-    public JournalAudit(string journal, string id, IActorRef asker)
+    public JournalAudit(string journal, string id, IActorRef replyTo)
     {
         JournalPluginId = journal;
         PersistenceId = id;
-        _asker = asker;
+        _replyTo = replyTo;
         Recover<FederationEvent>(Apply);
         Recover<RecoveryCompleted>(_ =>
         {
-            _asker.Tell(_links.Count > 0
+            _replyTo.Tell(_links.Count > 0
                 ? new SchedulerProtocol.Audited([.. _links])
                 : Refused(HubFaults.NothingCommitted, "The journal has no event yet.",
                     "Try again after the job has started."));
@@ -36,8 +36,8 @@ internal sealed class JournalAudit : ReceivePersistentActor
 
     public override string PersistenceId { get; }
 
-    public static Props Props(string journal, string id, IActorRef asker) =>
-        Akka.Actor.Props.Create<JournalAudit>(journal, id, asker);
+    public static Props Props(string journal, string id, IActorRef replyTo) =>
+        Akka.Actor.Props.Create<JournalAudit>(journal, id, replyTo);
 
     private void Apply(FederationEvent @event)
     {
@@ -50,7 +50,7 @@ internal sealed class JournalAudit : ReceivePersistentActor
     }
 
     // Akka stops the actor after this call.
-    protected override void OnRecoveryFailure(Exception reason, object? message = null) => _asker.Tell(
+    protected override void OnRecoveryFailure(Exception reason, object? message = null) => _replyTo.Tell(
         Refused(HubFaults.JournalAltered,
             $"Event {JournalingActor.FindFailedEvent(LastSequenceNr, message)} was altered, or does not follow from "
                 + $"the events before it: {reason.Message}",

@@ -21,7 +21,7 @@ internal sealed class SchedulerMachine(HubContext hub) : StateMachine
     public sealed record StartCoordinator(Peer.Child Child, string Job) : Effect.StartChild(Child);
 
     /// <summary>Starts an actor that checks the job's journal, answers the asker, and stops.</summary>
-    public sealed record StartAudit(Peer.Child Child, string Job, Peer Asker) : Effect.StartChild(Child);
+    public sealed record StartAudit(Peer.Child Child, string Job, Peer ReplyTo) : Effect.StartChild(Child);
 
     /// <summary>From now on, <see cref="IHospitalView.Suspended"/> holds exactly these hospitals.</summary>
     public sealed record SetSuspended(ImmutableHashSet<HospitalId> Hospitals) : Effect;
@@ -121,7 +121,7 @@ internal sealed class SchedulerMachine(HubContext hub) : StateMachine
                 Releases.Take(wanted.Id.Job, lost.Hospital, []);
                 break;
             case ReleaseRelay.Due due:
-                Releases.Answer(due.Asker);
+                Releases.Answer(due.ReplyTo);
                 break;
             case Signal.ChildStopped:
                 Queue.OnChildStopped(sender);

@@ -101,7 +101,7 @@ public static class SchedulerProtocol
     /// <param name="WasNew">False if the command changed nothing.</param>
     public sealed record CommandAccepted(string Job, bool WasNew)
     {
-        /// <summary>Why the job cannot begin yet, or which hospitals it leaves out. Else null.</summary>
+        /// <summary>Why the job cannot begin yet, or which hospitals it leaves out. Otherwise null.</summary>
         public string? Notice { get; init; }
     }
 
@@ -134,12 +134,12 @@ public static class SchedulerProtocol
         {
             var study = Studies.LastOrDefault(version => version.Plan.Name == job.Terms.Study);
             var hospitals = study?.Plan.Hospitals.Length ?? Hospitals.Length;
-            return job.Quorum.CountMin(job.Quorum.Participation.CountInvited(hospitals));
+            return job.Quorum.GetMinHospitals(job.Quorum.Participation.CountInvited(hospitals));
         }
     }
 
-    /// <param name="Scheduled">The job. If it waits for hospitals or for the database, its reason says so. While it trains,
-    /// its reason names the hospitals that have not approved it.</param>
+    /// <param name="Scheduled">The job. If it waits for hospitals or for the database, its reason says so. While it
+    /// trains, its reason names the hospitals that have not approved it.</param>
     public sealed record JobView(ScheduledJob Scheduled, JobStage Stage)
     {
         public string Name => Scheduled.Name;
@@ -170,7 +170,7 @@ public static class SchedulerProtocol
     /// result. Answered like <see cref="Submit"/>, before they have done so.</summary>
     public sealed record NewestModelRequested(string Job) : IJobCommand;
 
-    /// <summary>Researcher → scheduler. Asks the hospitals to encrypt the key of a released result to her new key.
+    /// <summary>Researcher → scheduler. Asks the hospitals to encrypt the key of a released result to their new key.
     /// Answered by <see cref="WrappedKeys"/>.</summary>
     /// <param name="Result">As <see cref="SealedResult.ComputeHash"/>.</param>
     /// <param name="Reader">As <see cref="WrappedKey.Reader"/>.</param>

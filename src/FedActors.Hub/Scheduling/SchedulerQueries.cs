@@ -75,11 +75,11 @@ internal sealed class SchedulerQueries(SchedulerMachine scheduler)
     }
 
     // The coordinator lives only for this question.
-    private void AskJournal(string job, IWireMessage question, Peer asker)
+    private void AskJournal(string job, IWireMessage question, Peer replyTo)
     {
         var reader = scheduler.NameChild("reader");
         Effects.Add(new SchedulerMachine.StartCoordinator(reader, job));
-        Effects.Forward(reader, question, asker);
+        Effects.Forward(reader, question, replyTo);
         Effects.Send(reader, new JobProtocol.Dismiss());
     }
 }

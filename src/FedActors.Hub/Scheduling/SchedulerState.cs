@@ -13,7 +13,7 @@ namespace FedActors.Hub.Scheduling;
 /// <param name="Name">STUDY.JOB.</param>
 /// <param name="SubmittedAt">When the job was last submitted. Attempts count from this time.</param>
 /// <param name="Stage">Never <see cref="JobStage.Running"/>, because the journal does not hold that stage.</param>
-/// <param name="Reason">Why the job ended or is about to end; else empty.</param>
+/// <param name="Reason">Why the job ended or is about to end; otherwise empty.</param>
 /// <param name="IsToEnd">Whether an operator ended the job.</param>
 /// <param name="IsPaused">Whether an operator paused the job.</param>
 public sealed record ScheduledJob(
@@ -67,7 +67,7 @@ public sealed record ScheduledJob(
         return Signers.IsEmpty ? [] : terms.WithoutStart().Files;
     }
 
-    /// <summary>FA-8121 if this key of one of the study's people may not read the job; else null.</summary>
+    /// <summary>FA-8121 if this key of one of the study's people may not read the job; otherwise null.</summary>
     public Fault? CheckReader(Digest key) => Readers.Contains(key) ? null : new Fault(JobFaults.KeyNotApproved,
         $"Job '{Name}' is older than your key, and not all data officers have approved your key.", "",
         "Ask the officers that 'study show' names. If a hospital has left the study, or the study has ended, ask "

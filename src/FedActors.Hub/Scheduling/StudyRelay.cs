@@ -30,7 +30,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     private static readonly TimeSpan RepeatAfter = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<HospitalId, Partner> _partners = [];
-    private readonly List<WaitingPerson> _waiting = [];
+    private readonly List<PendingQuery> _waiting = [];
 
     // The hospitals that may not know that a job has ended, with the number of the last question before that end.
     private readonly Dictionary<HospitalId, long> _lastOutdatedQuestions = [];
@@ -87,20 +87,20 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     }
 
     /// <summary>Asks the hospitals, and then tells a person about the studies.</summary>
-    public void ShowStudies(Peer asker)
+    public void ShowStudies(Peer replyTo)
     {
         var hospitals = scheduler.State.Studies.SelectMany(study => study.Plan.Hospitals).Distinct().Where(IsAttached);
         var awaited = hospitals.ToDictionary(hospital => hospital, hospital => Ask(hospital).Asked);
-        AddWaiting(new WaitingPerson(asker, scheduler.Now + MaxWait, awaited, WantsDatasets: false));
+        AddWaiting(new PendingQuery(replyTo, scheduler.Now + MaxWait, awaited, WantsDatasets: false));
     }
 
     /// <summary>Asks the hospitals, and then tells a person about the datasets.</summary>
-    public void ShowDatasets(Peer asker)
+    public void ShowDatasets(Peer replyTo)
     {
         var awaited = Hospitals.Members.Where(IsAttached).ToDictionary(hospital => hospital, _ => 0L);
         foreach (var hospital in awaited.Keys)
             Effects.Tell(hospital, new DatasetsRequested());
-        AddWaiting(new WaitingPerson(asker, scheduler.Now + MaxWait, awaited, WantsDatasets: true));
+        AddWaiting(new PendingQuery(replyTo, scheduler.Now + MaxWait, awaited, WantsDatasets: true));
     }
 
     public void OnAnswered(Answered answered)
@@ -143,7 +143,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     public void OnPoll()
     {
         _isPolling = false;
-        AnswerPeople();
+        AnswerPendingQueries();
         var awaited = ListAwaited();
         foreach (var hospital in awaited.Where(IsAttached))
         {
@@ -237,28 +237,28 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
         .Where(version => version.Plan.Version <= study.Plan.Version).SelectMany(version => version.Plan.Hospitals)
         .Distinct();
 
-    private void AddWaiting(WaitingPerson person)
+    private void AddWaiting(PendingQuery person)
     {
         _waiting.Add(person);
-        AnswerPeople();
+        AnswerPendingQueries();
         KeepPolling();
     }
 
-    private void MarkAnswered(HospitalId hospital, Func<WaitingPerson, bool> isAnswered)
+    private void MarkAnswered(HospitalId hospital, Func<PendingQuery, bool> isAnswered)
     {
         foreach (var person in _waiting.Where(person => person.Awaited.ContainsKey(hospital) && isAnswered(person)))
             person.Awaited.Remove(hospital);
-        AnswerPeople();
+        AnswerPendingQueries();
     }
 
-    private void AnswerPeople()
+    private void AnswerPendingQueries()
     {
         // Nobody waits for a hospital that has gone offline since it was asked.
         foreach (var person in _waiting.Where(
             waiting => !waiting.Awaited.Keys.Any(IsAttached) || waiting.Until <= scheduler.Now).ToArray())
         {
             _waiting.Remove(person);
-            Effects.Send(person.Asker, person.WantsDatasets ? DescribeDatasets() : DescribeStudies());
+            Effects.Send(person.ReplyTo, person.WantsDatasets ? DescribeDatasets() : DescribeStudies());
         }
     }
 
@@ -294,8 +294,8 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
 
     /// <summary>A person who waits for new answers.</summary>
     /// <param name="Awaited">The number of the question that each hospital still has to answer.</param>
-    private sealed record WaitingPerson(
-        Peer Asker, DateTimeOffset Until, Dictionary<HospitalId, long> Awaited, bool WantsDatasets);
+    private sealed record PendingQuery(
+        Peer ReplyTo, DateTimeOffset Until, Dictionary<HospitalId, long> Awaited, bool WantsDatasets);
 
     /// <summary>What one hospital was asked, and what it has said.</summary>
     private sealed class Partner
@@ -332,7 +332,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
 
         public void Remember(RequestVerdict answer, bool isKept)
         {
-            Answers[answer.Request] = answer with { Reason = UntrustedText.Safe(answer.Reason) };
+            Answers[answer.Request] = answer with { Reason = UntrustedText.Sanitize(answer.Reason) };
             if (isKept)
                 Unknown.Remove(answer.Request);
         }

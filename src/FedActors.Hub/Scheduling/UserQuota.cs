@@ -37,7 +37,7 @@ internal sealed class UserQuota(SchedulerState state, string person, DateTimeOff
     private IEnumerable<SignedStudy> RecentStudies => state.Proposals.Where(proposal => IsRecent(proposal.At))
         .Select(proposal => proposal.Study).Where(study => study.Author == person);
 
-    /// <summary>FA-8125 if the person has no room for this study; else null.</summary>
+    /// <summary>FA-8125 if the person has no room for this study; otherwise null.</summary>
     public Fault? Check(StudyPlan study)
     {
         if (RecentStudies.Count() >= MaxStudies)
@@ -45,7 +45,7 @@ internal sealed class UserQuota(SchedulerState state, string person, DateTimeOff
         return CheckFiles(study.Jobs.Select(job => job.Terms), replaced: study.Name) ?? CheckCharacters(study.Length);
     }
 
-    /// <summary>FA-8125 if the person has no room for this job and its files; else null.</summary>
+    /// <summary>FA-8125 if the person has no room for this job and its files; otherwise null.</summary>
     public Fault? Check(SchedulerEvent.JobSubmitted job)
     {
         var unfinished = Jobs.Where(other => !other.Stage.IsOver()).ToList();
@@ -55,7 +55,7 @@ internal sealed class UserQuota(SchedulerState state, string person, DateTimeOff
         return CheckFiles([terms], replaced: null) ?? CheckCharacters(job.Signed.Compiled.Length);
     }
 
-    /// <summary>FA-8125 if the person has too many entries in the audit trail; else null.</summary>
+    /// <summary>FA-8125 if the person has too many entries in the audit trail; otherwise null.</summary>
     /// <param name="entries">The entries of this hour, with the new one.</param>
     public static Fault? CheckTrail(string person, int entries)
     {

@@ -18,5 +18,5 @@ public sealed class HubIdentity(SigningKey key, Func<Roster> roster)
     /// <summary>
     /// The same identity with a fixed roster. An attempt at a round keeps the roster that it starts with.
     /// </summary>
-    public HubIdentity AtThisMoment() => new(key, Roster);
+    public HubIdentity WithFixedRoster() => new(key, Roster);
 }

@@ -155,6 +155,6 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
         _hasWriteFailed = true;
         _storage.RecordFailure(cause);
         CarryOut(HandleInMachine(new Signal.WriteFailed(cause.Message)).Effects);
-        LeaderFencing.EndsAt(cause, Context.System);
+        LeaderFencing.StopNodeIfFenced(cause, Context.System);
     }
 }

@@ -14,7 +14,7 @@ public sealed record CommittedRound : HubReply
 
     public required int Attempt { get; init; }
 
-    /// <summary>For a round that improves the model: its number among such rounds, from 1. Else 0.</summary>
+    /// <summary>For a round that improves the model: its number among such rounds, from 1. Otherwise 0.</summary>
     public required int Iteration { get; init; }
 
     /// <summary>Whether the hospitals dealt secret shares, so that the attempt could survive dropouts.</summary>

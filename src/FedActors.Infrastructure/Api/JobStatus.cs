@@ -23,7 +23,7 @@ public record JobStatus : HubReply
     /// <summary>Whether a policy or a privacy budget has refused the job.</summary>
     public required bool Refused { get; init; }
 
-    /// <summary>Why the job has failed or was aborted, with the remedy and the exit code. Else null.</summary>
+    /// <summary>Why the job has failed or was aborted, with the remedy and the exit code. Otherwise null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public FailureReply.Reason? Fault { get; init; }
 
@@ -48,7 +48,7 @@ public record JobStatus : HubReply
     /// <summary>Whether the job is an exact fit. It stops at convergence, far below <see cref="Rounds"/>.</summary>
     public bool Exact { get; init; }
 
-    /// <summary>The failed or aborted job from whose model this one starts. Else null, and in a list.</summary>
+    /// <summary>The failed or aborted job from whose model this one starts. Otherwise null, and in a list.</summary>
     public string? UnfinishedStart { get; init; }
 
     /// <summary>The result's warnings, one on each line. Only a researcher's own program can add them.</summary>

@@ -21,7 +21,7 @@ internal static class AuditText
         if (listing.Ledgers.IsEmpty)
             return "The hub knows no head of a hospital's ledger.";
         var rows =
-            listing.Ledgers.Select(string[] (item) => [item.Hospital, UntrustedText.Safe(item.Scope), item.Head]);
+            listing.Ledgers.Select(string[] (item) => [item.Hospital, UntrustedText.Sanitize(item.Scope), item.Head]);
         return $"\n{TerminalTable.Of(["HOSPITAL", "SCOPE", "NEWEST HEAD OF ITS LEDGER"], rows)}";
     }
 

@@ -28,7 +28,7 @@ internal static class StudyText
     public static string Format(DatasetDetails dataset)
     {
         var heading = $"Dataset {dataset.Name} at {string.Join(", ", dataset.Hospitals)}";
-        var lines = dataset.Dictionary.TrimEnd().Split('\n').Select(UntrustedText.Safe).Concat(dataset.Differences);
+        var lines = dataset.Dictionary.TrimEnd().Split('\n').Select(UntrustedText.Sanitize).Concat(dataset.Differences);
         return string.Join('\n', lines.Prepend(heading));
     }
 
@@ -37,7 +37,7 @@ internal static class StudyText
         if (listing.Studies.IsEmpty)
             return "There is no study. A researcher begins with 'study propose'.";
         var rows = listing.Studies.Select(string[] (study) =>
-            [study.Name, study.Author, UntrustedText.Safe(study.Dataset), study.Ends, SummariseAnswers(study)]);
+            [study.Name, study.Author, UntrustedText.Sanitize(study.Dataset), study.Ends, SummariseAnswers(study)]);
         return TerminalTable.Of(["STUDY", "BY", "DATASET", "ENDS", "HOSPITALS"], rows);
     }
 
@@ -45,7 +45,7 @@ internal static class StudyText
     {
         var datasets = listing.Datasets;
         var rows = datasets.Select(string[] (item) =>
-            [UntrustedText.Safe(item.Name), $"{item.Columns.Length}", string.Join(", ", item.Hospitals)]);
+            [UntrustedText.Sanitize(item.Name), $"{item.Columns.Length}", string.Join(", ", item.Hospitals)]);
         yield return datasets.IsEmpty
             ? "No hospital offers a dataset."
             : TerminalTable.Of(["DATASET", "COLUMNS", "HOSPITALS"], rows);
@@ -60,10 +60,10 @@ internal static class StudyText
         var plan = study.Signed.Plan;
         yield return $"Study {plan.Name}, version {plan.Version}, {(plan.IsRetracted ? "retracted" : "proposed")} by "
             + $"{study.Author}";
-        yield return $"Purpose:      {UntrustedText.Safe(plan.Purpose)}";
+        yield return $"Purpose:      {UntrustedText.Sanitize(plan.Purpose)}";
         yield return $"People:       {string.Join(", ", plan.People)}";
         var dataset = $"{plan.Dataset}, with {string.Join(", ", plan.Columns)}";
-        yield return $"Dataset:      {UntrustedText.Safe(dataset)}";
+        yield return $"Dataset:      {UntrustedText.Sanitize(dataset)}";
         yield return $"Variables:    {ListNames(plan.Variables)}";
         yield return $"Populations:  {ListNames(plan.Populations)}";
         yield return $"Planned:      {plan.Jobs.Length} {(plan.Jobs.Length == 1 ? "job" : "jobs")}";
@@ -76,7 +76,7 @@ internal static class StudyText
             yield return $"Unplanned:    {plan.UnplannedJobs} with differential privacy may run without a decision";
         yield return Invariant($"Ends:         {plan.Ends:yyyy-MM-dd}");
         foreach (var version in study.Versions.Skip(1))
-            yield return $"Version {version.Number}:    {UntrustedText.Safe(version.Reason)} ({version.Author}, "
+            yield return $"Version {version.Number}:    {UntrustedText.Sanitize(version.Reason)} ({version.Author}, "
                 + Invariant($"{version.ProposedAt:yyyy-MM-dd})");
         var answers = study.Hospitals.Select(string[] (approval) =>
             [approval.Hospital, approval.Answer, $"{approval.Use?.Snapshot.Name}", $"{approval.Use?.JobsLeft}",
@@ -89,7 +89,8 @@ internal static class StudyText
     }
 
     private static string ListNames(ImmutableArray<NamedExpression> definitions) =>
-        UntrustedText.Safe(string.Join(", ", definitions.Select(expression => expression.Name).DefaultIfEmpty("none")));
+        UntrustedText.Sanitize(
+            string.Join(", ", definitions.Select(expression => expression.Name).DefaultIfEmpty("none")));
 
     private static string Explain(StudyStatus.Approval approval)
     {

@@ -24,7 +24,8 @@ public static class HoconFile
         {
             // The message's other lines quote the file.
             var said = e.Message.Split('\n')[0].TrimEnd('.', ':', ' ', '\r');
-            throw new FaultException(new Fault(RuntimeFaults.JobFileUnreadable, $"The text is not HOCON: {said}.",
+            throw new FaultException(
+                new Fault(InfrastructureFaults.JobFileUnreadable, $"The text is not HOCON: {said}.",
                 source, "Look for a comma after a closing brace. Put each list entry on its own line instead."));
         }
     }

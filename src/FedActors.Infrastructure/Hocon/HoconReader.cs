@@ -13,8 +13,8 @@ namespace FedActors.Infrastructure.Hocon;
 
 /// <summary>
 /// Reads one section of a HOCON file and collects all its faults: wrong types, values out of range and missing keys.
-/// <see cref="Done"/> reports each unknown key with the nearest known name. A faulty value reads as a default, so that
-/// reading can continue.
+/// <see cref="ReportUnknownKeys"/> reports each unknown key with the nearest known name. A faulty value reads as a
+/// default, so that reading can continue.
 /// </summary>
 public sealed class HoconReader : ISectionReader
 {
@@ -235,7 +235,7 @@ public sealed class HoconReader : ISectionReader
         {
             if (!HospitalId.IsValid(name))
                 Report(InputFaults.ValueOutOfRange, $"'{name}' is not a valid hospital name.",
-                    key, $"Use 1 to {HospitalId.Longest} characters on one line.");
+                    key, $"Use 1 to {HospitalId.MaxLength} characters on one line.");
             else if (!seen.Add(name))
                 Report(InputFaults.DuplicateName, $"'{name}' appears twice.", key, "Name each hospital once.");
             else
@@ -314,7 +314,7 @@ public sealed class HoconReader : ISectionReader
     }
 
     /// <summary>Reports every key that was not read as unknown.</summary>
-    public void Done()
+    public void ReportUnknownKeys()
     {
         foreach (var key in UnreadKeys)
         {

@@ -43,7 +43,7 @@ public static partial class HoconStructure
     internal static TextFault? FirstFault(string text, int maxLevels)
     {
         if (text.Length > MaxCharacters)
-            return new TextFault(RuntimeFaults.ConfigTooLarge, 1,
+            return new TextFault(InfrastructureFaults.ConfigTooLarge, 1,
                 Invariant($"The text has more than {MaxCharacters:#,0} characters."), SplitAdvice);
         return new Scanner(text, maxLevels).FindFault();
     }
@@ -72,7 +72,8 @@ public static partial class HoconStructure
     private enum ParseState { Start, Key, Sign, Value, Closed }
 
     private static TextFault CreateUnclosedFault(int line, string what) =>
-        new(RuntimeFaults.JobFileUnreadable, line, what, "Add the missing bracket or quote, or remove the extra one.");
+        new(InfrastructureFaults.JobFileUnreadable, line, what,
+            "Add the missing bracket or quote, or remove the extra one.");
 
     private static bool IsDotWithoutName(string text, int dot) =>
         dot == 0 || " \t\r\n{},.".Contains(text[dot - 1], StringComparison.Ordinal)
@@ -83,7 +84,7 @@ public static partial class HoconStructure
         CreateSyntaxFault(line, "a key has no value", "Write 'key = value' or 'key { ... }'.");
 
     private static TextFault CreateSyntaxFault(int line, string what, string fix) =>
-        new(RuntimeFaults.JobFileUnreadable, line, $"The text is not HOCON: {what}.", fix);
+        new(InfrastructureFaults.JobFileUnreadable, line, $"The text is not HOCON: {what}.", fix);
 
     private static bool IsInclude(ReadOnlySpan<char> text)
     {
@@ -142,11 +143,11 @@ public static partial class HoconStructure
             '\n' => TakeNewLine(),
             '#' => SkipComment(),
             '/' when Rest.StartsWith("//") => SkipComment(),
-            '$' when Rest.StartsWith("${") => new TextFault(RuntimeFaults.ConfigRefers, _line,
+            '$' when Rest.StartsWith("${") => new TextFault(InfrastructureFaults.ConfigRefers, _line,
                 "The text refers to another value with '${'.",
                 "Write the value itself. To write the characters '${' themselves, put the value in quotes."),
             'i' when !IsInList && _state == ParseState.Start && IsInclude(Rest) =>
-                new TextFault(RuntimeFaults.ConfigRefers,
+                new TextFault(InfrastructureFaults.ConfigRefers,
                 _line, "The text includes another file.", "Copy the content of the other file here."),
             '{' or '[' => Open(c),
             '}' or ']' => Close(c),
@@ -265,10 +266,10 @@ public static partial class HoconStructure
         private TextFault? CheckSize()
         {
             if (_levels + _dots > maxLevels)
-                return new TextFault(RuntimeFaults.ConfigTooLarge, _line,
+                return new TextFault(InfrastructureFaults.ConfigTooLarge, _line,
                     $"More than {maxLevels} sections or lists are nested.", "Use fewer nested sections.");
             if (_keys > MaxKeys)
-                return new TextFault(RuntimeFaults.ConfigTooLarge, _line,
+                return new TextFault(InfrastructureFaults.ConfigTooLarge, _line,
                     Invariant($"The text has more than {MaxKeys:#,0} keys and list entries."), SplitAdvice);
             return null;
         }

@@ -16,7 +16,7 @@ public sealed record HostPort(string Host, int Port)
     {
         if (TryParse(text) is { } address)
             return address;
-        reader.Report(RuntimeFaults.AddressMalformed, $"'{text}' is not a valid address.",
+        reader.Report(InfrastructureFaults.AddressMalformed, $"'{text}' is not a valid address.",
             key, "Write host:port, with a host name or an IPv4 address.");
         return null;
     }

@@ -14,7 +14,7 @@ public sealed record ManagementOptions(IPAddress Listen, int? Port)
         var listen = reader.Text("listen");
         var isAddress = IPAddress.TryParse(listen == "localhost" ? "127.0.0.1" : listen, out var address);
         if (!reader.IsFaulty("listen") && (!isAddress || !IPAddress.IsLoopback(address!)))
-            reader.Report(RuntimeFaults.EndpointNotProtected,
+            reader.Report(InfrastructureFaults.EndpointNotProtected,
                 $"The management endpoint cannot listen on '{listen}', because the "
                     + "endpoint has no login.", "listen",
                 "Write 127.0.0.1. From another machine, connect through 'ssh -L 7072:127.0.0.1:7072 HUB'. "
@@ -26,7 +26,7 @@ public sealed record ManagementOptions(IPAddress Listen, int? Port)
             "off" => 0,
             _ => (int)reader.Integer("port", 1, 65_535),
         };
-        reader.Done();
+        reader.ReportUnknownKeys();
         return port == 0 ? null : new ManagementOptions(address ?? IPAddress.Loopback, port);
     }
 }

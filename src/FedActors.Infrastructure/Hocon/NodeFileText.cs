@@ -53,18 +53,19 @@ public static class NodeFileText
     private static Config ParseFile(string path)
     {
         if (!File.Exists(path))
-            throw new FaultException(new Fault(RuntimeFaults.NodeFileMissing, $"There is no file '{path}'.", path,
+            throw new FaultException(
+                new Fault(InfrastructureFaults.NodeFileMissing, $"There is no file '{path}'.", path,
                 "Give the path of a node file. To write a new one, start from hocon/coordinator.conf or "
                     + "hocon/hospital.conf."));
         var text = HoconStructure.ReadFile(
-            path, RuntimeFaults.NodeFileUnreadable, "Check that this user may read the file.");
+            path, InfrastructureFaults.NodeFileUnreadable, "Check that this user may read the file.");
         try
         {
             return HoconFile.Parse(text, path);
         }
-        catch (FaultException e) when (e.Faults[0].Number == RuntimeFaults.JobFileUnreadable)
+        catch (FaultException e) when (e.Faults[0].Number == InfrastructureFaults.JobFileUnreadable)
         {
-            throw new FaultException(e.Faults[0] with { Number = RuntimeFaults.NodeFileUnreadable });
+            throw new FaultException(e.Faults[0] with { Number = InfrastructureFaults.NodeFileUnreadable });
         }
     }
 }

@@ -22,11 +22,11 @@ public sealed record ProxyOptions(Uri? Address, string User, string PasswordFile
         var text = reader.Text("address");
         var user = reader.Text("user", "");
         var file = reader.FilePath("password-file", "");
-        reader.Done();
+        reader.ReportUnknownKeys();
         Uri? address = null;
         if (text is not ("system" or "none") && !reader.IsFaulty("address")
             && !(Uri.TryCreate(text, UriKind.Absolute, out address) && address is { Scheme: "http", UserInfo: "" }))
-            reader.Report(RuntimeFaults.AddressMalformed, "This is not the address of a proxy.", "address",
+            reader.Report(InfrastructureFaults.AddressMalformed, "This is not the address of a proxy.", "address",
                 "Write system, none, or an address such as http://proxy.example.org:3128. The login has its own keys.");
         return new ProxyOptions(address, user, file) { IsNone = text == "none" };
     }

@@ -15,7 +15,7 @@ public static class SecureUrl
         if (Uri.TryCreate(text, UriKind.Absolute, out var address)
             && address is { Scheme: "https" } or { Scheme: "http", IsLoopback: true })
             return address;
-        reader.Report(RuntimeFaults.AddressMalformed, "This is not an https address.", key,
+        reader.Report(InfrastructureFaults.AddressMalformed, "This is not an https address.", key,
             "Write https://HOST/PATH in quotes. Only a service on this machine may use http.");
         return null;
     }

@@ -16,15 +16,15 @@ public static class StorageSection
             Needed("database"), Needed("user"), server.FilePath("password-file"), server.Switch("tls"),
             server.FilePath("root-certificate"));
         if (Fault.MayHoldPassword(options.Host))
-            server.Report(RuntimeFaults.AddressMalformed, "This is not the name of a host.", "host",
+            server.Report(InfrastructureFaults.AddressMalformed, "This is not the name of a host.", "host",
                 "Write only the name, such as db.example.org. The login has its own keys.");
         else if (!options.Tls && !options.ListServers().All(one => IsLoopback(one.Host)))
-            server.Report(RuntimeFaults.DatabaseUnencrypted,
+            server.Report(InfrastructureFaults.DatabaseUnencrypted,
                 $"The connection to the database at '{options.Host}' would not be encrypted.",
                 "tls", "Turn TLS on at the server and set tls = on. Only a database on this machine may "
                     + "be used without TLS.");
-        server.Done();
-        storage.Done();
+        server.ReportUnknownKeys();
+        storage.ReportUnknownKeys();
         return provider == StorageProvider.Sqlite ? StorageOptions.Sqlite : new StorageOptions(provider, options);
 
         string Needed(string key) =>

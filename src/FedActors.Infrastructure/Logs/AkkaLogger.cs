@@ -31,7 +31,8 @@ public sealed partial class AkkaLogger : LoggerFactoryLogger
         Context.System.Settings.Setup.Get<LoggerFactorySetup>().Value.LoggerFactory.CreateLogger<ActorSystem>();
 
     /// <summary>Selects this logger. The actor system also needs a <see cref="LoggerFactorySetup"/>.</summary>
-    public static Config Config { get; } = $"akka.loggers = [\"{typeof(AkkaLogger).FullName}, FedActors.Infrastructure\"]";
+    public static Config Config { get; } =
+        $"akka.loggers = [\"{typeof(AkkaLogger).FullName}, FedActors.Infrastructure\"]";
 
     /// <summary>Puts all lines under a <see cref="LogQuota"/>. A hospital needs it, because its hub can provoke lines.
     /// </summary>
@@ -56,7 +57,7 @@ public sealed partial class AkkaLogger : LoggerFactoryLogger
         // The cluster's lines quote addresses and roles from unsigned gossip.
         if (IsFromAkkaNetworking(log))
         {
-            Write((line with { Message = UntrustedText.Safe(line.Message) }).WithCause(log.Cause), log);
+            Write((line with { Message = UntrustedText.Sanitize(line.Message) }).WithCause(log.Cause), log);
             return;
         }
         if (log.TryGetProperties(out var values) && values is not null)
@@ -67,7 +68,7 @@ public sealed partial class AkkaLogger : LoggerFactoryLogger
     // The line gets no values, because they could contain the text that was cut off.
     private void WriteShortened(LogRecord fullLine, LogEvent log)
     {
-        var firstLine = UntrustedText.Safe(fullLine.Message.Split('\n')[0].TrimEnd());
+        var firstLine = UntrustedText.Sanitize(fullLine.Message.Split('\n')[0].TrimEnd());
         var line = (fullLine with { Message = firstLine }).WithCause(log.Cause);
         var times = CountRepetition($"{line.Level} {line.Message}");
         if (times == 1)

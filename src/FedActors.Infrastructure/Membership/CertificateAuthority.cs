@@ -64,10 +64,11 @@ public sealed class CertificateAuthority
         string folder, string federation, ImmutableArray<HostPort> hubs, string? passphrase, TimeProvider clock)
     {
         if (File.Exists(Path.Combine(folder, RootKeyName)))
-            throw new FaultException(new Fault(RuntimeFaults.FolderTaken, "This folder already holds a federation.",
+            throw new FaultException(
+                new Fault(InfrastructureFaults.FolderTaken, "This folder already holds a federation.",
                 folder, "Choose another folder. The root of a federation is created only once."));
         CheckName(federation);
-        PrivateFile.MakeFolder(folder);
+        PrivateFile.EnsureFolder(folder);
         var now = clock.GetUtcNow();
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         KeyFiles.Write(Path.Combine(folder, RootKeyName), key, passphrase);
@@ -84,7 +85,7 @@ public sealed class CertificateAuthority
     public static CertificateAuthority Open(string folder, Func<string?> askPassphrase, TimeProvider clock)
     {
         var stored = MembershipJson.Read<Stored>(Path.Combine(folder, StateFileName), new Fault(
-            RuntimeFaults.IdentityUnreadable, "There is no federation in this folder.",
+            InfrastructureFaults.IdentityUnreadable, "There is no federation in this folder.",
             folder, "Create a federation with 'fedactors office init', or name its folder with --office."));
         using var key = new KeyFiles(askPassphrase).Read(Path.Combine(folder, RootKeyName));
         using var root = Certificates.Parse(stored.Root);
@@ -178,7 +179,7 @@ public sealed class CertificateAuthority
     public byte[] Issue(TimeSpan lifetime)
     {
         if (State.List.Members.All(member => member.Role != Role.Hub))
-            throw new FaultException(new Fault(RuntimeFaults.UnknownMember,
+            throw new FaultException(new Fault(InfrastructureFaults.UnknownMember,
                 "No members file was written, because the hub is not a member.", _folder,
                 "Run 'fedactors join hub.invite' on the hub's machine, and admit the request that it writes. If "
                     + "its key was revoked, first invite it again, and move its identity folder away."));
@@ -200,7 +201,7 @@ public sealed class CertificateAuthority
     {
         if (!validRequests.Any(other => other.Serial == request.Serial && other.Key != request.Key))
             return null;
-        return new Fault(RuntimeFaults.InvitationUsedTwice,
+        return new Fault(InfrastructureFaults.InvitationUsedTwice,
             $"Several keys ask to join with the invitation of '{request.Name}'. It may be stolen.", request.Name,
             "Ask the member for its code by telephone. Then admit only this request, with --code.");
     }

@@ -136,7 +136,9 @@ public static class Certificates
         var name = GetName(certificate);
         var isEarly = now < certificate.NotBefore;
         if (isEarly || now > certificate.NotAfter)
-            return new Fault(isEarly ? RuntimeFaults.CertificateNotYetValid : RuntimeFaults.CertificateOutOfDate,
+            return new Fault(isEarly
+                ? InfrastructureFaults.CertificateNotYetValid
+                : InfrastructureFaults.CertificateOutOfDate,
                 Invariant($"The certificate of '{name}' is valid from {certificate.NotBefore.ToUniversalTime():u} ")
                     + Invariant($"to {certificate.NotAfter.ToUniversalTime():u}."),
                 where,
@@ -145,14 +147,14 @@ public static class Certificates
         using var chain = new X509Chain { ChainPolicy = CreateChainPolicy(root) };
         chain.ChainPolicy.VerificationTime = now.UtcDateTime;
         if (!chain.Build(certificate))
-            return new Fault(RuntimeFaults.CertificateUntrusted,
+            return new Fault(InfrastructureFaults.CertificateUntrusted,
                 $"The certificate of '{name}' was not signed by '{GetName(root)}'.",
                 where, "Join with an invitation from this federation's office.");
         var usages = certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>()
             .SelectMany(extension => extension.EnhancedKeyUsages.Cast<Oid>());
         if (usages.Any(oid => oid.Value == usage))
             return null;
-        return new Fault(RuntimeFaults.CertificateWrongUsage,
+        return new Fault(InfrastructureFaults.CertificateWrongUsage,
             $"The certificate of '{name}' may not {(usage == ServerUsage ? "accept" : "open")} connections.",
             where, "Only the hub's certificate can accept connections. Use this member's own identity folder.");
     }

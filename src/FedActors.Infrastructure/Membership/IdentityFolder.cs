@@ -25,7 +25,7 @@ public sealed class IdentityFolder(string path)
     /// <summary>The folder.</summary>
     public string Location => path;
 
-    /// <summary>Opens the member's key. A person's program sets it, because her key may have a passphrase.</summary>
+    /// <summary>Opens the member's key. A person's program sets it, because their key may have a passphrase.</summary>
     public KeyFiles Keys { get; init; } = KeyFiles.Unattended;
 
     /// <summary>The member's private key.</summary>
@@ -37,7 +37,7 @@ public sealed class IdentityFolder(string path)
     /// <summary>The newest <see cref="MembersFile"/> that the member has accepted.</summary>
     public string MembersPath => Path.Combine(path, MembersFile.DefaultName);
 
-    /// <summary>Where a person's program remembers the studies that it has seen, and the jobs that she has signed.
+    /// <summary>Where a person's program remembers the studies that it has seen, and the jobs that they have signed.
     /// </summary>
     public string StudiesFolder => Path.Combine(path, "studies");
 
@@ -57,7 +57,8 @@ public sealed class IdentityFolder(string path)
     /// <exception cref="FaultException">FA-7012: nobody has joined in this folder.</exception>
     public IdentityOwner ReadOwner()
     {
-        var unreadable = new Fault(RuntimeFaults.IdentityUnreadable, "This is not the identity folder of a member.",
+        var unreadable =
+            new Fault(InfrastructureFaults.IdentityUnreadable, "This is not the identity folder of a member.",
             path, "Run 'fedactors join FILE.invite' first. Check that this user may read the folder that it makes. "
                 + "A new federation gets its invitations from 'fedactors office init': see docs/deploy/setup.md.");
         var owner = MembershipJson.Read<IdentityOwner>(OwnerPath, unreadable);
@@ -79,19 +80,19 @@ public sealed class IdentityFolder(string path)
         using var root = Certificates.Parse(invitation.Root);
         using var certificate = Certificates.Parse(invitation.Certificate);
         if (Certificates.Validate(certificate, root, Certificates.ClientUsage, now, "") is { } fault)
-            throw new FaultException(new Fault(RuntimeFaults.InvitationUnusable,
+            throw new FaultException(new Fault(InfrastructureFaults.InvitationUnusable,
                 $"The invitation cannot be used. {fault.What}", $"{invitation.Name}.invite",
                 "Check this machine's clock. If it is right, ask the federation's office for a new invitation."));
         var owner = new IdentityOwner(invitation.Name, invitation.Role, $"{Certificates.ComputeFingerprint(root)}");
         if (File.Exists(OwnerPath) && ReadOwner() != owner)
-            throw new FaultException(new Fault(RuntimeFaults.FolderTaken,
+            throw new FaultException(new Fault(InfrastructureFaults.FolderTaken,
                 "This folder belongs to another member, or to another federation.", path, "Choose another folder."));
         if (choosePassphrase is not null)
             RequirePerson(owner);
         var hasKey = File.Exists(KeyFile);
         var hasPassphrase = hasKey && KeyFiles.HasPassphrase(KeyFile);
         var passphrase = hasPassphrase ? null : choosePassphrase?.Invoke();
-        PrivateFile.MakeFolder(path);
+        PrivateFile.EnsureFolder(path);
         using var key = hasKey ? ReadKey() : ECDsa.Create(ECCurve.NamedCurves.nistP256);
         if (!hasKey || passphrase is not null)
             StoreKeys(key, passphrase);
@@ -124,7 +125,7 @@ public sealed class IdentityFolder(string path)
         catch (Exception e)
             when (e is IOException or UnauthorizedAccessException or ArgumentException or CryptographicException)
         {
-            throw new FaultException(new Fault(RuntimeFaults.IdentityUnreadable,
+            throw new FaultException(new Fault(InfrastructureFaults.IdentityUnreadable,
                 "The key that opens your results is missing or damaged.", ReaderFile,
                 "Restore the file. Or move the identity folder away, and join with a new invitation. You get your "
                     + "results again once the data officers have approved your new key."));
@@ -171,7 +172,7 @@ public sealed class IdentityFolder(string path)
     private void RequirePerson(IdentityOwner owner)
     {
         if (owner.Role is Role.Hub or Role.Hospital)
-            throw new FaultException(new Fault(RuntimeFaults.PassphraseWrong,
+            throw new FaultException(new Fault(InfrastructureFaults.PassphraseWrong,
                 "A node's key cannot have a passphrase, because the node must start by itself.", path,
                 "Leave the key as it is, and encrypt the node's disk."));
     }
@@ -191,14 +192,14 @@ public sealed class IdentityFolder(string path)
     {
         if (!File.Exists(ReaderFile))
         {
-            using var created = HybridKey.Draw(SecureRandomSource.Instance);
+            using var created = HybridKey.Generate(SecureRandomSource.Instance);
             if (KeyFiles.HasPassphrase(KeyFile))
                 RecipientKeyFile.WriteEncrypted(ReaderFile, created, key);
             else
                 RecipientKeyFile.Write(ReaderFile, created);
         }
         using var reader = ReadReaderKey(key);
-        using var signer = SigningKey.Own(ECDsa.Create(key.ExportParameters(includePrivateParameters: true)));
+        using var signer = SigningKey.Wrap(ECDsa.Create(key.ExportParameters(includePrivateParameters: true)));
         return RecipientKey.Sign(reader.Public, signer);
     }
 
@@ -209,7 +210,7 @@ public sealed class IdentityFolder(string path)
         {
             return ReadMembers();
         }
-        catch (FaultException e) when (e.Faults[0].Number == RuntimeFaults.MembersFileForged)
+        catch (FaultException e) when (e.Faults[0].Number == InfrastructureFaults.MembersFileForged)
         {
             return null;
         }

@@ -24,7 +24,8 @@ public sealed record InvitationFile(
     /// <exception cref="FaultException">FA-7203.</exception>
     public static InvitationFile Read(string path)
     {
-        var unusable = new Fault(RuntimeFaults.InvitationUnusable, "This file is missing, or is not an invitation.",
+        var unusable =
+            new Fault(InfrastructureFaults.InvitationUnusable, "This file is missing, or is not an invitation.",
             path, "Give the file that 'fedactors office invite' wrote.");
         var invitation = MembershipJson.Read<InvitationFile>(path, unusable);
         try

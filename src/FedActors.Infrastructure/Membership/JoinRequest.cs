@@ -47,7 +47,7 @@ public sealed record JoinRequest(
     /// <exception cref="FaultException">FA-7025.</exception>
     public static JoinRequest[] ReadAll(string path)
     {
-        var malformed = new Fault(RuntimeFaults.RequestMalformed, "This file is missing, or holds no requests.",
+        var malformed = new Fault(InfrastructureFaults.RequestMalformed, "This file is missing, or holds no requests.",
             path, "Give a file that 'fedactors members pull' or 'fedactors join' wrote.");
         var requests = MembershipJson.Read<JoinRequest[]>(path, malformed);
         return requests.Any(request => request is null) ? throw new FaultException(malformed) : requests;
@@ -59,7 +59,7 @@ public sealed record JoinRequest(
     /// </summary>
     public string ComputeCode(Digest fingerprint)
     {
-        var hash = new CanonicalWriter("FA/join-code/v1").Digest(fingerprint).Text(Name).Text(Key).Seal();
+        var hash = new CanonicalWriter("FA/join-code/v1").Digest(fingerprint).Text(Name).Text(Key).ToDigest();
         return string.Join('-', $"{hash}"[..20].Chunk(4).Select(digits => new string(digits)));
     }
 
@@ -76,7 +76,7 @@ public sealed record JoinRequest(
     {
         try
         {
-            return readKey().Verifies(Statement(fingerprint), new Signature(Convert.FromHexString(signature)));
+            return readKey().Verify(ComputeHash(fingerprint), new Signature(Convert.FromHexString(signature)));
         }
         catch (Exception e) when (MembershipJson.IsMalformed(e))
         {
@@ -84,10 +84,10 @@ public sealed record JoinRequest(
         }
     }
 
-    private Digest Statement(Digest fingerprint) =>
+    private Digest ComputeHash(Digest fingerprint) =>
         new CanonicalWriter("FA/join/v2")
-        .Digest(fingerprint).Text(Name).Text(Key).Text(Serial).Text(Reader ?? "").Seal();
+        .Digest(fingerprint).Text(Name).Text(Key).Text(Serial).Text(Reader ?? "").ToDigest();
 
     private string Sign(ECDsa key, Digest fingerprint) =>
-        Convert.ToHexStringLower(key.SignHash(Statement(fingerprint).ToBytes()));
+        Convert.ToHexStringLower(key.SignHash(ComputeHash(fingerprint).ToBytes()));
 }

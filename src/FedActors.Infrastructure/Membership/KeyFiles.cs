@@ -70,7 +70,7 @@ public sealed class KeyFiles(Func<string?> askPassphrase)
     }
 
     private static FaultException Refuse(string what, string path) => new(new Fault(
-        RuntimeFaults.PassphraseWrong, what, path,
+        InfrastructureFaults.PassphraseWrong, what, path,
         "Type it at a terminal or in a notebook, or set FEDACTORS_PASSPHRASE or FEDACTORS_PASSPHRASE_FILE. "
             + "Nothing was changed."));
 }

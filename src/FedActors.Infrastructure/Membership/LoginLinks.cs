@@ -20,7 +20,7 @@ public sealed class LoginLinks(string folder, TimeProvider clock)
 
     /// <summary>The links of a hospital's node.</summary>
     /// <param name="data">The node's data folder.</param>
-    public static LoginLinks OfNode(string data, TimeProvider clock) => new(Path.Combine(data, "console"), clock);
+    public static LoginLinks ForNode(string data, TimeProvider clock) => new(Path.Combine(data, "console"), clock);
 
     /// <summary>Says where the console listens now. All earlier links end.</summary>
     /// <param name="address">Null if the console has stopped.</param>
@@ -31,7 +31,7 @@ public sealed class LoginLinks(string folder, TimeProvider clock)
             Directory.Delete(folder, recursive: true);
         if (address is null)
             return;
-        PrivateFile.MakeFolder(folder);
+        PrivateFile.EnsureFolder(folder);
         PrivateFile.WriteAllText(AddressFile, address.AbsoluteUri);
     }
 

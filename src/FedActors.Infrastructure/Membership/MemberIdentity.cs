@@ -29,7 +29,7 @@ public sealed class MemberIdentity : IDisposable
         Name = member.Name;
         Role = member.Role;
         TlsKey = key;
-        SiteKey = SigningKey.Own(folder.ReadKey());
+        SiteKey = SigningKey.Wrap(folder.ReadKey());
         _members = members;
         _certificate = Certificates.Parse(member.Certificate);
     }
@@ -82,13 +82,13 @@ public sealed class MemberIdentity : IDisposable
             throw new FaultException(CreateRevokedFault(owner.Name, folder.Location));
         if (members is null || folder.IsWaiting)
             throw new FaultException(CreateNotAdmittedFault(folder));
-        throw new FaultException(new Fault(RuntimeFaults.KeyOfAnother,
+        throw new FaultException(new Fault(InfrastructureFaults.KeyOfAnother,
             $"The members file does not name '{owner.Name}' with this private key.", folder.KeyFile,
             "Restore the key that 'fedactors join' made, or join again with a new invitation."));
     }
 
     /// <summary>FA-7202: the office has not admitted the owner of this folder yet.</summary>
-    public static Fault CreateNotAdmittedFault(IdentityFolder folder) => new(RuntimeFaults.NotAdmitted,
+    public static Fault CreateNotAdmittedFault(IdentityFolder folder) => new(InfrastructureFaults.NotAdmitted,
         $"'{folder.ReadOwner().Name}' is not admitted yet.", folder.Location,
         "Wait until the office has admitted the request, and the hub has the new members file. The hub itself gets "
             + "its first file with 'fedactors members import'.");
@@ -107,7 +107,7 @@ public sealed class MemberIdentity : IDisposable
         if (CheckCertificate(now) is { } certificateFault)
             faults.Add(certificateFault);
         if (Role != role)
-            faults.Add(new Fault(RuntimeFaults.IdentityOfAnotherRole,
+            faults.Add(new Fault(InfrastructureFaults.IdentityOfAnotherRole,
                 $"'{Name}' has joined with the role {EnumNames.Of(Role)}.", $"{file}: node.role",
                 "Set node.role to this role, or set node.identity to this node's own folder."));
         var copyPath = Path.Combine(data, NewestMembersFileName);
@@ -116,7 +116,7 @@ public sealed class MemberIdentity : IDisposable
         return faults;
     }
 
-    /// <summary>Why the member's own certificate is revoked or not valid yet; else null.</summary>
+    /// <summary>Why the member's own certificate is revoked or not valid yet; otherwise null.</summary>
     public Fault? CheckCertificate(DateTimeOffset now)
     {
         if (Members.Find(Name, SiteKey.Public) is null)
@@ -133,7 +133,7 @@ public sealed class MemberIdentity : IDisposable
         if (members.CheckExpiry(now) is { } expired)
             yield return expired;
         else if (members.List.Expires - now < Certificates.ExpiryWarningPeriod)
-            yield return new Fault(RuntimeFaults.MembersFileExpiresSoon,
+            yield return new Fault(InfrastructureFaults.MembersFileExpiresSoon,
                 Invariant($"The members file expires on {members.List.Expires.UtcDateTime:u}. All releases stop then."),
                 Folder.MembersPath,
                 "The office runs 'fedactors office admit', and the hub's operator runs 'fedactors members push'.");
@@ -190,13 +190,13 @@ public sealed class MemberIdentity : IDisposable
                 Folder.Import(Members.Bytes, Folder.MembersPath);
             }
         }
-        catch (FaultException e) when (e.Faults[0].Number == RuntimeFaults.MembersFileOlder)
+        catch (FaultException e) when (e.Faults[0].Number == InfrastructureFaults.MembersFileOlder)
         {
             // Another process has stored an even newer file.
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new FaultException(new Fault(RuntimeFaults.MembersFileNotStored,
+            throw new FaultException(new Fault(InfrastructureFaults.MembersFileNotStored,
                 $"The members file of version {Roster.Version} is in use, but cannot be stored. A restart needs it.",
                 Folder.MembersPath, "Let this user write the folder, and free some space. Then import the file."));
         }
@@ -228,7 +228,7 @@ public sealed class MemberIdentity : IDisposable
         }
     }
 
-    private static Fault CreateRevokedFault(string name, string where) => new(RuntimeFaults.CertificateRevoked,
+    private static Fault CreateRevokedFault(string name, string where) => new(InfrastructureFaults.CertificateRevoked,
         $"The office has revoked or replaced the key of '{name}'.", where,
         "Ask the federation's office for the reason. To return, move the identity folder away and join again.");
 }

@@ -71,7 +71,7 @@ public sealed class MembersFile
                 throw CreateForgeryException(
                     "The members file belongs to another federation: the fingerprint differs.", where);
             var signature = new Signature(Convert.FromHexString(signed.Signature));
-            if (!Certificates.GetPublicKey(root).Verifies(ComputeSignedDigest(signed.List, root), signature))
+            if (!Certificates.GetPublicKey(root).Verify(ComputeSignedDigest(signed.List, root), signature))
                 throw CreateForgeryException("The office's signature does not match the members file.", where);
             if (signed.List.Deserialize<MembersList>(WithLaterFields) is not { } list || HasNullElements(list))
                 throw new JsonException("The list holds null.");
@@ -95,7 +95,8 @@ public sealed class MembersFile
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new FaultException(new Fault(RuntimeFaults.IdentityUnreadable, "The members file cannot be read.",
+            throw new FaultException(
+                new Fault(InfrastructureFaults.IdentityUnreadable, "The members file cannot be read.",
                 path, "Give the file that 'fedactors office admit' wrote. Check that this user may read it."));
         }
     }
@@ -138,7 +139,7 @@ public sealed class MembersFile
 
     /// <summary>Whether one of <see cref="ListFormerKeys"/> has made this signature.</summary>
     public bool HasFormerKeySigned(string researcher, Digest statement, Signature signature) =>
-        ListFormerKeys(researcher).Any(key => key.Verifies(statement, signature));
+        ListFormerKeys(researcher).Any(key => key.Verify(statement, signature));
 
     /// <summary>Why a member that has this file refuses another one; null if that file is this one, or a later one.
     /// </summary>
@@ -147,11 +148,11 @@ public sealed class MembersFile
     public Fault? CheckSuccessor(MembersFile offered, string where, string keptAt) =>
         MembersHistory.Compare(List, offered.List) switch
         {
-            MembersFileRelation.Earlier => new Fault(RuntimeFaults.MembersFileOlder,
+            MembersFileRelation.Earlier => new Fault(InfrastructureFaults.MembersFileOlder,
                 $"The members file has version {offered.List.Version}, but this member already knows version "
                     + $"{List.Version}. The older file may admit revoked members.", where,
                 "Get the newest file from the federation's office."),
-            MembersFileRelation.Fork => new Fault(RuntimeFaults.MembersFileForks,
+            MembersFileRelation.Fork => new Fault(InfrastructureFaults.MembersFileForks,
                 $"The members file of version {offered.List.Version} does not continue this member's file of version "
                     + $"{List.Version}. An old copy of the office has signed one of them, and may admit revoked "
                     + "members.", where,
@@ -160,12 +161,12 @@ public sealed class MembersFile
             _ => null,
         };
 
-    /// <summary>FA-7200 if the file has expired; else null.</summary>
+    /// <summary>FA-7200 if the file has expired; otherwise null.</summary>
     public Fault? CheckExpiry(DateTimeOffset now)
     {
         if (now <= List.Expires)
             return null;
-        return new Fault(RuntimeFaults.MembersFileExpired,
+        return new Fault(InfrastructureFaults.MembersFileExpired,
             Invariant($"The members file of version {List.Version} expired on {List.Expires.UtcDateTime:u}. ")
                 + "Hospitals release nothing until they have a newer file.", DefaultName,
             "The office runs 'fedactors office admit', and the hub's operator runs 'fedactors members push'. If the "
@@ -180,7 +181,7 @@ public sealed class MembersFile
         var tokens = new Utf8JsonReader(JsonMarshal.GetRawUtf8Value(list));
         while (tokens.Read())
             writer.Int32((int)tokens.TokenType).Bytes(tokens.ValueSpan);
-        return writer.Seal();
+        return writer.ToDigest();
     }
 
     // JSON may hold null in place of an array's element.
@@ -211,7 +212,7 @@ public sealed class MembersFile
     }
 
     private static FaultException CreateForgeryException(string what, string where) => new(new Fault(
-        RuntimeFaults.MembersFileForged, what, where,
+        InfrastructureFaults.MembersFileForged, what, where,
         "Do not use this file. Get it again from the federation's office, and compare the fingerprint by telephone."));
 
     [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Skip)]

@@ -29,11 +29,11 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
     public Fault? CheckInvitation(string name, Role role)
     {
         if (List.Find(name) is { } member && member.Role != role)
-            return new Fault(RuntimeFaults.NameTaken, $"'{name}' is already a member with another role.", name,
+            return new Fault(InfrastructureFaults.NameTaken, $"'{name}' is already a member with another role.", name,
                 "Choose another name, or revoke the member first.");
         var hub = List.Members.FirstOrDefault(item => item.Role == Role.Hub);
         if (role == Role.Hub && hub is not null && hub.Name != name)
-            return new Fault(RuntimeFaults.NameTaken, $"The federation already has the hub '{hub.Name}'.", name,
+            return new Fault(InfrastructureFaults.NameTaken, $"The federation already has the hub '{hub.Name}'.", name,
                 $"To give the hub a new key, invite '{hub.Name}' again. All nodes of a hub share one identity.");
         return null;
     }
@@ -56,30 +56,31 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
     /// <summary>Why the office refuses a request; null if it may grant it.</summary>
     public Fault? CheckRequest(JoinRequest request, Digest fingerprint, DateTimeOffset now)
     {
-        var name = UntrustedText.Safe(request.Name);
+        var name = UntrustedText.Sanitize(request.Name);
         if (List.Revoked.Any(revocation => revocation.Key == request.Key))
-            return new Fault(RuntimeFaults.CertificateRevoked, $"The key of '{name}' is revoked.", name,
+            return new Fault(InfrastructureFaults.CertificateRevoked, $"The key of '{name}' is revoked.", name,
                 "The member must move its identity folder away, and join with a new invitation.");
         if (List.UsedInvitations.Contains(request.Serial))
-            return new Fault(RuntimeFaults.InvitationUsedTwice,
+            return new Fault(InfrastructureFaults.InvitationUsedTwice,
                 $"The invitation of '{name}' was already used for another key.", name,
                 "Ask the member for its code. If the admitted key is not the member's, revoke it and invite again.");
         if (FindInvitation(request) is not { } invitation)
-            return new Fault(RuntimeFaults.InvitationUnusable, $"The office has no open invitation for '{name}'.", name,
+            return new Fault(
+                InfrastructureFaults.InvitationUnusable, $"The office has no open invitation for '{name}'.", name,
                 "A newer invitation or a revocation may have cancelled it. If the office was restored from a copy, "
                     + "invite the member again. If it never invited this name, somebody has forged the request.");
         if (!request.IsSigned(fingerprint, Certificates.ParseKey(invitation.OneTimeKey)))
             return CreateForgeryFault(name);
         if (invitation.IsDoubtful)
-            return new Fault(RuntimeFaults.InvitationUnusable,
+            return new Fault(InfrastructureFaults.InvitationUnusable,
                 $"The invitation of '{name}' is older than the office's catch-up, and may have been cancelled.", name,
                 "Invite it again, if it should still join.");
         if (now > invitation.Until)
-            return new Fault(RuntimeFaults.InvitationUnusable,
+            return new Fault(InfrastructureFaults.InvitationUnusable,
                 Invariant($"The invitation of '{name}' expired on {invitation.Until.UtcDateTime:u}."), name,
                 "Invite it again.");
         if (List.Members.Any(member => member.Key == request.Key && member.Name != request.Name))
-            return new Fault(RuntimeFaults.NameTaken, $"Another member already has the key of '{name}'.", name,
+            return new Fault(InfrastructureFaults.NameTaken, $"Another member already has the key of '{name}'.", name,
                 "Each member must join with its own identity folder.");
         return CheckInvitation(invitation.Name, invitation.Role);
     }
@@ -108,10 +109,10 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
     public Fault? CheckRevocation(string name)
     {
         if (List.Find(name) is { Role: Role.Hub })
-            return new Fault(RuntimeFaults.UnknownMember, "The hub cannot be revoked, only replaced.", name,
+            return new Fault(InfrastructureFaults.UnknownMember, "The hub cannot be revoked, only replaced.", name,
                 "Invite the hub again, and admit its new key. This revokes the old key.");
         if (List.Find(name) is null && Invitations.All(invitation => invitation.Name != name))
-            return new Fault(RuntimeFaults.UnknownMember, $"'{name}' is neither a member nor invited.", name,
+            return new Fault(InfrastructureFaults.UnknownMember, $"'{name}' is neither a member nor invited.", name,
                 $"The members are: {string.Join(", ", List.Members.Select(member => member.Name))}.");
         return null;
     }
@@ -158,7 +159,7 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
         Invitations.FirstOrDefault(
             invitation => invitation.Serial == request.Serial && invitation.Name == request.Name);
 
-    private static Fault CreateForgeryFault(string name) => new(RuntimeFaults.RequestMalformed,
+    private static Fault CreateForgeryFault(string name) => new(InfrastructureFaults.RequestMalformed,
         $"The request of '{name}' lacks the signature of its key or of its invitation.", name,
         "Somebody has forged or changed the request. Ask the hub's operator where it comes from.");
 }

@@ -5,14 +5,14 @@ namespace FedActors.Infrastructure.Membership;
 
 /// <summary>Decides from a peer's certificate and the newest members file whether the peer may connect.</summary>
 /// <param name="Identity">This member.</param>
-/// <param name="IsWelcome">Says which members may connect here.</param>
-public sealed record PeerAuthorization(MemberIdentity Identity, Func<Member, bool> IsWelcome, TimeProvider Clock)
+/// <param name="IsAllowed">Says which members may connect here.</param>
+public sealed record PeerAuthorization(MemberIdentity Identity, Func<Member, bool> IsAllowed, TimeProvider Clock)
 {
     /// <summary>
     /// The reason to refuse a peer, or null if the peer is accepted. The certificate needs the office's signature.
     /// The members file must have its key under its name.
     /// </summary>
-    public string? RefusalOf(X509Certificate2? certificate)
+    public string? FindRefusal(X509Certificate2? certificate)
     {
         if (certificate is null)
             return "it shows no certificate";
@@ -24,9 +24,10 @@ public sealed record PeerAuthorization(MemberIdentity Identity, Func<Member, boo
         var name = Certificates.GetName(certificate);
         var key = Certificates.GetPublicKey(certificate);
         if (members.IsRevoked(key))
-            return $"{RuntimeFaults.CertificateRevoked}: the office has revoked or replaced this key of '{name}'";
+            return $"{InfrastructureFaults.CertificateRevoked}: the office has revoked or "
+                + $"replaced this key of '{name}'";
         if (members.Find(name, key) is not { } member)
             return $"the members file does not name '{name}' with this key";
-        return IsWelcome(member) ? null : $"'{name}' is not allowed to connect here";
+        return IsAllowed(member) ? null : $"'{name}' is not allowed to connect here";
     }
 }

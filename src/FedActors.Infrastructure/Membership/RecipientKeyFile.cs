@@ -5,8 +5,8 @@ using FedActors.Protocol.Keys;
 namespace FedActors.Infrastructure.Membership;
 
 /// <summary>
-/// The seed of a researcher's <see cref="HybridKey"/>. Once she has set a passphrase, the file holds preamble, nonce,
-/// tag and encrypted seed. The cipher is AES-256-GCM, and its key is HKDF-SHA-256 of her private signing key. So one
+/// The seed of a researcher's <see cref="HybridKey"/>. Once they have set a passphrase, the file holds preamble, nonce,
+/// tag and encrypted seed. The cipher is AES-256-GCM, and its key is HKDF-SHA-256 of their private signing key. So one
 /// passphrase protects both keys, and a new passphrase changes only one file.
 /// </summary>
 internal static class RecipientKeyFile

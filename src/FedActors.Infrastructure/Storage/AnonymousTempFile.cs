@@ -8,7 +8,7 @@ public static class AnonymousTempFile
     public static FileStream Create(string folder)
     {
         var path = Path.Combine(folder, Path.GetRandomFileName());
-        PrivateFile.Make(path);
+        PrivateFile.EnsureFile(path);
         var file = new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.Delete);
         // Delete the name now. The system frees the bytes when the process ends, even after a crash.
         File.Delete(file.Name);

@@ -13,7 +13,7 @@ public static class FolderFlush
 
     /// <param name="file">A file in the folder.</param>
     /// <exception cref="IOException">The folder cannot be opened or flushed.</exception>
-    public static void Of(string file)
+    public static void FlushParent(string file)
     {
         // NTFS makes file names durable by itself.
         if (OperatingSystem.IsWindows())

@@ -9,7 +9,7 @@ public static class FolderLock
 
     /// <summary>The lock, which is released on dispose. Null if another process holds it.</summary>
     /// <exception cref="IOException">The folder cannot be written.</exception>
-    public static FileStream? Hold(string folder)
+    public static FileStream? TryAcquire(string folder)
     {
         try
         {
@@ -61,7 +61,7 @@ public static class FolderLock
     private static FileStream OpenLockFile(string folder)
     {
         var file = Path.Combine(folder, ".lock");
-        PrivateFile.Make(file);
+        PrivateFile.EnsureFile(file);
         return new FileStream(file, FileMode.Open, FileAccess.ReadWrite, FileShare.None);
     }
 }

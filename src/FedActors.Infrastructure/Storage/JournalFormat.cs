@@ -25,7 +25,7 @@ public static class JournalFormat
     /// <summary>Checks a SQLite file, if it exists.</summary>
     /// <exception cref="FaultException">FA-3009: the file has another version.</exception>
     /// <exception cref="SqliteException">The file cannot be read.</exception>
-    public static void CheckFile(string path)
+    public static void RequireCompatibleFile(string path)
     {
         if (!File.Exists(path))
             return;
@@ -34,19 +34,19 @@ public static class JournalFormat
         if (File.Exists($"{path}-wal"))
             settings.Mode = SqliteOpenMode.ReadOnly;
         using var connection = new SqliteConnection(settings.ToString());
-        Check(connection, "SELECT name FROM sqlite_master", path);
+        RequireCompatible(connection, "SELECT name FROM sqlite_master", path);
     }
 
     /// <summary>Opens the connection and checks its database. An empty database passes.</summary>
     /// <param name="listTables">SQL that returns the names of the database's tables.</param>
     /// <exception cref="FaultException">FA-3009: the database has another version.</exception>
-    public static void Check(DbConnection connection, string listTables, string where)
+    public static void RequireCompatible(DbConnection connection, string listTables, string where)
     {
         connection.Open();
         var found = ReadVersion(connection, listTables);
         if (found is null or Version)
             return;
-        throw new FaultException(new Fault(RuntimeFaults.JournalOfAnotherVersion,
+        throw new FaultException(new Fault(InfrastructureFaults.JournalOfAnotherVersion,
             $"Another version of FedActors wrote this journal. It has format {found}, and this program reads only "
                 + $"format {Version}. The journal was not changed.",
             where,

@@ -18,7 +18,7 @@ public abstract class JournalSerializer(ExtendedActorSystem system, RecordSchema
     /// Length of the seal behind each event: the start of the SHA-256 of its manifest and its bytes. The seal reveals
     /// damage in the database. It has no key, so it does not stop a forger.
     /// </summary>
-    public const int SealBytes = 8;
+    public const int ChecksumBytes = 8;
 
     public override string Manifest(object o) => events.Of(o).Manifest;
 
@@ -26,7 +26,7 @@ public abstract class JournalSerializer(ExtendedActorSystem system, RecordSchema
     {
         var (manifest, codec) = events.Of(obj);
         var content = codec.ToBytes(obj);
-        return [.. content, .. ComputeSeal(manifest, content)];
+        return [.. content, .. ComputeChecksum(manifest, content)];
     }
 
     /// <exception cref="SerializationException">An unknown manifest, or a missing or wrong seal.</exception>
@@ -34,8 +34,8 @@ public abstract class JournalSerializer(ExtendedActorSystem system, RecordSchema
     {
         var codec = events.Find(manifest) ?? throw new SerializationException(
             $"The journal holds an event '{manifest}' that this version does not know.");
-        var length = bytes.Length - SealBytes;
-        if (length < 0 || !bytes.AsSpan(length).SequenceEqual(ComputeSeal(manifest, bytes.AsSpan(0, length))))
+        var length = bytes.Length - ChecksumBytes;
+        if (length < 0 || !bytes.AsSpan(length).SequenceEqual(ComputeChecksum(manifest, bytes.AsSpan(0, length))))
             throw new SerializationException($"The journal's event '{manifest}' was changed after it was written.");
         try
         {
@@ -60,6 +60,6 @@ public abstract class JournalSerializer(ExtendedActorSystem system, RecordSchema
 
     private static string NameType(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
 
-    private static byte[] ComputeSeal(string manifest, ReadOnlySpan<byte> content) =>
-        new CanonicalWriter("FA/event/v1").Text(manifest).Bytes(content).Seal().ToBytes()[..SealBytes];
+    private static byte[] ComputeChecksum(string manifest, ReadOnlySpan<byte> content) =>
+        new CanonicalWriter("FA/event/v1").Text(manifest).Bytes(content).ToDigest().ToBytes()[..ChecksumBytes];
 }

@@ -10,14 +10,14 @@ namespace FedActors.Infrastructure.Storage;
 public static class LeaderFencing
 {
     /// <summary>Stops the node if a write was refused for this reason. The service manager restarts it.</summary>
-    public static void EndsAt(Exception refusal, ActorSystem system)
+    public static void StopNodeIfFenced(Exception refusal, ActorSystem system)
     {
         if (PostgresDatabase.IsStaleTermError(refusal))
-            End(system);
+            StopNode(system);
     }
 
     /// <summary>Stops the node. The service manager restarts it.</summary>
-    public static void End(ActorSystem system)
+    public static void StopNode(ActorSystem system)
     {
         system.Log.Error("Another node now leads this hub. This node stops and must be restarted");
         // Abort without leaving the cluster: the node would wait for a cluster that it no longer belongs to.

@@ -7,5 +7,5 @@ internal class MemoryDatabase() : SqliteDatabase("Data Source=:memory:")
 {
     public override Config PersistenceConfig() =>
         ConfigurationFactory.ParseString("akka.persistence.journal.plugin = akka.persistence.journal.inmem")
-            .WithFallback(ConfigurationFactory.ParseString(Patient));
+            .WithFallback(ConfigurationFactory.ParseString(LongTimeoutsConfig));
 }

@@ -39,12 +39,12 @@ public sealed class PostgresDatabase : StateDatabase
         try
         {
             using (var reader = database.CreateConnection())
-                JournalFormat.Check(reader, ListTablesSql, $"{options.Place}.database");
+                JournalFormat.RequireCompatible(reader, ListTablesSql, $"{options.Place}.database");
             using var connection = database.Connect();
             using var command =
                 connection.Command("SELECT current_setting('fsync') || '/' || current_setting('full_page_writes')");
             if (command.ExecuteScalar() is not "on/on")
-                throw CreateException(options, RuntimeFaults.DatabaseNotDurable,
+                throw CreateException(options, InfrastructureFaults.DatabaseNotDurable,
                     "The server does not wait for its disk, because fsync or full_page_writes is off. A power failure "
                         + "could lose committed data.",
                     "host",
@@ -66,17 +66,18 @@ public sealed class PostgresDatabase : StateDatabase
         {
             PostgresErrorCodes.InvalidPassword or PostgresErrorCodes.InvalidAuthorizationSpecification =>
                 CreateLoginException(options, e.MessageText),
-            PostgresErrorCodes.InvalidCatalogName => CreateException(options, RuntimeFaults.DatabaseMissing,
+            PostgresErrorCodes.InvalidCatalogName => CreateException(options, InfrastructureFaults.DatabaseMissing,
                 $"The server has no database '{options.Database}'.", "database",
                 $"Create the database with 'createdb --owner={options.User} {options.Database}', or correct the name."),
-            PostgresErrorCodes.InsufficientPrivilege => CreateException(options, RuntimeFaults.DatabaseRightsMissing,
+            PostgresErrorCodes.InsufficientPrivilege =>
+                CreateException(options, InfrastructureFaults.DatabaseRightsMissing,
                 $"User '{options.User}' may not create or write tables in the database: {e.MessageText}.", "user",
                 $"Make the user the owner of the database: ALTER DATABASE {options.Database} OWNER TO {options.User}."),
-            PostgresErrorCodes.ReadOnlySqlTransaction => CreateException(options, RuntimeFaults.DatabaseFailed,
+            PostgresErrorCodes.ReadOnlySqlTransaction => CreateException(options, InfrastructureFaults.DatabaseFailed,
                 "The database is read-only, as on a standby server.", "host",
                 "List the primary and all its standbys, separated by commas. The node then finds the primary."),
             PostgresErrorCodes.CannotConnectNow => CreateUnreachableException(options, e.MessageText),
-            _ => CreateException(options, RuntimeFaults.DatabaseFailed,
+            _ => CreateException(options, InfrastructureFaults.DatabaseFailed,
                 $"The database reported an error: {e.MessageText} ({e.SqlState}).", "host",
                 "Read the server's log. The node needs a database that it may write."),
         };
@@ -90,13 +91,13 @@ public sealed class PostgresDatabase : StateDatabase
         if (e.Message.StartsWith("No suitable host", StringComparison.Ordinal))
             return CreateUnreachableException(options, "none of these servers is the primary");
         if (cause is AuthenticationException || e.Message.Contains("SSL", StringComparison.Ordinal))
-            return CreateException(options, RuntimeFaults.DatabaseTlsFailed,
+            return CreateException(options, InfrastructureFaults.DatabaseTlsFailed,
                 $"The TLS connection to the server failed: {cause.Message.TrimEnd('.')}.", "tls",
                 "Set root-certificate to the root of the server's certificate. Set host to the name "
                     + "in that certificate. For a server on this machine, you can set tls = off instead.");
         if (e.Message.Contains("password", StringComparison.Ordinal))
             return CreateLoginException(options, "the server needs a password, but none is set");
-        return CreateException(options, RuntimeFaults.DatabaseFailed,
+        return CreateException(options, InfrastructureFaults.DatabaseFailed,
             $"The database cannot be used: {e.Message.TrimEnd('.')}.", "host",
             "Read the server's log. The node needs a database that it may write.");
     }
@@ -107,7 +108,7 @@ public sealed class PostgresDatabase : StateDatabase
             "Check that the server runs, that it listens on this address, and that no firewall blocks the connection.");
 
     private static FaultException CreateLoginException(PostgresOptions options, string reason) =>
-        CreateException(options, RuntimeFaults.DatabaseLoginRefused,
+        CreateException(options, InfrastructureFaults.DatabaseLoginRefused,
             $"The server refused the login of '{options.User}': {reason.TrimEnd('.')}.",
             options.PasswordFile.Length > 0 ? "password-file" : "user",
             "Write the user's password to the file in password-file. Check that pg_hba.conf allows this "

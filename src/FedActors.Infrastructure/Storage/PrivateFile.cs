@@ -38,7 +38,7 @@ public static class PrivateFile
     /// the mode for the files that it creates beside a database.
     /// </summary>
     /// <exception cref="IOException">The file cannot be created.</exception>
-    public static void Make(string path)
+    public static void EnsureFile(string path)
     {
         if (File.Exists(path))
             CloseToOthers(path, OwnerOnly);
@@ -48,7 +48,7 @@ public static class PrivateFile
 
     /// <summary>Creates a folder, or restricts an existing one to its owner.</summary>
     /// <exception cref="IOException">The folder cannot be created.</exception>
-    public static void MakeFolder(string path)
+    public static void EnsureFolder(string path)
     {
         if (OperatingSystem.IsWindows())
             Directory.CreateDirectory(path);
@@ -63,7 +63,7 @@ public static class PrivateFile
     public static void WriteAllBytes(string path, ReadOnlySpan<byte> bytes, bool isFlushed, bool overwrite = true)
     {
         var temporary = path + ".tmp";
-        Make(temporary);
+        EnsureFile(temporary);
         try
         {
             using (var file = new FileStream(temporary, FileMode.Create, FileAccess.Write))
@@ -117,7 +117,7 @@ public static class PrivateFile
         }
 
         FaultException Unreadable(string what, string fix) =>
-            new(new Fault(RuntimeFaults.PasswordUnreadable, what, path, fix));
+            new(new Fault(InfrastructureFaults.PasswordUnreadable, what, path, fix));
     }
 
     /// <summary>Reads a key without a passphrase.</summary>
@@ -135,7 +135,7 @@ public static class PrivateFile
         {
             key.Dispose();
             throw new FaultException(new Fault(
-                RuntimeFaults.KeyUnreadable, "The file does not hold a P-256 private key.", path, RestoreKey));
+                InfrastructureFaults.KeyUnreadable, "The file does not hold a P-256 private key.", path, RestoreKey));
         }
     }
 
@@ -144,7 +144,7 @@ public static class PrivateFile
     public static string ReadKeyText(string path)
     {
         if (IsOpenToOthers(path))
-            throw new FaultException(new Fault(RuntimeFaults.KeyReadableByOthers,
+            throw new FaultException(new Fault(InfrastructureFaults.KeyReadableByOthers,
                 "Other users of this machine can read the private key.",
                 path, $"Run 'chmod 600 {path}'. If others may have read the key, ask the federation's office to "
                     + "revoke it."));
@@ -158,7 +158,7 @@ public static class PrivateFile
                 ? $"Make the user that runs the node the owner of the file: chown {Environment.UserName} {path}"
                 : RestoreKey;
             throw new FaultException(
-                new Fault(RuntimeFaults.KeyUnreadable, "The private key cannot be read.", path, fix));
+                new Fault(InfrastructureFaults.KeyUnreadable, "The private key cannot be read.", path, fix));
         }
     }
 

@@ -41,8 +41,8 @@ public class SqliteDatabase : StateDatabase
         }
         try
         {
-            JournalFormat.CheckFile(path);
-            PrivateFile.Make(path);
+            JournalFormat.RequireCompatibleFile(path);
+            PrivateFile.EnsureFile(path);
             if (new FileInfo(path).Length == 0)
                 database.AllowShrinking();
             using var connection = database.Connect();

@@ -13,7 +13,7 @@ public abstract class StateDatabase(string connectionString)
     // By default, Akka gives a journal 30 seconds and a snapshot store 20. A busy machine needs longer, and a timeout
     // would end the job. An unreachable database reports its failure much earlier. Most actors have no snapshots, so
     // none are searched.
-    public const string Patient = """
+    public const string LongTimeoutsConfig = """
         akka.persistence {
           snapshot-store.plugin = "akka.persistence.no-snapshot-store"
           journal-plugin-fallback {
@@ -24,7 +24,7 @@ public abstract class StateDatabase(string connectionString)
         """;
 
     // PostgreSQL's codes unique_violation, duplicate_table and duplicate_object (appendix A of its manual).
-    private static readonly string[] MadeMeanwhile = ["23505", "42P07", "42710"];
+    private static readonly string[] AlreadyExistsCodes = ["23505", "42P07", "42710"];
 
     /// <summary>A database in memory, for benchmarks and tests that resume nothing.</summary>
     public static StateDatabase InMemory { get; } = new MemoryDatabase();
@@ -70,7 +70,7 @@ public abstract class StateDatabase(string connectionString)
                 connection.Execute(create);
             }
             // If two nodes create a table at the same time, PostgreSQL refuses one of them. The table exists then.
-            catch (DbException e) when (MadeMeanwhile.Contains(e.SqlState, StringComparer.Ordinal))
+            catch (DbException e) when (AlreadyExistsCodes.Contains(e.SqlState, StringComparer.Ordinal))
             {
                 connection.Execute(create);
             }
@@ -123,7 +123,7 @@ public abstract class StateDatabase(string connectionString)
               circuit-breaker { max-failures = 1000000, call-timeout = 5m, reset-timeout = 5s }
             }
             """);
-        var patient = ConfigurationFactory.ParseString(Patient);
+        var patient = ConfigurationFactory.ParseString(LongTimeoutsConfig);
         return own.WithFallback(patient).WithFallback(SqlPersistence.DefaultConfiguration);
     }
 

@@ -37,7 +37,7 @@ public sealed class StorageHealth : IExtension
     /// <summary>Records that a read succeeded. A full disk stays a fault, because it can still be read.</summary>
     public void RecordSuccessfulRead()
     {
-        if (_fault?.Number != RuntimeFaults.DiskLow)
+        if (_fault?.Number != InfrastructureFaults.DiskLow)
             _fault = null;
     }
 
@@ -72,7 +72,7 @@ public sealed class StorageHealth : IExtension
     };
 
     private static Fault DiskFullFault =>
-        new(RuntimeFaults.DiskLow, "The disk of the hub's database is full.", "node.data",
+        new(InfrastructureFaults.DiskLow, "The disk of the hub's database is full.", "node.data",
         "Free some space on it. The jobs then continue by themselves.");
 
     private static Fault CreateJournalFault(string message) => new(FileFaults.JournalFailed,

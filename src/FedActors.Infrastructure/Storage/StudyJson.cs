@@ -31,7 +31,7 @@ public static class StudyJson
                 signature => Convert.ToHexStringLower(signature.Span), text =>
                     new Signature(Convert.FromHexString(text))),
             new JsonText<ByteString>(
-                bytes => Convert.ToBase64String(bytes.Span), text => ByteString.Own(Convert.FromBase64String(text))),
+                bytes => Convert.ToBase64String(bytes.Span), text => ByteString.Wrap(Convert.FromBase64String(text))),
             new JsonText<ImmutableArray<byte>>(
                 bytes => Convert.ToBase64String(bytes.AsSpan()), text => [.. Convert.FromBase64String(text)]),
             new JsonText<string>(text => text, text => text),

@@ -37,7 +37,8 @@ public sealed record ValueCodec(
         [typeof(Digest)] = CreateBytes<Digest>("digest", value => value.ToBytes(), bytes => new Digest(bytes)),
         [typeof(Signature)] = CreateBytes<Signature>("signature",
             value => value.Span.ToArray(), bytes => bytes.Length == 0 ? default : new Signature(bytes)),
-        [typeof(CoreBytes)] = CreateBytes<CoreBytes>("bytes", value => value.AsMemory(), bytes => CoreBytes.Own(bytes)),
+        [typeof(CoreBytes)] =
+            CreateBytes<CoreBytes>("bytes", value => value.AsMemory(), bytes => CoreBytes.Wrap(bytes)),
         [typeof(ImmutableArray<byte>)] = CreateBytes<ImmutableArray<byte>>("bytes",
             value => value.AsMemory(), ImmutableCollectionsMarshal.AsImmutableArray),
     }.ToImmutableDictionary();

@@ -28,7 +28,7 @@ public sealed class ClusterAdmission(HubClusterOptions options, MemberIdentity i
 
     /// <summary>Why the holder of a certificate may not connect; null if they may.</summary>
     internal string? FindRefusal(X509Certificate2? certificate) =>
-        new PeerAuthorization(identity, IsListed, clock).RefusalOf(certificate);
+        new PeerAuthorization(identity, IsListed, clock).FindRefusal(certificate);
 
     /// <summary>The node at the other end of an authenticated stream.</summary>
     internal ClusterNode Identify(SslStream stream, Address address)

@@ -22,7 +22,7 @@ public static class ClusterSection
         foreach (var member in options.Hospitals.Where(member => !HospitalId.IsPlain(member.ToString())))
             reader.Report(InputFaults.ValueOutOfRange, $"'{member}' is not a valid name for a site.",
                 "hospitals", "Write the name in the members file: 1 to 64 letters, digits, '-', '_' or '.'.");
-        reader.Done();
+        reader.ReportUnknownKeys();
         if (nodes.IsEmpty && self is null)
             return null;
         CheckNodeCount(reader, nodes);
@@ -33,7 +33,7 @@ public static class ClusterSection
     private static void CheckNodeCount(HoconReader reader, ImmutableArray<HostPort> nodes)
     {
         if (nodes.Length is 0 or 2)
-            reader.Report(RuntimeFaults.HubOfTwoNodes,
+            reader.Report(InfrastructureFaults.HubOfTwoNodes,
                 nodes.IsEmpty
                     ? "The list of nodes that may lead the hub is empty."
                     : "A hub of 2 nodes is less reliable than a single node: if one node fails, the other has "
@@ -47,10 +47,10 @@ public static class ClusterSection
         var nodes = options.Nodes;
         var mayLead = options.Roles.Contains(ClusterRole.Coordinating);
         if (mayLead && (self is null || !nodes.Contains(self)))
-            reader.Report(RuntimeFaults.NodeNotOfHub, $"'{self}' is not in the list of nodes.",
+            reader.Report(InfrastructureFaults.NodeNotOfHub, $"'{self}' is not in the list of nodes.",
                 "self", "Write this node's own address, exactly as in nodes.");
         else if (!mayLead && (self is null || nodes.Contains(self)))
-            reader.Report(RuntimeFaults.NodeOfItsOwn,
+            reader.Report(InfrastructureFaults.NodeOfItsOwn,
                 self is null
                     ? "This node has no address in the cluster."
                     : $"'{self}' is the address of a node that may lead the hub, but this node may not.",
@@ -62,7 +62,7 @@ public static class ClusterSection
     {
         var listen = reader.Text("listen", "");
         if (listen.Any(c => char.IsWhiteSpace(c) || c is '"' or '/' or ':'))
-            reader.Report(RuntimeFaults.AddressMalformed, $"'{listen}' is not a valid address.",
+            reader.Report(InfrastructureFaults.AddressMalformed, $"'{listen}' is not a valid address.",
                 "listen", "Write a host name or an IPv4 address, without a port.");
         return listen;
     }

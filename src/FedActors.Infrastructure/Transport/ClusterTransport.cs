@@ -257,10 +257,11 @@ internal sealed class ClusterTransport : Akka.Remote.Transport.Transport
         _connections.Where(entry => entry.Value.IsOutbound).Select(entry => entry.Value.Peer);
 
     private void LogRefusedPeer(string peer, string reason) => _log.Warning("{Fault}", new Fault(
-        RuntimeFaults.ClusterPeerRefused, $"The cluster connection with {peer} was refused: {reason}.", $"{_self}",
+        InfrastructureFaults.ClusterPeerRefused, $"The cluster connection with {peer} was refused: {reason}.",
+        $"{_self}",
         "If that node should be a member, check its cluster.self and the hub's cluster.hospitals."));
 
     private void LogRefusedFrame(ClusterNode peer, string reason) => _log.Warning("{Fault}", new Fault(
-        RuntimeFaults.ClusterFrameRefused, $"A frame from {peer} was refused: {reason}.", $"{_self}",
+        InfrastructureFaults.ClusterFrameRefused, $"A frame from {peer} was refused: {reason}.", $"{_self}",
         "Check that both nodes run the same version of FedActors. If they do, treat this as an attack."));
 }

@@ -57,7 +57,7 @@ public static class HubCluster
 
     /// <summary>A node's name and address, for a message.</summary>
     public static string Describe(Member node) =>
-        UntrustedText.Safe($"{GetName(node)} at {node.Address.Host}:{node.Address.Port}");
+        UntrustedText.Sanitize($"{GetName(node)} at {node.Address.Host}:{node.Address.Port}");
 
     /// <summary>A node's roles, as its node file names them.</summary>
     public static IEnumerable<string> GetRoles(Member node) =>
@@ -66,7 +66,7 @@ public static class HubCluster
     /// <summary>FA-7046: one node gets no answer from another.</summary>
     /// <param name="self">The name and address of the node that has noticed it.</param>
     /// <param name="other">The name and address of the silent node.</param>
-    public static Fault ExplainSilence(string self, string other) => new(RuntimeFaults.ClusterLinkBroken,
+    public static Fault ExplainSilence(string self, string other) => new(InfrastructureFaults.ClusterLinkBroken,
         $"In the cluster, {self} gets no answer from {other}.", "",
         "If both nodes are running, check the firewall between them in both directions.");
 

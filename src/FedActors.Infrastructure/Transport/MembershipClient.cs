@@ -81,7 +81,7 @@ public sealed class MembershipClient : IDisposable
         {
             identity.Accept(file, "the hub's answer");
         }
-        catch (FaultException e) when (e.Faults[0].Number == RuntimeFaults.MembersFileOlder)
+        catch (FaultException e) when (e.Faults[0].Number == InfrastructureFaults.MembersFileOlder)
         {
             // The member has got a file from the office before the hub did.
         }
@@ -124,7 +124,7 @@ public sealed class MembershipClient : IDisposable
             }
             catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.ProxyAuthenticationRequired)
             {
-                throw new FaultException(new Fault(RuntimeFaults.ProxyLoginNeeded,
+                throw new FaultException(new Fault(InfrastructureFaults.ProxyLoginNeeded,
                     "The proxy demands a login, or refuses the one it got.", $"{hub}",
                     "A hospital sets node.hospital.proxy.user and password-file. A person sets HTTPS_PROXY."));
             }
@@ -137,7 +137,7 @@ public sealed class MembershipClient : IDisposable
                 reason = "The hub does not answer in time.";
             }
         }
-        throw new FaultException(new Fault(RuntimeFaults.HubUnreachable, reason,
+        throw new FaultException(new Fault(InfrastructureFaults.HubUnreachable, reason,
             string.Join(", ", hubs),
             "Check that the hub runs, and that firewall and proxy allow this address. If the hub has moved, ask its "
                 + "operator for the newest members file, and run 'fedactors members import members.json'."));
@@ -154,7 +154,7 @@ public sealed class MembershipClient : IDisposable
     };
 
     private static FaultException CreateInvitationUsedException(HostPort hub) => new(new Fault(
-        RuntimeFaults.InvitationUsedTwice,
+        InfrastructureFaults.InvitationUsedTwice,
         "Another key has used this invitation, or the office has cancelled it or revoked its member.",
         $"{hub}", "Call the federation's office now, because the invitation may be stolen. Ask for a new one."));
 }

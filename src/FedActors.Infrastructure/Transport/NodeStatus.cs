@@ -9,8 +9,8 @@ namespace FedActors.Infrastructure.Transport;
 /// member talks to, so it needs no signature beyond TLS.
 /// </summary>
 /// <param name="Term">Grows with each change of the leader. Null if this node does not lead.</param>
-/// <param name="Cluster">The node's <c>cluster.self</c>, if the caller is a hospital that may join the cluster. Else
-/// null.</param>
+/// <param name="Cluster">The node's <c>cluster.self</c>, if the caller is a hospital that may join the cluster.
+/// Otherwise null.</param>
 public sealed record NodeStatus(long? Term, string? Cluster)
 {
     private const int MaxBytes = 1 << 20;

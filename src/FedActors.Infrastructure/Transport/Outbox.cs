@@ -26,13 +26,13 @@ public sealed class Outbox(bool keepsLast, int limit)
     public int Count => _entries.Count;
 
     /// <summary>This end of the current session; null if there is none.</summary>
-    public SessionEndpoint? End { get; private set; }
+    public SessionEndpoint? Endpoint { get; private set; }
 
     /// <summary>Changes to another session, or to none. All messages get new numbers.</summary>
     /// <param name="first">Goes before all other messages, in this session only.</param>
     public void Restart(SessionEndpoint? end, SessionProtocol.Attach? first = null)
     {
-        End = end;
+        Endpoint = end;
         _signed.Clear();
         if (first is not null)
             _signed.AddRange(WireSerializer.Seal(end!, 0, first));
@@ -49,7 +49,7 @@ public sealed class Outbox(bool keepsLast, int limit)
 
     /// <summary>The oldest unconfirmed pieces, as many as fit one question or answer. A message is signed only when
     /// its turn comes. So a peer that confirms nothing cannot fill the memory.</summary>
-    public ImmutableArray<SessionProtocol.Envelope> Batch()
+    public ImmutableArray<SessionProtocol.Envelope> GetBatch()
     {
         var count = 0;
         var bytes = 0;
@@ -60,7 +60,7 @@ public sealed class Outbox(bool keepsLast, int limit)
     }
 
     /// <summary>The other end has heard everything up to this number of the current session.</summary>
-    public void Heard(long number)
+    public void Acknowledge(long number)
     {
         _signed.RemoveAll(piece => piece.Number <= number);
         foreach (var entry in _entries)
@@ -82,10 +82,10 @@ public sealed class Outbox(bool keepsLast, int limit)
 
     private bool SignNext()
     {
-        if (End is null || _entries.Find(entry => entry.Number is null) is not { } next)
+        if (Endpoint is null || _entries.Find(entry => entry.Number is null) is not { } next)
             return false;
-        _signed.AddRange(WireSerializer.Seal(End, next.Conversation, next.Message));
-        next.Number = End.Sent;
+        _signed.AddRange(WireSerializer.Seal(Endpoint, next.Conversation, next.Message));
+        next.Number = Endpoint.LastSent;
         return true;
     }
 

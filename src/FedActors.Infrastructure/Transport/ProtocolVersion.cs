@@ -16,19 +16,19 @@ public static class ProtocolVersion
     // The version of a peer that names none.
     private const int Unnamed = 1;
 
-    /// <summary>FA-7042 if the peer has another version; else null.</summary>
+    /// <summary>FA-7042 if the peer has another version; otherwise null.</summary>
     /// <param name="peer">The peer's name, as the start of a sentence.</param>
     public static Fault? Check(string peer, int? version)
     {
         if (version == Current)
             return null;
-        return new Fault(RuntimeFaults.PeerOfAnotherVersion,
+        return new Fault(InfrastructureFaults.PeerOfAnotherVersion,
             $"{peer} runs another version of FedActors. It uses protocol {version ?? Unnamed}, and this node uses "
                 + $"protocol {Current}.",
             "", "Install the same version at the hub and at all hospitals.");
     }
 
-    /// <summary>FA-7042 if the hub's answer to a hello shows another version; else null.</summary>
+    /// <summary>FA-7042 if the hub's answer to a hello shows another version; otherwise null.</summary>
     public static Fault? CheckAnswer(object answer) => answer switch
     {
         SessionProtocol.Challenge challenge => Check("The hub", challenge.Protocol),

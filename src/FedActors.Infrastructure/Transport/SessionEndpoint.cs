@@ -14,16 +14,16 @@ namespace FedActors.Infrastructure.Transport;
 public sealed class SessionEndpoint(
     Digest session, HospitalId hospital, bool isHospital, SigningKey key, SigningPublicKey peer, int cap)
 {
-    private ArrayBufferWriter<byte> _whole = new();
+    private ArrayBufferWriter<byte> _reassemblyBuffer = new();
     private int _nextPart;
 
     public Digest Session => session;
 
     /// <summary>Number of the last piece that was sent.</summary>
-    public long Sent { get; private set; }
+    public long LastSent { get; private set; }
 
     /// <summary>Number of the last piece that was received.</summary>
-    public long Heard { get; private set; }
+    public long LastReceived { get; private set; }
 
     /// <summary>The message in signed pieces, to be sent in this order.</summary>
     /// <param name="message">The pieces use this array. Do not change it afterwards.</param>
@@ -34,10 +34,10 @@ public sealed class SessionEndpoint(
         for (var part = 0; part < parts; part++)
         {
             var from = part * MaxChunkBytes;
-            var bytes = ByteString.Own(message.AsMemory(from, Math.Min(MaxChunkBytes, message.Length - from)));
+            var bytes = ByteString.Wrap(message.AsMemory(from, Math.Min(MaxChunkBytes, message.Length - from)));
             var piece = new Envelope(
-                session, hospital, isHospital, ++Sent, conversation, manifest, part, parts, bytes);
-            pieces[part] = piece with { Signature = key.Sign(piece.Statement()) };
+                session, hospital, isHospital, ++LastSent, conversation, manifest, part, parts, bytes);
+            pieces[part] = piece with { Signature = key.Sign(piece.ComputeHash()) };
         }
         return pieces;
     }
@@ -47,26 +47,26 @@ public sealed class SessionEndpoint(
     {
         if (piece.Session != session || piece.Hospital != hospital || piece.IsUp == isHospital)
             return new SessionStep.SessionRefused("It belongs to another session.");
-        if (!peer.Verifies(piece.Statement(), piece.Signature))
+        if (!peer.Verify(piece.ComputeHash(), piece.Signature))
             return new SessionStep.SessionRefused("The other end did not sign it.");
-        if (piece.Number <= Heard)
-            return new SessionStep.Known();
-        if (piece.Number != Heard + 1)
-            return new SessionStep.SessionBroken($"Pieces {Heard + 1} to {piece.Number - 1} did not arrive.");
-        Heard = piece.Number;
+        if (piece.Number <= LastReceived)
+            return new SessionStep.NoMessage();
+        if (piece.Number != LastReceived + 1)
+            return new SessionStep.SessionBroken($"Pieces {LastReceived + 1} to {piece.Number - 1} did not arrive.");
+        LastReceived = piece.Number;
         if (piece.Part != _nextPart || piece.Part >= piece.Parts || piece.Bytes.Length > MaxChunkBytes)
             return new SessionStep.SessionBroken($"Expected piece {_nextPart}, but got {piece.Part} of {piece.Parts}.");
-        if (_whole.WrittenCount + piece.Bytes.Length > cap)
+        if (_reassemblyBuffer.WrittenCount + piece.Bytes.Length > cap)
             return new SessionStep.SessionBroken($"The message is longer than {cap} bytes.");
         if (piece.Parts == 1)
-            return new SessionStep.Whole(piece.Conversation, piece.Manifest, piece.Bytes.Span.ToArray());
-        _whole.Write(piece.Bytes.Span);
+            return new SessionStep.Complete(piece.Conversation, piece.Manifest, piece.Bytes.Span.ToArray());
+        _reassemblyBuffer.Write(piece.Bytes.Span);
         if (++_nextPart < piece.Parts)
-            return new SessionStep.Known();
-        var bytes = _whole.WrittenSpan.ToArray();
-        _whole = new();
+            return new SessionStep.NoMessage();
+        var bytes = _reassemblyBuffer.WrittenSpan.ToArray();
+        _reassemblyBuffer = new();
         _nextPart = 0;
-        return new SessionStep.Whole(piece.Conversation, piece.Manifest, bytes);
+        return new SessionStep.Complete(piece.Conversation, piece.Manifest, bytes);
     }
 }
 
@@ -76,10 +76,10 @@ public abstract record SessionStep
     private SessionStep() { }
 
     /// <summary>The piece completes a message.</summary>
-    public sealed record Whole(long Conversation, string Manifest, byte[] Bytes) : SessionStep;
+    public sealed record Complete(long Conversation, string Manifest, byte[] Bytes) : SessionStep;
 
     /// <summary>The piece is a duplicate, or its message needs more pieces.</summary>
-    public sealed record Known : SessionStep;
+    public sealed record NoMessage : SessionStep;
 
     /// <summary>The piece is not from the other end of this session. It is dropped and changes nothing.</summary>
     public sealed record SessionRefused(string Reason) : SessionStep;

@@ -22,12 +22,12 @@ public sealed class SessionLossCounter
     public bool AreFrequent => _count >= Suspicious;
 
     /// <summary>Counts one more loss.</summary>
-    /// <returns>A fault for the log when the losses become frequent; else null.</returns>
+    /// <returns>A fault for the log when the losses become frequent; otherwise null.</returns>
     public Fault? Add(HospitalId hospital, DateTimeOffset now)
     {
         _count = now - _last < Soon ? _count + 1 : 1;
         _last = now;
-        return _count != Suspicious ? null : new Fault(RuntimeFaults.KeyUsedTwice,
+        return _count != Suspicious ? null : new Fault(InfrastructureFaults.KeyUsedTwice,
             $"{hospital} loses its session again and again. Probably two nodes use its key.", "",
             $"Stop one of the nodes. If {hospital} runs only one node, its key may be stolen: suspend the hospital, "
                 + "and revoke the key.");

@@ -76,11 +76,11 @@ public static class SessionProtocol
         /// <summary>The hospital's software. A hub that starts again hears no <see cref="SessionHello"/>.</summary>
         public string Version { get; init; } = "";
 
-        /// <summary>The hospital's signature of <see cref="Statement"/>.</summary>
+        /// <summary>The hospital's signature of <see cref="ComputeHash"/>.</summary>
         public Signature Signature { get; init; }
 
-        public Digest Statement() =>
-            new CanonicalWriter("FA/mail/v1").Hospital(Hospital).Digest(Session).Int64(Heard).Seal();
+        public Digest ComputeHash() =>
+            new CanonicalWriter("FA/mail/v1").Hospital(Hospital).Digest(Session).Int64(Heard).ToDigest();
     }
 
     /// <summary>Hub → hospital. The next messages; empty if there are none yet.</summary>
@@ -94,7 +94,7 @@ public static class SessionProtocol
     /// <param name="Term">Grows with each change of the hub's leader. A replaced leader has a lower term.</param>
     public sealed record Challenge(HospitalId Hospital, Digest Nonce, Digest HubNonce, long Term) : WithMembers
     {
-        /// <summary>The hub's signature of <see cref="Statement"/>.</summary>
+        /// <summary>The hub's signature of <see cref="ComputeHash"/>.</summary>
         public Signature Signature { get; init; }
 
         /// <summary>
@@ -109,9 +109,9 @@ public static class SessionProtocol
         /// <summary>The sender's <see cref="ProtocolVersion"/>. Null if the sender names none.</summary>
         public int? Protocol { get; init; } = ProtocolVersion.Current;
 
-        public Digest Statement() =>
+        public Digest ComputeHash() =>
             new CanonicalWriter("FA/challenge/v2").Hospital(Hospital).Digest(Nonce).Digest(HubNonce).Int64(
-                Term).Seal();
+                Term).ToDigest();
     }
 
     /// <summary>Both ways. One chunk of one message.</summary>
@@ -125,13 +125,13 @@ public static class SessionProtocol
         Digest Session, HospitalId Hospital, bool IsUp, long Number, long Conversation, string Manifest, int Part,
         int Parts, ByteString Bytes) : IWireMessage
     {
-        /// <summary>The sender's signature of <see cref="Statement"/>.</summary>
+        /// <summary>The sender's signature of <see cref="ComputeHash"/>.</summary>
         public Signature Signature { get; init; }
 
-        public Digest Statement() => new CanonicalWriter("FA/envelope/v1")
+        public Digest ComputeHash() => new CanonicalWriter("FA/envelope/v1")
             .Digest(Session).Hospital(Hospital).Int32(IsUp ? 1 : 0).Int64(Number).Int64(Conversation).Text(Manifest)
             .Int32(Part).Int32(Parts)
-            .Bytes(Bytes).Seal();
+            .Bytes(Bytes).ToDigest();
     }
 
     /// <summary>Hub → hospital. There is no such session: the hub restarted, or something
@@ -159,5 +159,5 @@ public static class SessionProtocol
 
     /// <summary>The session that the two nonces name.</summary>
     public static Digest ComputeSessionId(HospitalId hospital, Digest nonce, Digest hubNonce) =>
-        new CanonicalWriter("FA/line/v1").Hospital(hospital).Digest(nonce).Digest(hubNonce).Seal();
+        new CanonicalWriter("FA/line/v1").Hospital(hospital).Digest(nonce).Digest(hubNonce).ToDigest();
 }

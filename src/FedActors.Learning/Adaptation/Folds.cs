@@ -19,7 +19,7 @@ internal static class Folds
 
     /// <summary>All rows of a patient test in the same fold. The folds have nearly the same outcomes.</summary>
     /// <param name="patients">For each row, any number that names its patient. At least two differ.</param>
-    public static Fold[] Deal(Outcomes outcomes, int[] patients)
+    public static Fold[] Split(Outcomes outcomes, int[] patients)
     {
         var rows = Enumerable.Range(0, patients.Length).ToArray();
         var rowsOfPatients = rows.GroupBy(row => patients[row]).ToArray();

@@ -58,7 +58,7 @@ internal sealed class HeadFit(ModelPlan head)
     private int Blocks => head.Outcome == OutcomeKind.Class ? head.Classes.Length - 1 : 1;
 
     /// <summary>Recalibrates a head, and adds what the features say beyond it.</summary>
-    /// <param name="patients">As for <see cref="Folds.Deal"/>.</param>
+    /// <param name="patients">As for <see cref="Folds.Split"/>.</param>
     /// <param name="start">The weights of the federated head.</param>
     public FittedHead Adapt(PatientTable rows, int[] patients, double[] start) =>
         AverageCandidates(rows, patients, _weights.ToFitParameters(start), HeadPenalties);
@@ -96,7 +96,7 @@ internal sealed class HeadFit(ModelPlan head)
 
         var candidates = FitCandidates(design, origin, penalties);
         var losses = new double[candidates.Count];
-        foreach (var fold in Folds.Deal(design.Outcomes, patients))
+        foreach (var fold in Folds.Split(design.Outcomes, patients))
         {
             var test = design.Select(fold.Test);
             foreach (var (index, point) in FitCandidates(design.Select(fold.Train), origin, penalties).Index())

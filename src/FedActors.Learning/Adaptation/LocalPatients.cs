@@ -27,7 +27,7 @@ internal sealed class LocalPatients
         int[] patientOf = [.. Enumerable.Range(0, table.Rows).Select(row => roles.PatientColumn?.Code(row) ?? row)];
         int[] rows = [.. Enumerable.Range(0, table.Rows).OrderBy(row => patientOf[row])];
         var leftOut = new SortedDictionary<string, int>(StringComparer.Ordinal);
-        _records = PatientRecords.Of(ReadAnswers(design.Target, table), rows, patientOf).KeepUsable(design, leftOut);
+        _records = PatientRecords.Of(ReadOutcomes(design.Target, table), rows, patientOf).KeepUsable(design, leftOut);
 
         Notes = [.. leftOut.Select(reason =>
             Invariant($"Patients who are left out, with {reason.Key}: {reason.Value:#,0}."))];
@@ -53,7 +53,7 @@ internal sealed class LocalPatients
     public PatientTable Tabulate(ModelDesign design) => design.Tabulate(_records, Where);
 
     // An outcome of yes or no may be written in words.
-    private static Table ReadAnswers(TargetPlan target, Table table)
+    private static Table ReadOutcomes(TargetPlan target, Table table)
     {
         if (target.Kind is not (OutcomeKind.Binary or OutcomeKind.Survival))
             return table;

@@ -77,7 +77,7 @@ public sealed class ModelAdapter
         TrainedModel ToNetwork(TrainedModel layer)
         {
             var weights = GlobalModel.Of(layer.Weights.Parameters, element: plan.Element);
-            var sha256 = $"{ModelHash.Of(plan, weights.Hash)}";
+            var sha256 = $"{ModelHash.Compute(plan, weights.Hash)}";
             return layer with { Model = plan, Graph = graph, Weights = weights, Sha256 = sha256 };
         }
     }
@@ -86,7 +86,7 @@ public sealed class ModelAdapter
     {
         new LocalRegression(_localPlan, _localInputs, _patients.PatientOfRow)
             .RequirePatients(LocalRegression.MinPatients);
-        var folds = isParticipant ? [] : Folds.Deal(Truth, _patients.PatientOfRow);
+        var folds = isParticipant ? [] : Folds.Split(Truth, _patients.PatientOfRow);
         int[][] trainingSets = [.. folds.Select(fold => fold.Train), [.. Enumerable.Range(0, Truth.Rows)]];
         var fits = trainingSets.AsParallel().AsOrdered().Select(Fit).ToArray();
 
@@ -157,11 +157,11 @@ public sealed class ModelAdapter
 
     private EvaluatedMetrics Evaluate(CrossValidation model, double threshold)
     {
-        var predictions = new Predictions(model.Answers, Truth) { Patients = _patients.PatientOfRow };
+        var predictions = new Predictions(model.OutOfFoldPredictions, Truth) { Patients = _patients.PatientOfRow };
         var metrics = Evaluator.Estimate(predictions, threshold);
         if (Truth.Kind != OutcomeKind.Binary)
             return metrics;
-        return metrics with { PredictedRisk = model.Answers.Average(), ObservedRisk = Prevalence };
+        return metrics with { PredictedRisk = model.OutOfFoldPredictions.Average(), ObservedRisk = Prevalence };
     }
 
     private static RecommendedModel Recommend(double federated, double adapted, double local)
@@ -190,7 +190,7 @@ public sealed class ModelAdapter
             Job = $"{_model.Job}-{name}-without-noise",
             Model = plan,
             Weights = weights,
-            Sha256 = $"{ModelHash.Of(plan, weights.Hash)}",
+            Sha256 = $"{ModelHash.Compute(plan, weights.Hash)}",
             Threshold = Truth.Kind == OutcomeKind.Binary ? ChooseThreshold() : null,
             Warning = AdaptationSummary.HoldsPatients,
             ContainsPatientData = true,
@@ -200,8 +200,9 @@ public sealed class ModelAdapter
     // The model stays at the hospital, so its baseline hides no small count.
     private BaselineHazard? EstimateBaseline(ModelPlan plan, double[] weights)
     {
-        if (_model.Baseline is not { Times: var times })
+        if (_model.Baseline is not { } baselineHazard)
             return null;
+        var times = baselineHazard.Times;
         var rows = _patients.Tabulate(plan.Design);
         double[] linearPredictors =
             [.. Enumerable.Range(0, rows.Rows).Select(row => rows.ComputeLinearPredictor(row, weights))];
@@ -246,7 +247,7 @@ public sealed class ModelAdapter
 
     private sealed record FittedModels(FittedHead Adapted, double[] Local);
 
-    /// <param name="Answers">The out-of-fold prediction of each row.</param>
+    /// <param name="OutOfFoldPredictions">The out-of-fold prediction of each row.</param>
     /// <param name="NegativeLogLikelihood">See <see cref="HeadFit.ToNegativeLogLikelihood"/>.</param>
-    private sealed record CrossValidation(double[] Answers, double NegativeLogLikelihood);
+    private sealed record CrossValidation(double[] OutOfFoldPredictions, double NegativeLogLikelihood);
 }

@@ -41,7 +41,7 @@ internal abstract class AdamDescent(TrainingPlan plan) : GradientDescent(plan)
     protected override double CountUsefulSteps(AnalysisState state) =>
         MeasureSignalToNoise(state) / SignalToNoisePerStep;
 
-    protected override void Move(
+    protected override void UpdateWeights(
         AnalysisState state, int offset, Span<double> gradient, double noise, Span<double> weights,
         Span<double> memory)
     {

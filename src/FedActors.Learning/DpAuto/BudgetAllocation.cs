@@ -15,13 +15,14 @@ internal sealed record BudgetAllocation(double Precision, double LargestShare)
 
     /// <param name="length">The numbers in the sum.</param>
     public int ChooseParts(TrainingPlan plan, AnalysisState state, int length) =>
-        (int)Math.Clamp(CountNeeded(state, length), plan.Budget!.ToParts(MinShare), plan.Budget.ToParts(LargestShare));
+        (int)Math.Clamp(
+            CountRequiredParts(state, length), plan.Budget!.ToParts(MinShare), plan.Budget.ToParts(LargestShare));
 
     /// <summary>Whether the largest share reaches the precision.</summary>
     /// <inheritdoc cref="ChooseParts"/>
     public bool IsAffordable(TrainingPlan plan, AnalysisState state, int length) =>
-        CountNeeded(state, length) <= plan.Budget!.ToParts(LargestShare);
+        CountRequiredParts(state, length) <= plan.Budget!.ToParts(LargestShare);
 
-    private double CountNeeded(AnalysisState state, int length) =>
+    private double CountRequiredParts(AnalysisState state, int length) =>
         state.Find<NoisyCounts>()!.CountParts(Precision / Math.Sqrt(length));
 }

@@ -29,7 +29,7 @@ internal sealed class DpAutoTraining(TrainingPlan plan, GradientDescent descent)
         };
         yield return descent;
         yield return new DpAutoTraining(plan, descent);
-        if (RecalibrationStage.Suits(plan.Model))
+        if (RecalibrationStage.AppliesTo(plan.Model))
             yield return new RecalibrationStage(plan);
     }
 

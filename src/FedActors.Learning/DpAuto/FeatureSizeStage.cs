@@ -75,7 +75,7 @@ internal sealed class FeatureSizeStage(TrainingPlan plan) : IAnalysis
     {
         if (FindPeak(sum.Totals, sum.Noise) is not { } size)
             return state;
-        var means = state.Find<NoisyCounts>()!.Divide(sum);
+        var means = state.Find<NoisyCounts>()!.ToMeans(sum);
         var isUneven = means.Values[Bins] > MaxTinyShare + 2 * means.Noise;
         return state.With(new FeatureSize(size, isUneven));
     }

@@ -68,7 +68,8 @@ internal abstract class GradientDescent(TrainingPlan plan) : IAnalysis
             return null;
         var later = RecalibrationStage.CountParts(Plan, state) + Plan.Budget!.MeanRiskParts.Sum();
         var left =
-            Plan.Budget.Whole.Parts - SpentBudget.Read(state, HeldOutEvaluationDecision.ChooseTraining(Plan, state)) - later;
+            Plan.Budget.Whole.Parts - SpentBudget.Read(
+                state, HeldOutEvaluationDecision.ChooseTraining(Plan, state)) - later;
         var noise = StepNoise.ForGradients(Plan.Context, Plan.Budget.Whole, Plan.StepLength, Math.Max(1, left / steps));
         var step = Plan.Ask(state, "train", noise, CreateQuestion(state));
         return step with
@@ -117,7 +118,7 @@ internal abstract class GradientDescent(TrainingPlan plan) : IAnalysis
     protected double MeasureSignalToNoise(AnalysisState state)
     {
         var counts = state.Find<NoisyCounts>()!;
-        return counts.Patients / counts.MeasureNoise(Plan.Budget!.TrainingParts);
+        return counts.Patients / counts.GetNoiseSd(Plan.Budget!.TrainingParts);
     }
 
     /// <summary>Further steps would add more noise than they remove error.</summary>
@@ -138,7 +139,7 @@ internal abstract class GradientDescent(TrainingPlan plan) : IAnalysis
     /// <param name="offset">The index of the block's first weight.</param>
     /// <param name="noise">The standard deviation of the noise in each coordinate of the mean gradient.</param>
     /// <param name="memory">Twice as long as the block, and at first all zeros.</param>
-    protected abstract void Move(
+    protected abstract void UpdateWeights(
         AnalysisState state, int offset, Span<double> gradient, double noise, Span<double> weights,
         Span<double> memory);
 
@@ -168,24 +169,24 @@ internal abstract class GradientDescent(TrainingPlan plan) : IAnalysis
 
         public double[] CreateInitialState(int parameters) => new double[3 * parameters];
 
-        public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
+        public double[] Apply(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
         {
             var next = parameters.ToArray();
-            Move(next, state, sum);
+            ApplyInPlace(next, state, sum);
             return next;
         }
 
-        public void Move(Span<double> parameters, Span<double> state, AggregatedUpdate sum)
+        public void ApplyInPlace(Span<double> parameters, Span<double> state, AggregatedUpdate sum)
         {
             var length = parameters.Length;
             if (_gradient.Length < length)
                 _gradient = new double[length];
             // The sum arrives as a mean over the nominal patients, but the step needs that over the counted ones.
             var gradient = _gradient.AsSpan(..length);
-            var patients = _counts.CountIn(sum.Weight);
+            var patients = _counts.EstimatePatients(sum.Weight);
             TensorPrimitives.Multiply(sum.Mean.Span, sum.Weight, gradient);
             TensorPrimitives.Divide(gradient, patients, gradient);
-            descent.Move(before, sum.Offset, gradient, noise / patients, parameters, state[length..]);
+            descent.UpdateWeights(before, sum.Offset, gradient, noise / patients, parameters, state[length..]);
 
             var averaged = descent.CountAveraged(_steps);
             var mean = state[..length];

@@ -17,7 +17,7 @@ namespace FedActors.Learning.DpAuto;
 /// of a numeric target.</summary>
 internal sealed class InputScalingStage(TrainingPlan plan) : IAnalysis
 {
-    private const double Reach = DataIndependentDefaults.MaxScaledValue;
+    private const double MaxScaledValue = DataIndependentDefaults.MaxScaledValue;
 
     // A few table inputs would drown among many features. So they start larger, as if there were only so many.
     private const int MaxFeaturesPerTerm = 32;
@@ -25,10 +25,10 @@ internal sealed class InputScalingStage(TrainingPlan plan) : IAnalysis
     // For each kind of sum: the length of the noise that it aims at, and the largest share of the budget.
     private static readonly BudgetAllocation Mean = new(Precision: 0.3, TrainingBudget.MaxShare) { MinShare = 0.02 };
     private static readonly BudgetAllocation Radius = new(Precision: 0.04, LargestShare: 0.02);
-    private static readonly BudgetAllocation Spreads = new(Precision: 0.05, LargestShare: 0.05);
+    private static readonly BudgetAllocation ScaleBudget = new(Precision: 0.05, LargestShare: 0.05);
 
     // Even rough spreads help, so they are measured as long as their share reaches this precision.
-    private static readonly BudgetAllocation RoughSpreads = Spreads with { Precision = 0.15 };
+    private static readonly BudgetAllocation RoughScaleBudget = ScaleBudget with { Precision = 0.15 };
 
     public AnalysisLimits Limits => field ??= new(LocationScale.CountMaxSums(MaxPasses) + MaxSumsOfTarget)
     {
@@ -56,7 +56,7 @@ internal sealed class InputScalingStage(TrainingPlan plan) : IAnalysis
     {
         var design = plan.Model.AsTableModel().Design;
         var columns = design.Matrix.Design.Columns;
-        var canWiden = RoughSpreads.IsAffordable(plan, before, columns.Length)
+        var canWiden = RoughScaleBudget.IsAffordable(plan, before, columns.Length)
             && columns.Length > 1 + design.Marked.Length;
         ImmutableArray<bool> mayWiden = [.. columns.Select(column => canWiden && !column.IsIndicator)];
         var inputs = LocationScale.Begin(Math.Sqrt(DataIndependentDefaults.GetMaxSquaredNorm(design)), mayWiden) with
@@ -64,9 +64,10 @@ internal sealed class InputScalingStage(TrainingPlan plan) : IAnalysis
             // If the spreads are affordable, each pass takes only a small share of the budget.
             MaxPasses = canWiden ? MaxPasses : LocationScale.UsualPasses,
             WidensIndicators = FeatureSizeStage.AppliesTo(plan),
-            Known = [.. columns.Select(column => MissingValueCountStage.ReadKnown(before, column.Factors[0].Variable))],
+            Known = [.. columns.Select(column =>
+                MissingValueCountStage.ReadObservedFraction(before, column.Factors[0].Variable))],
         };
-        var target = HasNumericTarget ? LocationScale.Begin(Reach, [false]) : null;
+        var target = HasNumericTarget ? LocationScale.Begin(MaxScaledValue, [false]) : null;
         if (plan.Model.IsProbe)
             return before.With(ScaleProbe(inputs, target, FeatureSizeStage.ReadSize(before)));
         return before.With(new InputLocationScales(inputs, target));
@@ -81,7 +82,7 @@ internal sealed class InputScalingStage(TrainingPlan plan) : IAnalysis
         {
             LocationStage.Mean => Mean,
             LocationStage.Radius => Radius,
-            _ => Spreads,
+            _ => ScaleBudget,
         };
         var question = plan.CreateQuestion(state, location.Length, () => new LocationQuery(location, scales.HasInputs));
         return plan.Ask(state, "prepare", allocation.ChooseParts(plan, state, location.Length), question);
@@ -91,7 +92,7 @@ internal sealed class InputScalingStage(TrainingPlan plan) : IAnalysis
     {
         var counts = state.Find<NoisyCounts>()!;
         var scales = state.Find<InputLocationScales>()!;
-        var next = scales.Open!.Update(counts.Divide(sum), counts.Noise / counts.Patients);
+        var next = scales.Open!.Update(counts.ToMeans(sum), counts.Noise / counts.Patients);
         if (!scales.HasInputs)
             return WithEstimatedFeatures(state, next).With(scales with { Inputs = next });
         var scale = new TargetScale(next.Centre[0], next.Radius / next.Gains[0]);
@@ -133,7 +134,8 @@ internal sealed class InputScalingStage(TrainingPlan plan) : IAnalysis
             var isIndicator = design.Matrix.Design.Columns[k].IsIndicator;
             var mean = isIndicator
                 ? Math.Clamp(inputs.Centre[firstTerm + k], 0, 1)
-                : feature.Centre + feature.Scale * Math.Clamp(inputs.Centre[firstTerm + k], -Reach, Reach);
+                : feature.Centre
+                    + feature.Scale * Math.Clamp(inputs.Centre[firstTerm + k], -MaxScaledValue, MaxScaledValue);
             if (design.FillsMissing)
                 feature = feature with { Fill = mean };
             if (!appliesScaling || isIndicator)
@@ -142,8 +144,8 @@ internal sealed class InputScalingStage(TrainingPlan plan) : IAnalysis
         }
     }
 
-    // A patient counts with the mean of her rows.
-    private sealed record LocationQuery(LocationScale Location, bool IsOfTarget) : IPatientQuery
+    // A patient counts with the mean of their rows.
+    private sealed record LocationQuery(LocationScale Location, bool IsForTarget) : IPatientQuery
     {
         public int ScratchLength => Location.Centre.Length;
 
@@ -151,7 +153,7 @@ internal sealed class InputScalingStage(TrainingPlan plan) : IAnalysis
         {
             var mean = patient.Scratch;
             foreach (var row in patient)
-                TensorPrimitives.MultiplyAdd(IsOfTarget ? [row.Outcome] : row.Terms, row.Weight, mean, mean);
+                TensorPrimitives.MultiplyAdd(IsForTarget ? [row.Outcome] : row.Terms, row.Weight, mean, mean);
             Location.WriteContribution(mean, vector);
         }
     }

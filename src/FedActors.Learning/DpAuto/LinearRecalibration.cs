@@ -16,9 +16,9 @@ internal readonly record struct LinearRecalibration(double Slope, double Shift)
     /// <summary>The residual of a number counts up to this many spreads of the target.</summary>
     public const double MaxResidual = 4;
 
-    private const double SlopeDeviation = 0.5;
-    private const double ShiftDeviation = 1.5;
-    private const double MaxMove = 0.5;
+    private const double SlopePriorSd = 0.5;
+    private const double ShiftPriorSd = 1.5;
+    private const double MaxStep = 0.5;
     private const int Iterations = 40;
 
     /// <param name="width">Of a range. The ranges lie around 0, and the outer ones are open.</param>
@@ -61,7 +61,7 @@ internal readonly record struct LinearRecalibration(double Slope, double Shift)
                 var weight = 1 / (ofNo * ofNo + ofYes * ofYes + Math.Max(0, patients) * variance);
                 equations.Add(score, patients * slope, counts[Bins + bin] - patients * share, weight);
             }
-            line = equations.Move(line);
+            line = equations.TakeStep(line);
         }
         return line;
     }
@@ -74,11 +74,11 @@ internal readonly record struct LinearRecalibration(double Slope, double Shift)
     // They begin with the prior.
     private sealed class NormalEquations(LinearRecalibration line)
     {
-        private double _slopes = 1 / (SlopeDeviation * SlopeDeviation);
-        private double _shifts = 1 / (ShiftDeviation * ShiftDeviation);
+        private double _slopes = 1 / (SlopePriorSd * SlopePriorSd);
+        private double _shifts = 1 / (ShiftPriorSd * ShiftPriorSd);
         private double _mixed;
-        private double _ofSlope = (1 - line.Slope) / (SlopeDeviation * SlopeDeviation);
-        private double _ofShift = -line.Shift / (ShiftDeviation * ShiftDeviation);
+        private double _slopeScore = (1 - line.Slope) / (SlopePriorSd * SlopePriorSd);
+        private double _shiftScore = -line.Shift / (ShiftPriorSd * ShiftPriorSd);
 
         public void Add(double score, double derivative, double residual, double weight)
         {
@@ -86,21 +86,21 @@ internal readonly record struct LinearRecalibration(double Slope, double Shift)
             _slopes += curvature * score * score;
             _mixed += curvature * score;
             _shifts += curvature;
-            _ofSlope += weight * derivative * residual * score;
-            _ofShift += weight * derivative * residual;
+            _slopeScore += weight * derivative * residual * score;
+            _shiftScore += weight * derivative * residual;
         }
 
         // Short moves keep the iteration from leaping. A positive slope keeps the patients' order.
-        public LinearRecalibration Move(LinearRecalibration from)
+        public LinearRecalibration TakeStep(LinearRecalibration from)
         {
             var determinant = _slopes * _shifts - _mixed * _mixed;
-            var slope = (_ofSlope * _shifts - _ofShift * _mixed) / determinant;
-            var shift = (_ofShift * _slopes - _ofSlope * _mixed) / determinant;
-            var share = MaxMove / Math.Max(MaxMove, Math.Max(4 * Math.Abs(slope), Math.Abs(shift)));
+            var slope = (_slopeScore * _shifts - _shiftScore * _mixed) / determinant;
+            var shift = (_shiftScore * _slopes - _slopeScore * _mixed) / determinant;
+            var share = MaxStep / Math.Max(MaxStep, Math.Max(4 * Math.Abs(slope), Math.Abs(shift)));
             var next = Math.Clamp(from.Slope + share * slope, 0.25, 4);
             // If the slope has met its limit, the shift is the best one for that slope.
-            var shiftForSlope = (_ofShift - _mixed * (next - from.Slope)) / _shifts;
-            return new LinearRecalibration(next, from.Shift + Math.Clamp(shiftForSlope, -MaxMove, MaxMove));
+            var shiftForSlope = (_shiftScore - _mixed * (next - from.Slope)) / _shifts;
+            return new LinearRecalibration(next, from.Shift + Math.Clamp(shiftForSlope, -MaxStep, MaxStep));
         }
     }
 }

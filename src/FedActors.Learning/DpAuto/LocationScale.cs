@@ -119,7 +119,7 @@ internal sealed record LocationScale(
 
     private LocationScale UpdateRadius(NoisyMeans means)
     {
-        var resized = this with { Radius = Math.Max(MinRadius, Bound * means.ReadShare(0)) };
+        var resized = this with { Radius = Math.Max(MinRadius, Bound * means.ReadProportion(0)) };
         var next = resized.ChooseNextStage();
         var isLastChance = next == LocationStage.Done || Passes == MaxPasses - 1;
         return resized with { Stage = isLastChance && MayWiden.Contains(true) ? LocationStage.Spreads : next };

@@ -17,7 +17,7 @@ namespace FedActors.Learning.DpAuto;
 internal sealed class MissingValueCountStage(TrainingPlan plan) : IAnalysis
 {
     // A column that is nearly empty must not get a long step.
-    private const double MinKnown = 0.2;
+    private const double MinObservedFraction = 0.2;
 
     private static readonly BudgetAllocation Allocation = new(Precision: 0.01, LargestShare: 0.03);
 
@@ -35,11 +35,11 @@ internal sealed class MissingValueCountStage(TrainingPlan plan) : IAnalysis
     private double Weight => 1 / Math.Sqrt(Inputs.Length);
 
     /// <summary>The share of the patients with a value in this column.</summary>
-    public static double ReadKnown(AnalysisState state, Variable input)
+    public static double ReadObservedFraction(AnalysisState state, Variable input)
     {
         var column =
             state.Find<MissingShares>()?.Columns.FirstOrDefault(share => share.Column == input.Value.Column?.Name);
-        return Math.Max(MinKnown, 1 - (column?.Share ?? 0));
+        return Math.Max(MinObservedFraction, 1 - (column?.Share ?? 0));
     }
 
     public Step? NextStep(AnalysisState state)
@@ -52,7 +52,7 @@ internal sealed class MissingValueCountStage(TrainingPlan plan) : IAnalysis
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
-        var means = state.Find<NoisyCounts>()!.Divide(sum);
+        var means = state.Find<NoisyCounts>()!.ToMeans(sum);
         var clear = Inputs.Zip(means.Values).Where(item => item.Second > 2 * means.Noise);
         var shares = clear.Select(item => new MissingShare(item.First.Value.Column!.Name, item.Second / Weight));
         return state.With(new MissingShares([.. shares]));

@@ -48,10 +48,10 @@ internal sealed class NesterovDescent(TrainingPlan plan) : GradientDescent(plan)
     };
 
     // For a mean gradient in units of the clip.
-    private double LongestStep => Settings.LongestStep * Settings.Clip;
+    private double MaxStepLength => Settings.LongestStep * Settings.Clip;
 
     protected override double CountUsefulSteps(AnalysisState state) =>
-        Settings.ScoreNoise * (1 - Momentum) * MeasureSignalToNoise(state) / LongestStep;
+        Settings.ScoreNoise * (1 - Momentum) * MeasureSignalToNoise(state) / MaxStepLength;
 
     protected override void Initialize(AnalysisState state, Span<double> weights)
     {
@@ -64,24 +64,24 @@ internal sealed class NesterovDescent(TrainingPlan plan) : GradientDescent(plan)
 
     protected override AnalysisState Observe(AnalysisState state, DecryptedSum sum)
     {
-        var gradient = state.Find<NoisyCounts>()!.Divide(sum);
+        var gradient = state.Find<NoisyCounts>()!.ToMeans(sum);
         var last = state.Weights.As(Plan.Model.Layout).State[^WeightCount..];
         var damping = state.Find<Damping>()?.Factor ?? 1;
-        return state.With(new Damping(Opposes(gradient.Values, gradient.Noise, last) ? damping / 2 : damping));
+        return state.With(new Damping(HasOvershot(gradient.Values, gradient.Noise, last) ? damping / 2 : damping));
     }
 
-    protected override void Move(
+    protected override void UpdateWeights(
         AnalysisState state, int offset, Span<double> gradient, double noise, Span<double> weights,
         Span<double> memory)
     {
         var velocity = memory[..WeightCount];
         var last = memory[WeightCount..];
-        if (Opposes(gradient, noise, last))
+        if (HasOvershot(gradient, noise, last))
             velocity.Clear();
         gradient.CopyTo(last);
 
         var allowedByNoise = Settings.ScoreNoise * (1 - Momentum) / (noise * Math.Sqrt(CountSteps(state)));
-        var length = state.Find<Damping>()!.Factor * Math.Min(LongestStep, allowedByNoise);
+        var length = state.Find<Damping>()!.Factor * Math.Min(MaxStepLength, allowedByNoise);
         ChoosePreconditioner(state).MapBack(gradient);
         TensorPrimitives.Multiply(velocity, Momentum, velocity);
         TensorPrimitives.MultiplyAdd(gradient, -length, velocity, velocity);
@@ -89,7 +89,7 @@ internal sealed class NesterovDescent(TrainingPlan plan) : GradientDescent(plan)
     }
 
     // Whether the last step has overshot: without their noise, the two gradients have a cosine below -1/2.
-    private static bool Opposes(ReadOnlySpan<double> gradient, double noise, ReadOnlySpan<double> last)
+    private static bool HasOvershot(ReadOnlySpan<double> gradient, double noise, ReadOnlySpan<double> last)
     {
         var noiseVariance = last.Length * noise * noise;
         var now = Math.Max(0, DeterministicSum.Dot(gradient, gradient) - noiseVariance);

@@ -19,7 +19,7 @@ internal sealed class NetworkAdam(TrainingPlan plan) : AdamDescent(plan)
     protected override AnalysisState Observe(AnalysisState state, DecryptedSum sum)
     {
         var totalLoss = AuxiliaryTotals.Decode(Plan.StepLength - 1, Plan.Noise!, range: 1, sum.Decoded);
-        var meanLoss = totalLoss / state.Find<NoisyCounts>()!.CountIn(sum);
+        var meanLoss = totalLoss / state.Find<NoisyCounts>()!.EstimatePatients(sum);
         return state with { Loss = GradientAndLoss.ReadLoss(Plan.Model, meanLoss) };
     }
 

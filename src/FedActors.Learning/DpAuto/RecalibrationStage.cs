@@ -41,14 +41,14 @@ internal sealed class RecalibrationStage(TrainingPlan plan) : IAnalysis
     private double Width => IsNumber ? 0.5 : 1;
 
     /// <summary>Whether the model has one linear score.</summary>
-    public static bool Suits(ModelPlan model) => model.IsLinear && model.Outcome != OutcomeKind.Class;
+    public static bool AppliesTo(ModelPlan model) => model.IsLinear && model.Outcome != OutcomeKind.Class;
 
     /// <summary>The parts of the budget that the histogram will take; 0 if there will be none.</summary>
     public static int CountParts(TrainingPlan plan, AnalysisState state)
     {
         var parts = plan.Budget!.ToParts(Share);
         var counts = state.Find<NoisyCounts>()!;
-        var isUseful = Suits(plan.Model) && counts.Patients >= MinPatients * counts.MeasureNoise(parts);
+        var isUseful = AppliesTo(plan.Model) && counts.Patients >= MinPatients * counts.GetNoiseSd(parts);
         return isUseful ? parts : 0;
     }
 

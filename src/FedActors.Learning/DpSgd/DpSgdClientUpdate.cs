@@ -51,7 +51,7 @@ internal sealed class DpSgdClientUpdate(TrainingPlan plan, NoisySum sums, IRando
             var sum = await sums.DrawAndAddAsync(gradients, noise, cancellationToken);
             TakeStep(sum, update.Span, model.Span, perPatient, noise);
             // The coordinates after the gradient are totals. This call adds their noisy values to the earlier ones.
-            Grid.Step(sum, model.Length, plan.SecureAggregation.WeightCap, noise, totals, keep: 1, rate: -1);
+            Grid.ApplyNoisyStep(sum, model.Length, plan.SecureAggregation.WeightCap, noise, totals, keep: 1, rate: -1);
         }
         TensorPrimitives.Subtract(update.Span, model.Span, update.Span);
         if (!TensorPrimitives.IsFiniteAll<double>(update.Span))
@@ -69,7 +69,7 @@ internal sealed class DpSgdClientUpdate(TrainingPlan plan, NoisySum sums, IRando
         {
             var decay = tensor.IsRegularized ? training.LearningRate * training.L2 / plan.Patients : 0;
             var tensorWeights = weights.Slice(tensor.Offset, tensor.Length);
-            Grid.Step(
+            Grid.ApplyNoisyStep(
                 sum, tensor.Offset, plan.SecureAggregation.WeightCap, noise, tensorWeights,
                 keep: 1 - decay - proximal, rate: training.LearningRate * perPatient);
         }

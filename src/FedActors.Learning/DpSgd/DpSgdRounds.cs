@@ -33,7 +33,7 @@ internal sealed class DpSgdRounds(TrainingPlan plan, Func<AnalysisState, Trainin
         if (!Plan.Model.IsNetwork)
             return base.ReadLoss(state, sum);
         var total = AuxiliaryTotals.Decode(Plan.StepLength - 1, Plan.Noise!, Plan.SecureAggregation.Range, sum.Decoded);
-        return GradientAndLoss.ReadLoss(Plan.Model, total / state.Find<NoisyCounts>()!.CountIn(sum));
+        return GradientAndLoss.ReadLoss(Plan.Model, total / state.Find<NoisyCounts>()!.EstimatePatients(sum));
     }
 
     protected override IEnumerable<string> ListSums()

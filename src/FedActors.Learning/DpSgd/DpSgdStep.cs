@@ -58,7 +58,8 @@ internal sealed record DpSgdStep : TrainingStep
     {
         var question = CreateGradientQuestion(Weights.Read(0, Weights.Length));
         var gradients = await input.Data.SplitByPatientAsync(question, cancellationToken);
-        await noisySum.ReleaseAsync(gradients, input.Encoding, input.Noise!.NominalPatients, encoded, cancellationToken);
+        await noisySum.ReleaseAsync(
+            gradients, input.Encoding, input.Noise!.NominalPatients, encoded, cancellationToken);
         return new StepOutcome { PatientFailure = noisySum.FirstFailure };
     }
 

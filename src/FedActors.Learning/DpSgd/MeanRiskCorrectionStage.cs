@@ -1,7 +1,7 @@
 //  Calibration in the large, with differential privacy
 //      Clipping shortens the gradients of badly predicted patients, so a rare outcome gets too low a risk. Two steps of
 //      Newton's method on the intercepts make the mean predicted risk of each class equal to its prevalence.
-//  Vector:   a patient adds outcome - risk for each class, and the product of her risks for each pair of classes. The
+//  Vector:   a patient adds outcome - risk for each class, and the product of their risks for each pair of classes. The
 //            products add up to the curvature. Yes or no counts as two classes.
 //  Noise:    a normal prior keeps the intercepts where the sum is mostly noise.
 //  Source:   Van Calster et al., BMC Med. 2019;17:230.
@@ -29,7 +29,7 @@ internal sealed class MeanRiskCorrectionStage(TrainingPlan plan) : IAnalysis
     private const double ProductWeight = 2;
 
     // In log odds, for each class.
-    private const double PriorDeviation = 0.4;
+    private const double PriorSd = 0.4;
     private const double MaxShift = 0.75;
 
     public AnalysisLimits Limits => field ??= plan.Budget!.DescribeLimits(
@@ -65,7 +65,7 @@ internal sealed class MeanRiskCorrectionStage(TrainingPlan plan) : IAnalysis
         var intercepts = model.Read(first, count);
         for (var k = 0; k < intercepts.Length; k++)
             intercepts[k] += IsBinary ? shifts[1] - shifts[0] : shifts[k];
-        var uncertainty = Interval.Z975 * state.Find<NoisyCounts>()!.Divide(sum).Noise / ResidualWeight;
+        var uncertainty = Interval.Z975 * state.Find<NoisyCounts>()!.ToMeans(sum).Noise / ResidualWeight;
         state = state.With(new MeanRisk(IsBinary ? uncertainty / Math.Sqrt(2) : uncertainty));
         return state with { Weights = model.Replace(first, intercepts) };
     }
@@ -108,7 +108,7 @@ internal sealed class MeanRiskCorrectionStage(TrainingPlan plan) : IAnalysis
     {
         var classes = Enumerable.Range(0, Classes).ToArray();
         var curvature = ReadCurvature(sum);
-        var prior = sum.Noise / ResidualWeight / PriorDeviation;
+        var prior = sum.Noise / ResidualWeight / PriorSd;
         var equations = new Cholesky(GetNormalMatrixEntry, classes, tolerance: 1e-12);
         var rightHandSide =
             Array.ConvertAll(classes, k => classes.Sum(j => curvature[k, j] * sum.Totals[j] / ResidualWeight));

@@ -18,7 +18,7 @@ internal sealed class NoisyGradientStep(TrainingPlan plan, IServerOptimizer inne
     public double[] CreateInitialState(int parameters) => inner.CreateInitialState(parameters);
 
     /// <inheritdoc />
-    public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
+    public double[] Apply(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
     {
         OptimizerChecks.CheckLengths(parameters, state: [], sum, stateLength: 0);
         var update = new double[parameters.Length];
@@ -32,6 +32,6 @@ internal sealed class NoisyGradientStep(TrainingPlan plan, IServerOptimizer inne
             TensorPrimitives.MultiplyAdd(parameters[start..end], decay, into, into);
         }
         TensorPrimitives.Multiply(update, -plan.LocalSgd.LearningRate, update);
-        return inner.Next(parameters, state, sum with { Mean = update });
+        return inner.Apply(parameters, state, sum with { Mean = update });
     }
 }

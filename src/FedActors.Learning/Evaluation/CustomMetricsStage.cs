@@ -97,7 +97,7 @@ internal sealed class CustomMetricsStage(TrainingPlan asSigned, Func<AnalysisSta
                 $"The range of '{name}' is so wide that its values were "
                 + $"rounded to steps of {NumberText.Of(sums.Step, 2)}. Declare a narrower range.");
         var tested = result.Evaluation ?? new EvaluatedPatients(HeldOut: true, result.RoundTotal(sums.Tested));
-        return result.AddOwnMetric(own, sums).WithEvaluation(tested);
+        return result.AddCustomMetric(own, sums).WithEvaluation(tested);
     }
 
     /// <param name="Failures">The hospitals that could not apply the model.</param>

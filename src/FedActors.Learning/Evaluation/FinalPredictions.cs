@@ -18,9 +18,9 @@ namespace FedActors.Learning.Evaluation;
 /// <summary>Applies the final model at a hospital. A script may need a long time, so all sums share one run.</summary>
 internal static class FinalPredictions
 {
-    private static readonly ConditionalWeakTable<JobPatients, Predicted> Known = [];
+    private static readonly ConditionalWeakTable<JobPatients, Predicted> Cache = [];
 
-    /// <param name="usesHeldOut">Whether only held-out patients count. Else no hospital has any.</param>
+    /// <param name="usesHeldOut">Whether only held-out patients count. Otherwise no hospital has any.</param>
     public static Predictor CreatePredictor(TrainingPlan plan, GlobalModel weights, bool usesHeldOut)
     {
         return (patients, cancellationToken) =>
@@ -36,20 +36,20 @@ internal static class FinalPredictions
     public static async ValueTask<Predictions?> GetAsync(
         JobPatients patients, TrainingPlan plan, GlobalModel weights, CancellationToken cancellationToken)
     {
-        Known.TryGetValue(patients, out var known);
+        Cache.TryGetValue(patients, out var known);
         if (known?.Job == plan.Hash && known.Weights == weights.Hash)
             return known.Rows;
         var rows = await PredictAsync(patients.Trainer, plan, weights, cancellationToken);
         if (rows is not null && plan.Model.IsBuiltIn)
-            rows = rows with { TableRows = ListTested(patients, plan).Rows };
-        Known.AddOrUpdate(patients, new Predicted(plan.Hash, weights.Hash, rows));
+            rows = rows with { TableRows = SelectEvaluatedRecords(patients, plan).Rows };
+        Cache.AddOrUpdate(patients, new Predicted(plan.Hash, weights.Hash, rows));
         if (rows is not null)
             ((ModelPatients)patients).OnEvaluated?.Invoke(plan, weights, rows);
         return rows;
     }
 
     /// <summary>Warns if a test has fewer patients than the first sum has counted.</summary>
-    public static JobResult WarnOfUntested(JobResult result, AnalysisState state, double counted)
+    public static JobResult WarnOfUnevaluated(JobResult result, AnalysisState state, double counted)
     {
         if (result.Metrics is null || state.Find<EvaluationSums>() is not { } sums || sums.Patients >= counted)
             return result;
@@ -58,7 +58,7 @@ internal static class FinalPredictions
     }
 
     // The same rows as a TabularTrainer predicts. In a simulation, it has only their numbers.
-    private static PatientRecords ListTested(JobPatients patients, TrainingPlan plan)
+    private static PatientRecords SelectEvaluatedRecords(JobPatients patients, TrainingPlan plan)
     {
         var heldOut = patients.Test.KeepUsable(plan.Model.Design, onlyLearnable: true);
         return heldOut.Count > 0 ? heldOut : patients.Train.KeepUsable(plan.Model.Design, onlyLearnable: true);

@@ -30,12 +30,13 @@ internal sealed class HeldOutCountStage(TrainingPlan plan) : IAnalysis
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         state = state.With(new HeldOutCounts([.. sum.Totals], sum.Noise, sum.Noise * Math.Sqrt(Parts)));
-        return state.With(new HeldOutEvaluationDecision(NoisyEvaluationStage.HasEnough(plan, state)));
+        return state.With(new HeldOutEvaluationDecision(NoisyEvaluationStage.HasEnoughPatients(plan, state)));
     }
 
     public JobResult Finish(AnalysisState state, JobResult result)
     {
-        if (plan.Evaluation.HeldOut == 0 || HeldOutEvaluationDecision.ChooseTraining(plan, state) == PatientSets.Training)
+        if (plan.Evaluation.HeldOut == 0
+            || HeldOutEvaluationDecision.ChooseTraining(plan, state) == PatientSets.Training)
             return result;
         result = result.WithHeldOutShare(0);
         return result.Explain("No test could follow, so nobody was held out. All patients trained.");

@@ -15,18 +15,18 @@ namespace FedActors.Learning.Evaluation;
 /// <param name="plan">With its inputs decided.</param>
 internal sealed class InterimEvaluation(TrainingPlan plan, GlobalModel weights) : ITableQuestion
 {
-    private const int FailuresAt = 0, PatientsAt = 1, OwnAt = 2;
+    private const int FailuresOffset = 0, PatientsOffset = 1, CustomMetricsOffset = 2;
 
     // Null for a job without a target.
     private readonly Evaluator? _evaluator =
         plan.Model.Outcome == OutcomeKind.Nothing ? null : Evaluator.Create(plan.Goal);
 
-    public int Length => TallyAt + (_evaluator?.CreateInterimSumVector().Length ?? 0);
+    public int Length => TallyOffset + (_evaluator?.CreateInterimSumVector().Length ?? 0);
 
-    private int TallyAt => OwnAt + MetricSums.Length * plan.CustomMetricSums.Length;
+    private int TallyOffset => CustomMetricsOffset + MetricSums.Length * plan.CustomMetricSums.Length;
 
     /// <summary>Whether a hospital in the sum could not apply the model.</summary>
-    public static bool HasFailed(ReadOnlySpan<double> totals) => totals[FailuresAt] > 0;
+    public static bool HasFailed(ReadOnlySpan<double> totals) => totals[FailuresOffset] > 0;
 
     public ValueTask<Readiness> PrepareAsync(IJobData data) => data.Trainer.PrepareAsync(plan, default);
 
@@ -48,7 +48,7 @@ internal sealed class InterimEvaluation(TrainingPlan plan, GlobalModel weights) 
         catch (FaultException e) when (e is not HospitalFailedException)
         {
             answer.Span.Fill(MultiWordEncoding.Withheld);
-            answer.Span[FailuresAt] = 1;
+            answer.Span[FailuresOffset] = 1;
         }
     }
 
@@ -57,10 +57,10 @@ internal sealed class InterimEvaluation(TrainingPlan plan, GlobalModel weights) 
     /// <exception cref="FaultException">An answer is not finite.</exception>
     public void Count(Predictions rows, Span<double> answer)
     {
-        answer[PatientsAt] = rows.CountPatients(rows.Truth.Rows);
-        MetricSums.Write(rows.CustomMetricSums, answer[OwnAt..]);
+        answer[PatientsOffset] = rows.CountPatients(rows.Truth.Rows);
+        MetricSums.Write(rows.CustomMetricSums, answer[CustomMetricsOffset..]);
         if (rows.Truth.Rows > 0)
-            _evaluator?.ComputeInterimSums(rows).Write(answer[TallyAt..]);
+            _evaluator?.ComputeInterimSums(rows).Write(answer[TallyOffset..]);
     }
 
     /// <summary>The metrics of all hospitals; null if one has failed, or if they have too few patients.</summary>
@@ -69,9 +69,9 @@ internal sealed class InterimEvaluation(TrainingPlan plan, GlobalModel weights) 
         if (HasFailed(totals))
             return null;
         Metrics? metrics = null;
-        if (_evaluator is not null && totals[PatientsAt] >= plan.Evaluation.MinimumPatients)
-            metrics = _evaluator.ReadInterim(totals[TallyAt..]) with { Hospitals = hospitals };
-        var sums = MetricSums.Read(plan.CustomMetricSums, totals[OwnAt..]);
+        if (_evaluator is not null && totals[PatientsOffset] >= plan.Evaluation.MinimumPatients)
+            metrics = _evaluator.ReadInterim(totals[TallyOffset..]) with { Hospitals = hospitals };
+        var sums = MetricSums.Read(plan.CustomMetricSums, totals[CustomMetricsOffset..]);
         return Metrics.WithCustomMetrics(metrics, sums, plan.MinEvaluatedPatients, plan.Context.MinimumCount);
     }
 }

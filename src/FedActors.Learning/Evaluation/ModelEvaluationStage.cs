@@ -66,7 +66,9 @@ internal sealed class ModelEvaluationStage(TrainingPlan asSigned, Func<AnalysisS
             return result;
         var cohort = state.Find<TrainingCohort>()!;
         if (!asSigned.Model.IsBuiltIn)
-            result = FinalPredictions.WarnOfUntested(result, state, cohort.HeldOut > 0 ? cohort.HeldOut : cohort.Used);
+            result = FinalPredictions.WarnOfUnevaluated(result, state, cohort.HeldOut > 0
+                ? cohort.HeldOut
+                : cohort.Used);
         return MetricWarnings.WarnOfBias(result, metrics, state.Find<EvaluationSums>()!.Patients);
     }
 

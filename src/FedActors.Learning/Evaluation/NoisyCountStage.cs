@@ -26,7 +26,7 @@ internal sealed class NoisyCountStage(TrainingPlan plan) : IAnalysis
     private const double CriticalValue = 3;
 
     // A patient's rows share a weight of 1. Each is complete, lacks a value, or is skipped because of a file.
-    private const int CompleteAt = 0, MissingAt = 1, LostFilesAt = 2;
+    private const int CompleteOffset = 0, MissingOffset = 1, LostFilesOffset = 2;
 
     public AnalysisLimits Limits => field ??= plan.Budget!.DescribeLimits(Sum, rounds: 1, Parts);
 
@@ -52,11 +52,11 @@ internal sealed class NoisyCountStage(TrainingPlan plan) : IAnalysis
         var unbiased = Cells.Sum(cell => sum.Totals[cell]);
         if (plan.Model.IsNetwork)
             RequireFewLostRows(sum, DroppedPatients.Read(state, HeldOutEvaluationDecision.ChooseTraining(plan, state)));
-        var training = sum.Totals[CompleteAt] + GetIfSignificant(MissingAt) + GetIfSignificant(LostFilesAt);
+        var training = sum.Totals[CompleteOffset] + GetIfSignificant(MissingOffset) + GetIfSignificant(LostFilesOffset);
         return state.With(new NoisyCounts(training, sum.Noise, sum.Noise * Math.Sqrt(Parts), sum.Decoded.TotalWeight)
         {
-            WithMissing = GetIfSignificant(MissingAt),
-            WithLostFiles = GetIfSignificant(LostFilesAt),
+            WithMissing = GetIfSignificant(MissingOffset),
+            WithLostFiles = GetIfSignificant(LostFilesOffset),
             Unbiased = unbiased,
         });
 
@@ -89,19 +89,19 @@ internal sealed class NoisyCountStage(TrainingPlan plan) : IAnalysis
 
     private IEnumerable<int> ListCells()
     {
-        yield return CompleteAt;
+        yield return CompleteOffset;
         if (CountsMissing)
-            yield return MissingAt;
+            yield return MissingOffset;
         if (!Files.IsEmpty)
-            yield return LostFilesAt;
+            yield return LostFilesOffset;
     }
 
     // Every patient counts equally, however many rows they have. Those without any usable row have been dropped.
     private void RequireFewLostRows(DecryptedSum sum, double dropped)
     {
         const double KeptShare = 1 - MaxLostShare;
-        List<double> lostCounts = Files.IsEmpty ? [dropped] : [dropped, sum.Totals[LostFilesAt]];
-        var usedCounts = Cells.Where(cell => cell != LostFilesAt).Select(cell => sum.Totals[cell]).ToList();
+        List<double> lostCounts = Files.IsEmpty ? [dropped] : [dropped, sum.Totals[LostFilesOffset]];
+        var usedCounts = Cells.Where(cell => cell != LostFilesOffset).Select(cell => sum.Totals[cell]).ToList();
         var lost = lostCounts.Sum();
         var used = usedCounts.Sum();
         var variance = lostCounts.Count * KeptShare * KeptShare + usedCounts.Count * MaxLostShare * MaxLostShare;
@@ -137,12 +137,12 @@ internal sealed class NoisyCountStage(TrainingPlan plan) : IAnalysis
             foreach (var row in patient)
             {
                 var isSkipped = row.Values[^Files..].Contains(0);
-                var cell = CountsMissing && row.Values.Count(double.NaN) > 0 ? MissingAt : CompleteAt;
-                vector[isSkipped ? LostFilesAt : cell] += row.Weight;
+                var cell = CountsMissing && row.Values.Count(double.NaN) > 0 ? MissingOffset : CompleteOffset;
+                vector[isSkipped ? LostFilesOffset : cell] += row.Weight;
                 hasUsableRow |= !isSkipped && row.Weight > 0;
             }
-            if (Files > 0 && !hasUsableRow && vector[LostFilesAt] > 0)
-                vector[LostFilesAt] = double.NaN;
+            if (Files > 0 && !hasUsableRow && vector[LostFilesOffset] > 0)
+                vector[LostFilesOffset] = double.NaN;
         }
     }
 }

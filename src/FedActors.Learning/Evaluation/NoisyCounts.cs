@@ -26,7 +26,7 @@ internal sealed record NoisyCounts(double Training, double Noise, double NoiseOf
     public double Patients => Math.Max(Training, 2 * Noise);
 
     /// <summary>The standard deviation of each total in a sum that takes so many parts.</summary>
-    public double MeasureNoise(int parts) => NoiseOfPart / Math.Sqrt(parts);
+    public double GetNoiseSd(int parts) => NoiseOfPart / Math.Sqrt(parts);
 
     /// <summary>The parts that bring the noise of a mean down to this size.</summary>
     public double CountParts(double precision)
@@ -36,15 +36,15 @@ internal sealed record NoisyCounts(double Training, double Noise, double NoiseOf
     }
 
     /// <summary>The training patients in a sum. Nominal numbers matter only if hospitals are missing.</summary>
-    public double CountIn(DecryptedSum sum) => CountIn(sum.Decoded.TotalWeight);
+    public double EstimatePatients(DecryptedSum sum) => EstimatePatients(sum.Decoded.TotalWeight);
 
     /// <summary>The same for a sum of hospitals with so many nominal patients.</summary>
-    public double CountIn(long nominalPatients) => Patients * nominalPatients / Weight;
+    public double EstimatePatients(long nominalPatients) => Patients * nominalPatients / Weight;
 
     /// <summary>The means over the training patients.</summary>
-    public NoisyMeans Divide(DecryptedSum sum)
+    public NoisyMeans ToMeans(DecryptedSum sum)
     {
-        var patients = CountIn(sum);
+        var patients = EstimatePatients(sum);
         return new NoisyMeans([.. sum.Totals.Select(total => total / patients)], sum.Noise / patients);
     }
 }
@@ -54,5 +54,5 @@ internal sealed record NoisyMeans(double[] Values, double Noise)
 {
     /// <summary>A mean of numbers from 0 to 1. It is at least twice its noise, so that a division by it is safe.
     /// </summary>
-    public double ReadShare(int index) => Math.Min(1, Math.Max(Values[index], 2 * Noise));
+    public double ReadProportion(int index) => Math.Min(1, Math.Max(Values[index], 2 * Noise));
 }

@@ -19,21 +19,21 @@ namespace FedActors.Learning.Evaluation;
 internal sealed class NoisyEvaluationStage(TrainingPlan plan)
 {
     private const string NotEvaluated = "The final model is not tested by the hospitals.";
-    private const double MostOfThem = 0.9;
+    private const double MinEvaluatedFraction = 0.9;
 
     private TrainingBudget Budget => plan.Budget!;
 
     /// <summary>Whether the counted held-out patients are enough for a test.</summary>
-    internal static bool HasEnough(TrainingPlan plan, AnalysisState state)
+    internal static bool HasEnoughPatients(TrainingPlan plan, AnalysisState state)
     {
         var test = Plan(plan, state);
-        return test.Patients >= CountNeeded(plan, test);
+        return test.Patients >= CountRequiredPatients(plan, test);
     }
 
     public IAnalysis Compose()
     {
         var hasTest = plan.IsDecided && plan.MayEvaluateWithNoise;
-        var sums = new RepeatedSum(DescribeLimits, Ask)
+        var sums = new RepeatedSum(DescribeLimits, CreateSumStep)
         {
             MaxVectorLengths = new(hasTest ? PrivateEvaluation.MeasureMaxLengths(plan.Goal, plan.Subgroups) : 0),
         };
@@ -49,18 +49,23 @@ internal sealed class NoisyEvaluationStage(TrainingPlan plan)
         outcome = outcome.Within(low, high);
         if (state.Find<TargetScale>()?.ForEvaluation(plan.Model) is { } scale)
             outcome =
-                outcome with { Centre = scale.Centre, LargestError = NoisyNumberEvaluation.Spreads * scale.Spread };
+                outcome with
+                {
+                    Centre =
+                    scale.Centre,
+                    LargestError = NoisyNumberEvaluation.CapInMeanDeviations * scale.Spread
+                };
         return new PrivateEvaluation(plan.Goal, outcome, plan.Subgroups);
     }
 
-    private static double CountNeeded(TrainingPlan plan, PrivateEvaluation test) =>
-        Math.Max(test.Needed, plan.Evaluation.MinimumPatients);
+    private static double CountRequiredPatients(TrainingPlan plan, PrivateEvaluation test) =>
+        Math.Max(test.RequiredPatients, plan.Evaluation.MinimumPatients);
 
     private AnalysisLimits DescribeLimits() => Budget.DescribeLimits(
         "counts and errors of the test patients, with differential privacy", Budget.EvaluationSums,
         Budget.PartsPerEvaluation);
 
-    private SumStep? Ask(AnalysisState state)
+    private SumStep? CreateSumStep(AnalysisState state)
     {
         if (!HeldOutEvaluationDecision.Read(state))
             return null;
@@ -77,7 +82,7 @@ internal sealed class NoisyEvaluationStage(TrainingPlan plan)
         var test = Plan(plan, state);
         result = test.Publish(found.Values, found.Noise, result).Explain("The held-out patients did not train, so the "
             + "test had a budget of its own. No patient has spent more than the job's epsilon (parallel composition).");
-        result = WarnOfUnevaluated(result, state.Find<HeldOutCounts>()!, test.MeasureNoiseOfCount(found.Noise));
+        result = WarnOfUnevaluated(result, state.Find<HeldOutCounts>()!, test.BoundCountNoise(found.Noise));
         // The test has counted them with far less noise than the first sum.
         var tested = PublishedCount.Unrounded(result.Metrics!.N);
         result = result with { Patients = result.Patients! with { HeldOut = tested } };
@@ -107,7 +112,8 @@ internal sealed class NoisyEvaluationStage(TrainingPlan plan)
         var noise = plan.Model.Outcome == OutcomeKind.Binary ? counts.Noise : counts.NoiseOfTotal;
         var withoutSubgroups = plan.Evaluation.Subgroups.IsEmpty ? "" : " A test without subgroups needs fewer.";
         return Invariant(
-            $"With this noise, a test needs about {CountNeeded(plan, test):#,0} {test.NameOfPatients}. The noisy ")
+            $"With this noise, a test needs about {CountRequiredPatients(plan, test):#,0} ")
+            + $"{test.PatientsLabel}. The noisy "
             + Invariant($"count is {Math.Max(0, test.Patients):#,0}, give or take {2 * noise:#,0}. No sum was spent ")
             + $"on a test. Raise privacy.epsilon, or test the model with a planned validate job.{withoutSubgroups}";
     }
@@ -118,7 +124,7 @@ internal sealed class NoisyEvaluationStage(TrainingPlan plan)
         var counted = counts.Total;
         var tested = result.Metrics!.N;
         var concern = Interval.Z975 * (counts.NoiseOfTotal + noiseOfTested);
-        if (tested > MostOfThem * counted - concern)
+        if (tested > MinEvaluatedFraction * counted - concern)
             return result;
         return result.Warn(AnalysisFaults.NoiseCaveat,
             Invariant($"The test holds only about {tested:#,0} of {counted:#,0} ")

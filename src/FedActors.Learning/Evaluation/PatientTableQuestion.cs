@@ -13,12 +13,12 @@ namespace FedActors.Learning.Evaluation;
 /// <summary>Describes the columns of the patients who trained a model.</summary>
 internal sealed class PatientTableQuestion : ITableQuestion
 {
-    public const int UsedAt = 0, HeldOutAt = 1, RowsAt = 2, EventRowsAt = 3;
+    public const int UsedOffset = 0, HeldOutOffset = 1, RowsOffset = 2, EventRowsOffset = 3;
 
     // Nobody reads a longer table.
     public const int MaxInputs = 100;
 
-    private const int FilledAt = 4;
+    private const int FilledOffset = 4;
 
     private readonly ModelDesign _design;
     private readonly bool _isOfScript;
@@ -56,14 +56,14 @@ internal sealed class PatientTableQuestion : ITableQuestion
         return new PatientTableQuestion(plan).Length + ofLater;
     }
 
-    public SumVector CreateTally() => SumVector.Create(FilledAt + Filled.Length, reals: 2);
+    public SumVector CreateTally() => SumVector.Create(FilledOffset + Filled.Length, reals: 2);
 
     /// <summary>Of the first column, over rows: the tests of a model count rows too.</summary>
     public MeanAndSd ReadOutcome(SumVector vector)
     {
         if (Table.Columns.IsEmpty)
             return new MeanAndSd(0, 1);
-        var rows = Math.Max(1, vector.Counts[RowsAt]);
+        var rows = Math.Max(1, vector.Counts[RowsOffset]);
         var distance = vector.Reals[0] / rows;
         var squares = Math.Max(0, vector.Reals[1] - rows * distance * distance);
         return new MeanAndSd(Centre + distance, Math.Sqrt(squares / Math.Max(1, rows - 1)));
@@ -77,11 +77,11 @@ internal sealed class PatientTableQuestion : ITableQuestion
         var vector = CreateTally();
         var used = patients.Train.KeepUsable(_design);
         var heldOut = patients.Test.KeepUsable(_design);
-        vector.Counts[UsedAt] = used.Count;
-        vector.Counts[HeldOutAt] = heldOut.Count;
-        vector.Counts[RowsAt] = used.Rows.Length;
+        vector.Counts[UsedOffset] = used.Count;
+        vector.Counts[HeldOutOffset] = heldOut.Count;
+        vector.Counts[RowsOffset] = used.Rows.Length;
         if (HasEvents && used.Table.Find(_design.Target.Name) is { } outcome)
-            vector.Counts[EventRowsAt] = used.Rows.Count(row => outcome.Number(row) == 1);
+            vector.Counts[EventRowsOffset] = used.Rows.Count(row => outcome.Number(row) == 1);
         if (Table.Columns is [{ IsCategory: false } first, ..])
             AddOutcomes(ValueReader.ReadNumbers(used.Table.Find(first.Input.Name)!).Read(used), vector);
         Filled.Count(PatientRecords.All([used, heldOut]), vector.Counts.AsSpan(^Filled.Length));

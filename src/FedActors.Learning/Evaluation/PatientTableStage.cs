@@ -25,17 +25,18 @@ internal sealed class PatientTableStage(TrainingPlan plan, Func<AnalysisState, T
     public MaxVectorLengths MaxVectorLengths => new(PatientTableQuestion.MeasureMaxLengths(plan));
 
     public Step? NextStep(AnalysisState state) =>
-        state.Sums > 0 ? null : jobIn(state).CreateSumStep("patients", Ask(state));
+        state.Sums > 0 ? null : jobIn(state).CreateSumStep("patients", GetQuestion(state));
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         var decided = jobIn(state);
-        var question = Ask(state);
+        var question = GetQuestion(state);
         var vector = question.CreateTally().Read(sum.Totals.AsSpan());
         var outcome = question.ReadOutcome(vector);
         if (decided.Model.Design.Target is { Kind: OutcomeKind.Real, Centre: { } centre, Scale: { } scale })
             outcome = new MeanAndSd((outcome.Mean - centre) / scale, outcome.Deviation / scale);
-        var share = vector.Counts[PatientTableQuestion.EventRowsAt] / vector.Counts[PatientTableQuestion.RowsAt];
+        var share =
+            vector.Counts[PatientTableQuestion.EventRowsOffset] / vector.Counts[PatientTableQuestion.RowsOffset];
         var threshold = decided.Evaluation.Threshold ?? Metric.ChooseThreshold(share);
         var table = sum.Totals[vector.Length..question.Length];
         return state.With(new TrainingCohort(vector, outcome, threshold, [.. table]));
@@ -44,7 +45,7 @@ internal sealed class PatientTableStage(TrainingPlan plan, Func<AnalysisState, T
     public JobResult Finish(AnalysisState state, JobResult result)
     {
         var cohort = state.Find<TrainingCohort>()!;
-        var question = Ask(state);
+        var question = GetQuestion(state);
         var counts = cohort.Tally.Counts;
         var patients = result.Patients!;
         if (!question.HasEvents)
@@ -66,7 +67,7 @@ internal sealed class PatientTableStage(TrainingPlan plan, Func<AnalysisState, T
         return new TableOne(statistics, [], result.SmallCounts) { HasQuartiles = false }.AddRowsTo(result);
     }
 
-    private PatientTableQuestion Ask(AnalysisState state) =>
+    private PatientTableQuestion GetQuestion(AnalysisState state) =>
         _questions.GetValue(jobIn(state), decided => new(decided));
 }
 
@@ -77,7 +78,7 @@ internal sealed class PatientTableStage(TrainingPlan plan, Func<AnalysisState, T
 [StatePart("training-cohort")]
 internal sealed record TrainingCohort(SumVector Tally, MeanAndSd Outcome, double Threshold, double[] Table)
 {
-    public double Used => Tally.Counts[PatientTableQuestion.UsedAt];
+    public double Used => Tally.Counts[PatientTableQuestion.UsedOffset];
 
-    public double HeldOut => Tally.Counts[PatientTableQuestion.HeldOutAt];
+    public double HeldOut => Tally.Counts[PatientTableQuestion.HeldOutOffset];
 }

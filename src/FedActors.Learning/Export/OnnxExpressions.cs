@@ -46,7 +46,7 @@ internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableA
         return name;
     }
 
-    /// <summary>1 where a value equals a number, and else 0.</summary>
+    /// <summary>1 where a value equals a number, and otherwise 0.</summary>
     public string AddIsEqual(string value, double number) => graph.ToDouble(Apply("Equal", value, number));
 
     /// <summary>The index of a value among some numbers; NaN if it equals none of them.</summary>

@@ -13,7 +13,7 @@ public static class OnnxFile
     /// <summary>The name of the file's only output.</summary>
     public const string Output = "prediction";
 
-    public static byte[] Of(TrainedModel model)
+    public static byte[] Export(TrainedModel model)
     {
         var graph = new OnnxGraph();
         var inputs = new OnnxDesign(graph, model.Design).AddFeatures();

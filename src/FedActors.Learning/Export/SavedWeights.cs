@@ -25,5 +25,5 @@ public sealed record SavedWeights(ModelLayout Layout, GlobalModel Weights, ReadO
     public static SavedWeights Of(NetworkFile file) => Own(file.Layout, file.Weights, file.Graph);
 
     private static SavedWeights Own(ModelLayout layout, byte[] numbers, byte[] graph) =>
-        new(layout, GlobalModel.Own(numbers, Digest.Of(numbers), layout.Length, layout.Element), graph);
+        new(layout, GlobalModel.Wrap(numbers, Digest.Of(numbers), layout.Length, layout.Element), graph);
 }

@@ -117,7 +117,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     {
         var file = Directory.Exists(path) ? Path.Combine(path, "model.json") : path;
         var model = Read(() => JsonNode.Parse(File.ReadAllBytes(file))!, file);
-        if ($"{ModelHash.Of(model.Model, model.Weights.As(model.Model.Layout).ParametersHash)}" == model.Sha256)
+        if ($"{ModelHash.Compute(model.Model, model.Weights.As(model.Model.Layout).ParametersHash)}" == model.Sha256)
             return model;
         throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
             "The model's inputs, target or weights have changed since its job ended: they do not have its modelSha256.",

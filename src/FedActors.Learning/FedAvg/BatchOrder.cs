@@ -46,6 +46,6 @@ internal ref struct BatchOrder
         }
         var rows = _order.Slice(_taken, Math.Min(_size, _patients.Rows - _taken));
         _taken += rows.Length;
-        return PatientBatch.Of(_patients, rows);
+        return PatientBatch.FromRows(_patients, rows);
     }
 }

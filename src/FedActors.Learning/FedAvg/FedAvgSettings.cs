@@ -60,7 +60,8 @@ internal record FedAvgSettings : LocalSgdSettings
     public sealed override int? MiniBatchSize => BatchSize;
 
     /// <summary>The algorithm with its defaults for a PyTorch network without differential privacy.</summary>
-    public FedAvgSettings WithNetworkDefaults() => this with { Rounds = DefaultNetworkRounds, BatchSize = DefaultBatchSize };
+    public FedAvgSettings WithNetworkDefaults() =>
+        this with { Rounds = DefaultNetworkRounds, BatchSize = DefaultBatchSize };
 
     /// <summary>The rows that pass through a network in one round, at a hospital with so many rows.</summary>
     public int CountRows(int rows)
@@ -71,19 +72,20 @@ internal record FedAvgSettings : LocalSgdSettings
     }
 
     /// <summary>The learning rate of a network after so many rounds.</summary>
-    public double ComputeRate(double roundsDone) => LearningRate * Decay(Schedule, roundsDone / Rounds);
+    public double ComputeLearningRate(double roundsDone) =>
+        LearningRate * GetDecayFactor(Schedule, roundsDone / Rounds);
 
     /// <summary>The algorithm with a learning rate for this network, unless the job gives one.</summary>
     public FedAvgSettings WithNetworkLearningRate(ModelPlan model) =>
-        LearningRate > 0 ? this : this with { LearningRate = ChooseRate(model, Optimizer) };
+        LearningRate > 0 ? this : this with { LearningRate = GetDefaultLearningRate(model, Optimizer) };
 
     /// <summary>The share of the learning rate that remains. Cosine: Loshchilov, Hutter, ICLR 2017.</summary>
     /// <param name="progress">From 0 at the start of the training to 1 at its end.</param>
-    internal static double Decay(RateSchedule? schedule, double progress) =>
+    internal static double GetDecayFactor(RateSchedule? schedule, double progress) =>
         schedule == RateSchedule.Constant ? 1 : (1 + PortableMath.CosPi(progress)) / 2;
 
     /// <summary>A network's default learning rate for batches of the default size.</summary>
-    internal static double ChooseRate(ModelPlan model, OptimizerKind? optimizer)
+    internal static double GetDefaultLearningRate(ModelPlan model, OptimizerKind? optimizer)
     {
         // The network returns a number in its own units, so a large target needs large weights.
         var size = Math.Max(1, Math.Abs(model.Design.Target.Centre ?? 0) + model.Unit);

@@ -49,7 +49,7 @@ internal sealed class FederatedAdaptive(SecondMoment moment, double rate, double
     }
 
     /// <inheritdoc />
-    public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
+    public double[] Apply(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
     {
         var d = parameters.Length;
         OptimizerChecks.CheckLengths(parameters, state, sum, d * (HasMomentum ? 2 : 1));
@@ -61,15 +61,15 @@ internal sealed class FederatedAdaptive(SecondMoment moment, double rate, double
             var m = update[i];
             if (HasMomentum)
                 m = state[i] = beta1 * state[i] + (1 - beta1) * m;
-            second[i] = Second(second[i], update[i] * update[i]);
+            second[i] = UpdateSecondMoment(second[i], update[i] * update[i]);
             next[i] = parameters[i] + rate * m / (Math.Sqrt(second[i]) + tau);
         }
-        return OptimizerChecks.Finite(next);
+        return OptimizerChecks.RequireFinite(next);
     }
 
     private bool HasMomentum => beta1 > 0;
 
-    private double Second(double v, double square) => moment switch
+    private double UpdateSecondMoment(double v, double square) => moment switch
     {
         SecondMoment.Adagrad => v + square,
         SecondMoment.Yogi when v > square => v - (1 - beta2) * square,

@@ -27,7 +27,7 @@ internal static class LocalStep
     /// <param name="start">The parameters at the start of the round. Only FedProx reads them.</param>
     /// <param name="parameters">Changed in place.</param>
     /// <param name="gradient">As long as the parameters; overwritten.</param>
-    /// <param name="shares">For logistic regression: <see cref="PatientTable.BinaryFeatureProportions"/>. Else
+    /// <param name="shares">For logistic regression: <see cref="PatientTable.BinaryFeatureProportions"/>. Otherwise
     /// empty.</param>
     /// <param name="biasRateFactor">From <see cref="ComputeBiasRateFactor"/>, or 1.</param>
     public static void Take(
@@ -68,7 +68,8 @@ internal static class LocalStep
         LocalSgdSettings settings, ReadOnlySpan<double> start, ReadOnlySpan<(int Feature, double Share)> shares,
         double? positive)
     {
-        if (settings is FedProxSettings or FedOptSettings or { MiniBatchSize: not null } || positive is not (> 0 and < 1 and var p))
+        if (settings is FedProxSettings or FedOptSettings or { MiniBatchSize: not null }
+            || positive is not (> 0 and < 1 and var p))
             return 1;
         // The average patient's score starts at 0, where the curvature is large. So the steps grow only as it moves.
         var score = start[^1];

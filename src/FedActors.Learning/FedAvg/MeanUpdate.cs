@@ -12,15 +12,15 @@ namespace FedActors.Learning.FedAvg;
 internal sealed class MeanUpdate : IServerOptimizer
 {
     /// <inheritdoc />
-    public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
+    public double[] Apply(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
     {
         var next = parameters.ToArray();
-        Move(next, state, sum);
-        return OptimizerChecks.Finite(next);
+        ApplyInPlace(next, state, sum);
+        return OptimizerChecks.RequireFinite(next);
     }
 
     /// <inheritdoc />
-    public void Move(Span<double> parameters, Span<double> state, AggregatedUpdate sum)
+    public void ApplyInPlace(Span<double> parameters, Span<double> state, AggregatedUpdate sum)
     {
         OptimizerChecks.CheckLengths(parameters, state, sum, stateLength: 0);
         TensorPrimitives.Add(parameters, sum.Mean.Span, parameters);

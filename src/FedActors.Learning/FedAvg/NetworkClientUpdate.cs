@@ -48,7 +48,7 @@ internal sealed class NetworkClientUpdate(FedAvgSettings settings, NetworkModel 
             foreach (var batch in order.Take(plannedRows - done).Chunk(settings.BatchSize ?? order.Length))
             {
                 task.Progress?.Report(new StepProgress(done, plannedRows));
-                var rate = settings.ComputeRate(roundsDone: task.Round - 1 + (double)done / plannedRows);
+                var rate = settings.ComputeLearningRate(roundsDone: task.Round - 1 + (double)done / plannedRows);
                 var block = await NetworkModel.FillAsync(rows, batch, random, cancellationToken);
                 yield return new TrainingBatch(block, rate);
                 done += batch.Length;

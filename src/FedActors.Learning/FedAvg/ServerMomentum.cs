@@ -18,12 +18,12 @@ internal sealed class ServerMomentum(double rate, double momentum) : IServerOpti
     public double[] CreateInitialState(int parameters) => new double[parameters];
 
     /// <inheritdoc />
-    public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
+    public double[] Apply(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
     {
         OptimizerChecks.CheckLengths(parameters, state, sum, parameters.Length);
         TensorPrimitives.MultiplyAdd(state, momentum, sum.Mean.Span, state);
         var next = new double[parameters.Length];
         TensorPrimitives.MultiplyAdd(state, rate, parameters, next);
-        return OptimizerChecks.Finite(next);
+        return OptimizerChecks.RequireFinite(next);
     }
 }

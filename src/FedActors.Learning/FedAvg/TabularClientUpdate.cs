@@ -144,7 +144,8 @@ internal static class TabularClientUpdate
                 var loss = model.LossAndGradient(local, batch, gradient);
                 if (step == 0 && substep == 0 && batches.IsFull)
                     incomingLoss = loss;
-                LocalStep.Take(settings, totalPatients, model.Layout, parameters, local, gradient, shares, biasRateFactor);
+                LocalStep.Take(
+                    settings, totalPatients, model.Layout, parameters, local, gradient, shares, biasRateFactor);
             }
         }
         TensorPrimitives.Subtract(local, parameters, update);

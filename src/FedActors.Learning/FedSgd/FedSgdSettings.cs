@@ -61,19 +61,19 @@ internal sealed record FedSgdSettings() : TrainingAlgorithm(Rounds: 500)
 
     /// <summary>The share of each hospital's rows in one round, above 0 and at most 1.</summary>
     /// <param name="allRows">The training rows of all hospitals together.</param>
-    public double ChooseShare(long allRows) =>
+    public double GetBatchFraction(long allRows) =>
         Epochs ?? Math.Min(1, Math.Max(DefaultPasses / Rounds, (double)FedAvgSettings.DefaultBatchSize / allRows));
 
     /// <summary>The size of the batch at a hospital with so many rows.</summary>
-    /// <inheritdoc cref="ChooseShare" path="/param"/>
-    public int CountRows(int rows, long allRows) => (int)Math.Ceiling(rows * ChooseShare(allRows) * (1 - 1e-12));
+    /// <inheritdoc cref="GetBatchFraction" path="/param"/>
+    public int CountRows(int rows, long allRows) => (int)Math.Ceiling(rows * GetBatchFraction(allRows) * (1 - 1e-12));
 
     /// <summary>The optimiser step of one round. It expects the negative gradient as the mean update.</summary>
     /// <param name="round">From 1.</param>
-    /// <inheritdoc cref="ChooseShare" path="/param"/>
+    /// <inheritdoc cref="GetBatchFraction" path="/param"/>
     public IServerOptimizer CreateServerOptimizer(ModelPlan model, long allRows, int round)
     {
-        var rate = ChooseRate(model, allRows) * FedAvgSettings.Decay(Schedule, (round - 1.0) / Rounds);
+        var rate = ChooseRate(model, allRows) * FedAvgSettings.GetDecayFactor(Schedule, (round - 1.0) / Rounds);
         var decay = WeightDecay ?? 0;
         if (!UsesAdam)
             return new WeightDecay(new ServerMomentum(rate, Momentum), shrinkage: 0, penalty: decay);
@@ -90,7 +90,7 @@ internal sealed record FedSgdSettings() : TrainingAlgorithm(Rounds: 500)
 
     /// <summary>Ordinary mini-batch training with the same optimiser, for the comparison with data in one place. It
     /// makes at least the default number of passes, so that the comparison exposes an undertrained job.</summary>
-    /// <inheritdoc cref="ChooseShare" path="/param"/>
+    /// <inheritdoc cref="GetBatchFraction" path="/param"/>
     public FedAvgSettings ToLocalTraining(long allRows)
     {
         var local = new FedAvgSettings().WithNetworkDefaults();
@@ -106,10 +106,10 @@ internal sealed record FedSgdSettings() : TrainingAlgorithm(Rounds: 500)
     }
 
     /// <summary>Describes the training for a result's methods.</summary>
-    /// <inheritdoc cref="ChooseShare" path="/param"/>
+    /// <inheritdoc cref="GetBatchFraction" path="/param"/>
     public string Describe(ModelPlan model, long allRows)
     {
-        var share = NumberText.Of(100 * ChooseShare(allRows), 2);
+        var share = NumberText.Of(100 * GetBatchFraction(allRows), 2);
         var optimizer = UsesAdam ? "AdamW" : "SGD with momentum";
         var schedule = Schedule == RateSchedule.Constant ? "constant" : "cosine";
         return "The network was trained by federated SGD: in each round, every hospital sent the gradient of a random "
@@ -119,11 +119,11 @@ internal sealed record FedSgdSettings() : TrainingAlgorithm(Rounds: 500)
     }
 
     private double ChooseRate(ModelPlan model, long allRows) =>
-        LearningRate > 0 ? LearningRate : FedAvgSettings.ChooseRate(model, Optimizer) * ScaleRate(allRows);
+        LearningRate > 0 ? LearningRate : FedAvgSettings.GetDefaultLearningRate(model, Optimizer) * ScaleRate(allRows);
 
     private double ScaleRate(long allRows)
     {
-        var batch = ChooseShare(allRows) * allRows;
+        var batch = GetBatchFraction(allRows) * allRows;
         return UsesAdam ? Math.Clamp(Math.Sqrt(batch / FedAvgSettings.DefaultBatchSize), 1, MaxRateFactor) : 1;
     }
 }

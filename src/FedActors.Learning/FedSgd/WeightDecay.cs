@@ -14,12 +14,12 @@ internal sealed class WeightDecay(IServerOptimizer optimizer, double shrinkage, 
     public double[] CreateInitialState(int parameters) => optimizer.CreateInitialState(parameters);
 
     /// <inheritdoc />
-    public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
+    public double[] Apply(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
     {
         var update = new double[parameters.Length];
         var shrunk = new double[parameters.Length];
         TensorPrimitives.MultiplyAdd(parameters, -penalty, sum.Mean.Span, update);
         TensorPrimitives.Multiply(parameters, 1 - shrinkage, shrunk);
-        return optimizer.Next(shrunk, state, sum with { Mean = update });
+        return optimizer.Apply(shrunk, state, sum with { Mean = update });
     }
 }

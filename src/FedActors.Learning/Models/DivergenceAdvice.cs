@@ -13,15 +13,15 @@ internal static class DivergenceAdvice
         + "Many inputs that resemble each other need short steps.";
 
     /// <summary>The advice for a script. The job's learning rate does not reach it.</summary>
-    public const string ChecksOfScripts = "Check the script: the scale of its inputs, and the length of its steps. "
+    public const string ScriptChecks = "Check the script: the scale of its inputs, and the length of its steps. "
         + "'fedactors simulate' keeps its output.";
 
     /// <summary>The fault of a hospital whose PyTorch network gives no update.</summary>
-    public static Fault OfNetworks { get; } = new(JobFaults.NotFinite,
+    public static Fault NetworkFault { get; } = new(JobFaults.NotFinite,
         "The network's weights, or its loss for most rows, were not finite.", "job.training",
         "Divide job.training.learning-rate by 10, and check that the loss never divides by 0.");
 
     /// <param name="what">What diverged, with the round if it is known.</param>
-    public static Fault Fault(string what) => new(
+    public static Fault CreateFault(string what) => new(
         JobFaults.NotFinite, what, "job.training.learning-rate", Checks);
 }

@@ -5,6 +5,7 @@ namespace FedActors.Learning.Models;
 /// <summary>Reads stored weights by their layout.</summary>
 public static class LayoutReader
 {
-    /// <inheritdoc cref="GlobalModel.As"/>
-    public static GlobalModel As(this GlobalModel model, ModelLayout layout) => model.As(layout.Length, layout.Element);
+    /// <inheritdoc cref="GlobalModel.WithLayout"/>
+    public static GlobalModel As(this GlobalModel model, ModelLayout layout) =>
+        model.WithLayout(layout.Length, layout.Element);
 }

@@ -62,7 +62,7 @@ public sealed record LinearProbe(int Features, int TermsAt)
     }
 
     /// <summary>Whether an export could have given these numbers, which are untrusted input.</summary>
-    internal bool Suits(NetworkDescription network)
+    internal bool IsValidFor(NetworkDescription network)
     {
         var inputs = (long)Features + network.Terms.Length;
         if (TermsAt < 0 || TermsAt > Features || inputs is < 1 or > MaxFeatures)

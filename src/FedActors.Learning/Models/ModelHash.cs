@@ -12,14 +12,14 @@ namespace FedActors.Learning.Models;
 internal static class ModelHash
 {
     // Models never change, and a hospital asks in every round of training.
-    private static readonly ConditionalWeakTable<ModelPlan, StrongBox<Digest>> Meanings = [];
+    private static readonly ConditionalWeakTable<ModelPlan, StrongBox<Digest>> DefinitionHashes = [];
 
     /// <param name="parameters">SHA-256 of the model's parameters, without a strategy's state.</param>
-    public static Digest Of(ModelPlan model, Digest parameters) =>
+    public static Digest Compute(ModelPlan model, Digest parameters) =>
         new CanonicalWriter("FA/trained-model/v1")
-            .Digest(Meanings.GetValue(model, HashMeaning).Value).Digest(parameters).Seal();
+            .Digest(DefinitionHashes.GetValue(model, HashDefinition).Value).Digest(parameters).ToDigest();
 
-    private static StrongBox<Digest> HashMeaning(ModelPlan model)
+    private static StrongBox<Digest> HashDefinition(ModelPlan model)
     {
         var description = ModelJson.Describe(model);
         return new StrongBox<Digest>(Digest.Of(Encoding.UTF8.GetBytes(description.ToJsonString())));

@@ -86,7 +86,7 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
             var space = line.LastIndexOf(' ');
             var shape = ParseShape(line[(space + 1)..]);
             var length = shape.Aggregate(1, (product, size) => checked(product * size));
-            if (space is < 1 or > NamePattern.Longest || length < 1)
+            if (space is < 1 or > NamePattern.MaxLength || length < 1)
                 throw new FormatException($"'{line}' is not a tensor's name and sizes.");
             parsedTensors.Add(new ModelTensor(line[..space], offset, shape, length, IsRegularized: false));
             offset = checked(offset + length);

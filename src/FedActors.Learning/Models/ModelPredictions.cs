@@ -11,10 +11,10 @@ public static class ModelPredictions
     {
         var answers = new double[patients.Rows * model.Layout.Outputs];
         model.Predict(parameters, patients, answers);
-        return patients.Pair(answers);
+        return patients.ToPredictions(answers);
     }
 
     /// <summary>These answers with the table's true outcomes.</summary>
-    public static Predictions Pair(this PatientTable patients, ReadOnlyMemory<double> answers) =>
+    public static Predictions ToPredictions(this PatientTable patients, ReadOnlyMemory<double> answers) =>
         new(answers, patients.Outcomes) { Patients = patients.UnitOfRow };
 }

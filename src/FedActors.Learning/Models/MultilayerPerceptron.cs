@@ -28,7 +28,7 @@ internal sealed class MultilayerPerceptron : ModelBase
     /// <param name="features">At least 1.</param>
     /// <param name="hidden">Neurons of each hidden layer, each at least 1; none makes a linear model.</param>
     /// <param name="outcome">The kind of outcome. Survival is not supported.</param>
-    /// <param name="classes">2 to 1,000 if the outcome is a class; else ignored.</param>
+    /// <param name="classes">2 to 1,000 if the outcome is a class; otherwise ignored.</param>
     /// <exception cref="ArgumentException">The sizes or the outcome are not supported.</exception>
     public MultilayerPerceptron(
         int features, ImmutableArray<int> hidden, Activation activation, OutcomeKind outcome, int classes = 2)

@@ -111,7 +111,7 @@ public sealed record NetworkDescription(
             return false;
         if (Images.IsEmpty && Terms.IsEmpty || FrozenWeights < 0 || !Layers.All(LayerKinds.IsKnown))
             return false;
-        if (Probe?.Suits(this) == false)
+        if (Probe?.IsValidFor(this) == false)
             return false;
         return Outcome switch
         {

@@ -23,7 +23,7 @@ public readonly ref struct PatientBatch
 
     /// <summary>The given rows in the given order. Rows may repeat. A row that the table does not have throws when it
     /// is read.</summary>
-    public static PatientBatch Of(PatientTable patients, ReadOnlySpan<int> rows) =>
+    public static PatientBatch FromRows(PatientTable patients, ReadOnlySpan<int> rows) =>
         new(patients, rows, 0, rows.Length, false);
 
     /// <summary>The table of the rows.</summary>

@@ -36,7 +36,7 @@ internal sealed class RowModel : IRowPredictor
 }
 
 /// <summary>The gradient of a patient's loss.</summary>
-/// <param name="AveragesRows">Whether her loss is the mean of her rows' losses, and not their sum.</param>
+/// <param name="AveragesRows">Whether their loss is the mean of their rows' losses, and not their sum.</param>
 internal sealed record GradientQuery(RowModel Model, bool AveragesRows) : IPatientQuery
 {
     public int ScratchLength => Model.ScratchLength;

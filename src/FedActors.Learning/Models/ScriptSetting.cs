@@ -16,7 +16,7 @@ public sealed record ScriptSetting(string Key, string Value)
     public const int MaxSettings = 64;
 
     /// <summary>The largest length of a key or a value, in characters.</summary>
-    public const int Longest = 64;
+    public const int MaxLength = 64;
 
     /// <summary>Whether the key is a short name.</summary>
     public bool HasValidKey => IsName(Key);
@@ -49,7 +49,7 @@ public sealed record ScriptSetting(string Key, string Value)
     /// <summary>The entry in <see cref="ModelPlan.Settings"/>.</summary>
     public override string ToString() => $"{Key}={Value}";
 
-    private static bool IsName(string text) => text.Length is > 0 and <= Longest && char.IsAsciiLetter(text[0])
+    private static bool IsName(string text) => text.Length is > 0 and <= MaxLength && char.IsAsciiLetter(text[0])
         && text.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.');
 
     private JsonNode? ConvertValue()
@@ -60,7 +60,7 @@ public sealed record ScriptSetting(string Key, string Value)
             return false;
         if (IsName(Value))
             return Value;
-        if (Value.Length > Longest || Value.Any(char.IsControl))
+        if (Value.Length > MaxLength || Value.Any(char.IsControl))
             return null;
         if (long.TryParse(Value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var whole))
             return whole;

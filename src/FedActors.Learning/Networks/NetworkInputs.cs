@@ -34,7 +34,7 @@ public static class NetworkInputs
 
     /// <summary>Checks that a network was exported for the columns, the terms and the target of its design.</summary>
     /// <exception cref="FaultException">FA-4150.</exception>
-    internal static void RequireFit(ModelPlan model, DataDictionary dictionary)
+    internal static void RequireCompatible(ModelPlan model, DataDictionary dictionary)
     {
         var network = model.Network!;
         var files = network.Files.Select(file => file.Column).ToList();

@@ -76,7 +76,7 @@ public sealed class NetworkModel(INetworkRunner runner, ModelMetadata model)
             yield return rows.Predict(await stream.NextAsync(cancellationToken));
     }
 
-    /// <summary>Tests the weights on usable records. A patient is left out if an output of hers is not finite, unless
+    /// <summary>Tests the weights on usable records. A patient is left out if an output of theirs is not finite, unless
     /// that holds for most: then the network has diverged.</summary>
     public async ValueTask<Predictions> EvaluateAsync(
         float[] weights, PatientRecords records, CancellationToken cancellationToken)
@@ -135,7 +135,7 @@ public sealed class NetworkModel(INetworkRunner runner, ModelMetadata model)
     internal static void RequireMostlyFinite(long usedRows, int attemptedRows)
     {
         if (2 * usedRows < attemptedRows)
-            throw new HospitalFailedException(DivergenceAdvice.OfNetworks);
+            throw new HospitalFailedException(DivergenceAdvice.NetworkFault);
     }
 
     /// <summary>Writes a batch of rows, and draws a seed for each. An unreadable row is filled with NaN.</summary>

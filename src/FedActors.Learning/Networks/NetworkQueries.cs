@@ -6,10 +6,10 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.Networks;
 
-/// <summary>A patient's gradient, and then her loss, which has a small fixed share of the clip.</summary>
+/// <summary>A patient's gradient, and then their loss, which has a small fixed share of the clip.</summary>
 /// <param name="Clip">The longest gradient.</param>
 /// <param name="Unit">The clip of the sum.</param>
-/// <param name="MaxLoss">Her loss is cut to the range from 0 to this.</param>
+/// <param name="MaxLoss">Their loss is cut to the range from 0 to this.</param>
 internal sealed record GradientAndLoss(double Clip, double Unit, double MaxLoss) : IPatientQuery
 {
     /// <summary>The loss among the sums that the data officer reads of.</summary>
@@ -34,18 +34,18 @@ internal sealed record GradientAndLoss(double Clip, double Unit, double MaxLoss)
     public double ScaleGradient(PatientRows patient)
     {
         patient.MoveNext();
-        return Unit * Math.Min(1 / Clip, GradientShare / patient.Current.Output[PrivateOutputs.NormAt]);
+        return Unit * Math.Min(1 / Clip, GradientShare / patient.Current.Output[PrivateOutputs.NormOffset]);
     }
 
     public void Write(PatientRows patient, Span<double> vector)
     {
         patient.MoveNext();
-        var loss = patient.Current.Output[PrivateOutputs.LossAt];
+        var loss = patient.Current.Output[PrivateOutputs.LossOffset];
         vector[0] = double.IsFinite(loss) ? LossShare * Unit * Math.Clamp(2 * loss / MaxLoss - 1, -1, 1) : double.NaN;
     }
 }
 
-/// <summary>Gives a query the predictions of a network. A patient is dropped if one of hers is not finite.</summary>
+/// <summary>Gives a query the predictions of a network. A patient is dropped if one of theirs is not finite.</summary>
 internal sealed record PredictionQuery(IPatientQuery Query) : IPatientQuery
 {
     public int ScratchLength => Query.ScratchLength;

@@ -17,7 +17,7 @@ internal sealed record NetworkRows(
     public Func<int, bool> IsStandIn { get; init; } = _ => false;
 
     /// <summary>The numbers that the runner gets for one row.</summary>
-    public int RowLength => TargetAt + (Pass == NetworkPass.Gradient ? Network.Mask?.Length ?? 1 : 0);
+    public int RowLength => TargetOffset + (Pass == NetworkPass.Gradient ? Network.Mask?.Length ?? 1 : 0);
 
     /// <summary>The numbers that it returns.</summary>
     public int OutputLength => Pass == NetworkPass.Gradient ? Model.Layout.Length + 1 : Network.Outputs;
@@ -26,7 +26,7 @@ internal sealed record NetworkRows(
 
     private TargetPlan Target => Model.Design.Target;
 
-    private int TargetAt => Shapes.FileLengths.Take(Network.Images.Length).Sum() + Network.Terms.Length;
+    private int TargetOffset => Shapes.FileLengths.Take(Network.Images.Length).Sum() + Network.Terms.Length;
 
     /// <param name="values">All zeros.</param>
     /// <returns>False if a file cannot be read any more.</returns>
@@ -77,7 +77,7 @@ internal sealed record NetworkRows(
         {
             var output = await logits.NextAsync(cancellationToken);
             var mask = await ReadAsync(Network.Images.Length, row, cancellationToken);
-            foreach (var (k, overlap) in MaskOverlap.Measure(output, mask, totals.Length).Index())
+            foreach (var (k, overlap) in MaskOverlap.Compute(output, mask, totals.Length).Index())
                 totals[k] = totals[k].Add(IsStandIn(row) ? default : overlap);
         }
         return totals;

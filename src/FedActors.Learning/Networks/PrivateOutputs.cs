@@ -14,7 +14,7 @@ internal sealed class PrivateOutputs(QueryTable table, NetworkRows rows, float[]
     : INetworkOutputs
 {
     /// <summary>The places in a row's output if the network computes gradients.</summary>
-    public const int NormAt = 0, LossAt = 1;
+    public const int NormOffset = 0, LossOffset = 1;
 
     private BlockStream _stream = null!;
     private float[]? _mean;
@@ -26,7 +26,7 @@ internal sealed class PrivateOutputs(QueryTable table, NetworkRows rows, float[]
     /// <summary>The length of a row's output for this mask.</summary>
     public static int CountScores(ImageColumn mask) => 2 * mask.Shape[0];
 
-    public void Expect(ReadOnlyMemory<int> drawn) =>
+    public void Prefetch(ReadOnlyMemory<int> drawn) =>
         _stream = new BlockStream(rows, weights, [.. drawn.ToArray().SelectMany(table.ListRows)], draw);
 
     public async ValueTask<double[][]> ComputeAsync(int patient, CancellationToken cancellationToken)
@@ -35,7 +35,7 @@ internal sealed class PrivateOutputs(QueryTable table, NetworkRows rows, float[]
         try
         {
             if (rows.Pass == NetworkPass.Gradient)
-                return [.. Enumerable.Repeat(await MeasureGradientAsync(own, cancellationToken), own.Length)];
+                return [.. Enumerable.Repeat(await ComputeGradientAsync(own, cancellationToken), own.Length)];
             if (rows.Model.Network!.Mask is not null)
                 return [.. Enumerable.Repeat(await ScoreMasksAsync(own, cancellationToken), own.Length)];
             var predictions = new List<double[]>();
@@ -51,7 +51,7 @@ internal sealed class PrivateOutputs(QueryTable table, NetworkRows rows, float[]
         }
     }
 
-    private async ValueTask<double[]> MeasureGradientAsync(int[] own, CancellationToken cancellationToken)
+    private async ValueTask<double[]> ComputeGradientAsync(int[] own, CancellationToken cancellationToken)
     {
         // A single row needs no copy. If it is a stand-in, its patient is not used, and the sum ignores its numbers.
         var mean = own.Length == 1
@@ -80,7 +80,7 @@ internal sealed class PrivateOutputs(QueryTable table, NetworkRows rows, float[]
         return [.. classes.SelectMany(overlap => new[] { overlap.Presence, overlap.Dice + overlap.FalseFinding })];
     }
 
-    // The output of a stand-in need not be finite. It must not spoil her other rows.
+    // The output of a dummy row need not be finite. It must not spoil their other rows.
     private async ValueTask<float[]> NextAsync(int row, CancellationToken cancellationToken)
     {
         var output = await _stream.NextAsync(cancellationToken);

@@ -28,8 +28,8 @@ internal sealed class ProbeFitStage(TrainingPlan plan, Func<AnalysisState, Train
 
     public MaxVectorLengths MaxVectorLengths => new()
     {
-        AboutFit = MultiWordEncoding.MeasureMany(Method.PlanStep(new Fit(FitStage.Moments))!.Length),
-        InTraining = MultiWordEncoding.Measure(Method.Likelihood.GetSearchVectorLength()),
+        AboutFit = MultiWordEncoding.GetLongLength(Method.PlanStep(new Fit(FitStage.Moments))!.Length),
+        InTraining = MultiWordEncoding.GetLength(Method.Likelihood.GetSearchVectorLength()),
         WeightBytes = plan.Bytes,
     };
 
@@ -54,10 +54,10 @@ internal sealed class ProbeFitStage(TrainingPlan plan, Func<AnalysisState, Train
     {
         var fit = Fitting.Read(state);
         if (fit.Stage == FitStage.Moments)
-            return getJob(state).CreateSumStep("moments", Fitting.Ask(state)!) with { IsAboutFit = true };
+            return getJob(state).CreateSumStep("moments", Fitting.CreateQuestion(state)!) with { IsAboutFit = true };
         if (fit.Stage != FitStage.Search)
             return null;
-        var step = getJob(state).CreateSumStep("fit", Fitting.Ask(state)!);
+        var step = getJob(state).CreateSumStep("fit", Fitting.CreateQuestion(state)!);
         return step with { Iteration = fit.Search!.Sums + 1, Model = getJob(state) };
     }
 

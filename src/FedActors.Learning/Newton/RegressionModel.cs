@@ -21,7 +21,7 @@ public static class RegressionModel
         var plan = ModelPlan.PlanRegression(design) with { Baseline = baseline };
         var weights = GlobalModel.Of(
             new RegressionWeights(plan.Layout, design.Target).ToWeights(fitted.Coefficients, isPenalised: false));
-        return new TrainedModel(result.Job, plan, weights, $"{ModelHash.Of(plan, weights.Hash)}")
+        return new TrainedModel(result.Job, plan, weights, $"{ModelHash.Compute(plan, weights.Hash)}")
         {
             Variables = StoredVariables.Read(fitted.Outcome),
             Warning = result.Warnings.IsEmpty ? null : string.Join(' ', result.Warnings),

@@ -19,7 +19,7 @@ namespace FedActors.Learning.Newton;
 internal sealed class TrainedFormula
 {
     // Every hospital asks in every round. A job never changes.
-    private static readonly ConditionalWeakTable<TrainingPlan, TrainedFormula> Known = [];
+    private static readonly ConditionalWeakTable<TrainingPlan, TrainedFormula> Cache = [];
 
     private readonly ModelPlan _plan;
     private readonly ConditionalWeakTable<PatientTable, PatientTable> _tables = [];
@@ -56,7 +56,8 @@ internal sealed class TrainedFormula
     public RegressionWeights Weights { get; }
 
     /// <param name="decided">With its inputs decided.</param>
-    public static TrainedFormula Of(TrainingPlan decided) => Known.GetValue(decided, plan => new TrainedFormula(plan));
+    public static TrainedFormula GetOrCreate(TrainingPlan decided) =>
+        Cache.GetValue(decided, plan => new TrainedFormula(plan));
 
     /// <summary>The rows of the fit at one hospital.</summary>
     public PatientTable Tabulate(JobPatients patients) =>

@@ -40,7 +40,8 @@ internal sealed class TrainedRegression : IAnalysis
         _getJob = getJob;
         var maxSums = SumsOfCheck;
         if (plan.IsExactFit)
-            maxSums = (PlanMethod(plan.WithWidestDesign().Model) with { MaxIterations = plan.Algorithm.Rounds }).MaxSums;
+            maxSums =
+                (PlanMethod(plan.WithWidestDesign().Model) with { MaxIterations = plan.Algorithm.Rounds }).MaxSums;
 
         // Gradient steps have given their advice already.
         _fitting = new ModelFitStage(
@@ -61,8 +62,8 @@ internal sealed class TrainedRegression : IAnalysis
             var search = methods.Max(method => method.Likelihood.GetSearchVectorLength());
             return new MaxVectorLengths
             {
-                AboutFit = MultiWordEncoding.MeasureMany(methods.Max(method => method.GetMaxVectorLength())),
-                InTraining = IsExact ? MultiWordEncoding.Measure(search) : 0,
+                AboutFit = MultiWordEncoding.GetLongLength(methods.Max(method => method.GetMaxVectorLength())),
+                InTraining = IsExact ? MultiWordEncoding.GetLength(search) : 0,
                 WeightBytes = (long)widest.Layout.Length * widest.Element.Size(),
             };
         }
@@ -78,7 +79,7 @@ internal sealed class TrainedRegression : IAnalysis
         if (!CanRequestSums)
             return before;
         if (!IsExact)
-            return _fitting.Keep(before, CreateFitFromWeights(before));
+            return _fitting.WithFit(before, CreateFitFromWeights(before));
         if (Limits.PatientsPerCoefficient is { } min)
         {
             var patients = before.Find<PreparedInputs>()!.Patients;
@@ -89,7 +90,7 @@ internal sealed class TrainedRegression : IAnalysis
 
     public Step? NextStep(AnalysisState state)
     {
-        if (!CanRequestSums || _fitting.Ask(state) is not { } question)
+        if (!CanRequestSums || _fitting.CreateQuestion(state) is not { } question)
             return null;
         var completedJob = _getJob(state);
         var fit = _fitting.Read(state);
@@ -211,7 +212,7 @@ internal sealed class TrainedRegression : IAnalysis
         };
     }
 
-    private TrainedFormula GetFormula(AnalysisState state) => TrainedFormula.Of(_getJob(state));
+    private TrainedFormula GetFormula(AnalysisState state) => TrainedFormula.GetOrCreate(_getJob(state));
 
     private AnalysisLimits DescribeLimits()
     {

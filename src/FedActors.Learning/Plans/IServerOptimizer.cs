@@ -33,10 +33,10 @@ public interface IServerOptimizer
     /// <returns>A new vector with the length of <paramref name="parameters"/>. All numbers are finite.</returns>
     /// <exception cref="ArgumentException">A length is wrong.</exception>
     /// <exception cref="FaultException">FA-4004: the sum or the next model is not finite.</exception>
-    double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum);
+    double[] Apply(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum);
 
-    /// <summary>As <see cref="Next"/>, but overwrites the parameters. The caller checks that they are finite. A
+    /// <summary>As <see cref="Apply"/>, but overwrites the parameters. The caller checks that they are finite. A
     /// strategy can implement this without a new vector.</summary>
-    void Move(Span<double> parameters, Span<double> state, AggregatedUpdate sum) =>
-        Next(parameters, state, sum).CopyTo(parameters);
+    void ApplyInPlace(Span<double> parameters, Span<double> state, AggregatedUpdate sum) =>
+        Apply(parameters, state, sum).CopyTo(parameters);
 }

@@ -20,10 +20,10 @@ internal static class OptimizerChecks
     }
 
     /// <exception cref="FaultException">FA-4004: a weight is not finite or is too large.</exception>
-    public static double[] Finite(double[] next) =>
-        TensorPrimitives.IsFiniteAll<double>(next) ? next : throw NotFinite();
+    public static double[] RequireFinite(double[] next) =>
+        TensorPrimitives.IsFiniteAll<double>(next) ? next : throw CreateNotFiniteFault();
 
-    public static FaultException NotFinite() => new(DivergenceAdvice.Fault(
+    public static FaultException CreateNotFiniteFault() => new(DivergenceAdvice.CreateFault(
         "Training diverged. "
         + Invariant($"The next model has weights that are not finite or are beyond {ModelBound.Weight:0}.")));
 }

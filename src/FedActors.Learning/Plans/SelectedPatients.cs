@@ -18,7 +18,7 @@ public enum Overlap { None, Unknown, Shared }
 /// <param name="HeldOutShare">0 to 1: the patients who never trained the model. Null if the job is no training.</param>
 public sealed record SelectedPatients(string? Where, string[] Columns, string[]? Hospitals, double? HeldOutShare)
 {
-    public static SelectedPatients Of(JobResult result)
+    public static SelectedPatients FromResult(JobResult result)
     {
         var variables = StoredVariables.Of(result);
         var names = ExpressionText.ListNames(result.Where ?? "").ToList();
@@ -33,7 +33,7 @@ public sealed record SelectedPatients(string? Where, string[] Columns, string[]?
         if (WarmStartMetadata.Read(job).Patients is not { } trained)
             return result;
         if (result.HeldOutShare is not { } share)
-            return trained.Compare(Of(result)) == Overlap.Shared ? WarnOfValidation(job, result) : result;
+            return trained.Compare(FromResult(result)) == Overlap.Shared ? WarnOfValidation(job, result) : result;
         // A larger share holds out the patients of a smaller one too.
         if (trained.HeldOutShare is not { } earlier || earlier >= share)
             return result;

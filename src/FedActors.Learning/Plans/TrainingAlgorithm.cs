@@ -68,7 +68,8 @@ public abstract record TrainingAlgorithm(
             return new NewtonSettings();
         if (model.Network?.Probe is not null && !setsLength)
             return new NewtonSettings();
-        var isSmallNetwork = model.Network is not null && model.ToPlan().Layout.Length <= FedSgdSettings.MaxDefaultParameters;
+        var isSmallNetwork =
+            model.Network is not null && model.ToPlan().Layout.Length <= FedSgdSettings.MaxDefaultParameters;
         return isSmallNetwork && !setsLength ? new FedSgdSettings() : new FedAvgSettings();
     }
 

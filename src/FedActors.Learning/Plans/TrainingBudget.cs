@@ -19,10 +19,10 @@ public sealed class TrainingBudget
     // With fewer parts, a small sum could not get a small share.
     private const int MinParts = 200;
     private const int PartsPerStep = 10;
-    private const double ShareOfCount = 0.02;
+    private const double CountShare = 0.02;
 
     // The second step of Newton's method leaves its noise in the model, so it gets more.
-    private static readonly double[] SharesOfMeanRisk = [0.015, 0.06];
+    private static readonly double[] MeanRiskShares = [0.015, 0.06];
 
     private readonly JobContext _job;
 
@@ -44,9 +44,9 @@ public sealed class TrainingBudget
         if (plan.IsDpAuto)
             PartsPerRound = Math.Max(PartsPerRound, PartsPerStep);
         TrainingParts = rounds * PartsPerRound;
-        CountParts = needsCount ? ToParts(ShareOfCount) : 0;
+        CountParts = needsCount ? ToParts(CountShare) : 0;
         HeldOutCountParts = evaluationShare > 0 ? CountParts : 0;
-        MeanRiskParts = correctsRisks ? Array.ConvertAll(SharesOfMeanRisk, ToParts) : [];
+        MeanRiskParts = correctsRisks ? Array.ConvertAll(MeanRiskShares, ToParts) : [];
 
         // The evaluation is split into equal sums, so that the reserve for a repeated sum need cover only one.
         var evaluationParts = evaluationShare > 0 ? ToParts(evaluationShare) : 0;

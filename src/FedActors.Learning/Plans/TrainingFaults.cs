@@ -33,8 +33,8 @@ public static class TrainingFaults
     /// <summary>A warning in a result. The sums of a script rounded the updates to steps above 1e-6. Smaller changes
     /// were lost. Either the job sets <c>ring-bits = 32</c> for many hospitals, or the scripts name far fewer
     /// <c>patients</c> than they have rows.</summary>
-    /// <remedy>Nothing, if the training takes longer steps. Else set <c>job.secure-aggregation.ring-bits = 64</c>. This
-    /// doubles the traffic.</remedy>
+    /// <remedy>Nothing, if the training takes longer steps. Otherwise set <c>job.secure-aggregation.ring-bits = 64</c>.
+    /// This doubles the traffic.</remedy>
     public static readonly FaultNumber UpdatesRounded = new(4036, ExitCode.Done);
 
     /// <summary>A warning in a result. A node restarts a script after a crash, to make room for another job, and when

@@ -43,7 +43,7 @@ public sealed record TrainingPlan(
     /// this is the public number of patients.</summary>
     public long Patients { get; init; } = Context.Patients;
 
-    /// <summary>The number of training patients, if some have several rows; else 0.</summary>
+    /// <summary>The number of training patients, if some have several rows; otherwise 0.</summary>
     public long DistinctPatients { get; init; }
 
     /// <summary>The number of distinct training patients, which the hospitals check against their policies.</summary>
@@ -76,7 +76,7 @@ public sealed record TrainingPlan(
     /// </summary>
     public StepNoise? Noise => HasNoise ? Noises.GetValue(this, plan => plan.PlanNoise()) : null;
 
-    /// <summary>The numbers that a patient adds to a step with differential privacy: her gradient, and perhaps her
+    /// <summary>The numbers that a patient adds to a step with differential privacy: their gradient, and perhaps their
     /// loss.</summary>
     public int StepLength => Model.Layout.Length + (HasNoisyLoss ? 1 : 0);
 
@@ -142,7 +142,8 @@ public sealed record TrainingPlan(
     public EvaluationGoal Goal => new(Model.Design.Target with { Kind = Model.Outcome, Classes = Model.Classes })
     {
         Specificity = Evaluation.Specificity,
-        ReadsFiles = !Model.IsBuiltIn && AccessedData.Columns.Any(name => Context.Columns.Find(name)?.Type == ColumnType.File),
+        ReadsFiles =
+            !Model.IsBuiltIn && AccessedData.Columns.Any(name => Context.Columns.Find(name)?.Type == ColumnType.File),
         MaskClasses = Model.Network?.Mask?.NameClasses() ?? [],
     };
 
@@ -193,7 +194,8 @@ public sealed record TrainingPlan(
     /// <inheritdoc/>
     public ImmutableArray<Metric> CustomMetrics => Evaluation.Metrics;
 
-    /// <summary>The empty sums from which the <see cref="CustomMetrics"/> follow without differential privacy.</summary>
+    /// <summary>The empty sums from which the <see cref="CustomMetrics"/> follow without differential
+    /// privacy.</summary>
     public ImmutableArray<MetricSums> CustomMetricSums => Model.Network?.Mask is { } mask
         ? MaskMetrics.CreateSums(mask.NameClasses())
         : [.. CustomMetrics.Select(metric => new MetricSums(metric, Tested: 0))];
@@ -230,7 +232,9 @@ public sealed record TrainingPlan(
 
     /// <summary>The server optimiser for a round of training, from 1.</summary>
     public IServerOptimizer CreateServerOptimizer(int round) =>
-        Algorithm is FedSgdSettings settings ? settings.CreateServerOptimizer(Model, Math.Max(1, Patients), round) : LocalSgd.CreateServerOptimizer();
+        Algorithm is FedSgdSettings settings
+            ? settings.CreateServerOptimizer(Model, Math.Max(1, Patients), round)
+            : LocalSgd.CreateServerOptimizer();
 
     /// <summary>The metrics that the job declares, then those of its target.</summary>
     public ImmutableArray<Metric> ListMetrics() =>
@@ -297,7 +301,7 @@ public sealed record TrainingPlan(
     /// <returns>A result that has only the metrics, tables and curves of the evaluation.</returns>
     public JobResult Evaluate(Predictions rows, double threshold)
     {
-        var goal = Goal with { Outcome = MeanAndSd.Measure(rows.Truth), Threshold = threshold };
+        var goal = Goal with { Outcome = MeanAndSd.FromOutcomes(rows.Truth), Threshold = threshold };
         return Evaluator.Create(goal).Report(
             rows, new JobResult(Context.Name, Context.Settings.Analysis, []) { MinimumCount = 1 });
     }
@@ -330,7 +334,7 @@ public sealed record TrainingPlan(
     }
 
     /// <inheritdoc/>
-    public Digest Identify(Digest parameters) => ModelHash.Of(Model, parameters);
+    public Digest ComputeHash(Digest parameters) => ModelHash.Compute(Model, parameters);
 
     /// <inheritdoc/>
     public GlobalModel ReadParameters(GlobalModel stored)

@@ -37,7 +37,7 @@ internal sealed record WarmStartMetadata(string Model, SelectedPatients? Patient
     {
         if (model is null)
             return null;
-        var patients = earlier is null ? null : SelectedPatients.Of(earlier);
+        var patients = earlier is null ? null : SelectedPatients.FromResult(earlier);
         return JsonSerializer.Serialize(new WarmStartMetadata(model, patients));
     }
 

@@ -72,8 +72,9 @@ public static class ClientDrift
     {
         var difference = pooled - federated.GetValue(metric);
         var relativeGap = (metric.IsHigherBetter ? difference : -difference) / Math.Abs(pooled);
-        if (federated.FindInterval(metric) is not var (low, high))
+        if (federated.FindInterval(metric) is not { } interval)
             return relativeGap > ClearRelativeGap;
+        var (low, high) = interval;
         return relativeGap > MinRelativeGap && (pooled < low || pooled > high);
     }
 }

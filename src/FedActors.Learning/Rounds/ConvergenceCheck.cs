@@ -28,7 +28,7 @@ internal static class ConvergenceCheck
 {
     private const int MinRounds = 3;
     private const int LastRounds = 5;
-    private const int Stretches = 20;
+    private const int Windows = 20;
     private const double CriticalValue = 6;
     private const double Tolerance = 0.05;
     private const double ExplosionFactor = 10;
@@ -47,7 +47,7 @@ internal static class ConvergenceCheck
         if (plan.IsExactFit || plan.HasNoise)
             return [];
         var rounds = RoundRecord.ListIterations(allRounds);
-        var isExcused = plan.Model.IsScript && HasKeptItsQuality(plan.Metric, allRounds);
+        var isExcused = plan.Model.IsScript && HasNotDegraded(plan.Metric, allRounds);
         var divergence = CheckFailures(plan, rounds) ?? CheckLosses(plan, rounds, isExcused);
         // If a model of FedActors diverges, a larger range would make it worse.
         var clipping = divergence is null || plan.Model.IsScript ? CheckClippedUpdates(plan, rounds) : null;
@@ -67,7 +67,7 @@ internal static class ConvergenceCheck
                 $"The training of a hospital diverged {failures:#,0} times: weights or loss were not finite."));
     }
 
-    private static bool HasKeptItsQuality(Metric metric, IReadOnlyList<RoundRecord> rounds)
+    private static bool HasNotDegraded(Metric metric, IReadOnlyList<RoundRecord> rounds)
     {
         var values = rounds.ListEvaluations().OrderBy(test => test.Key).Select(test => test.Value.GetValue(metric));
         if (values.ToList() is not [var first, .., var last])
@@ -93,7 +93,7 @@ internal static class ConvergenceCheck
         if (plan.Algorithm is FedSgdSettings)
         {
             var start = losses[0];
-            (losses, noise) = AverageStretches(losses);
+            (losses, noise) = AverageWindows(losses);
             // An early explosion would make the rest of the training look like progress.
             if (losses.Max() > ExplosionFactor * Math.Max(Math.Abs(start), Math.Abs(losses.Min())))
                 return DescribeDivergence(plan,
@@ -115,9 +115,9 @@ internal static class ConvergenceCheck
 
     // Also gives the difference between two means that chance can explain. It follows from the typical change between
     // neighbouring rounds, which for normal noise is about one standard deviation.
-    private static (double[] Means, double Noise) AverageStretches(double[] losses)
+    private static (double[] Means, double Noise) AverageWindows(double[] losses)
     {
-        var length = losses.Length / Stretches;
+        var length = losses.Length / Windows;
         if (length < 2)
             return (losses, 0);
         var deviation = Median([.. losses.Zip(losses[1..], (before, after) => Math.Abs(after - before))]);
@@ -214,14 +214,14 @@ internal static class ConvergenceCheck
         var outOfRangeTensors = rounds.SelectMany(round => round.OutOfRangeTensors).ToHashSet();
         var names = plan.Model.Layout.Tensors
             .Where(tensor => tensor.IsStatistic == areStatistics && outOfRangeTensors.Contains(tensor.Name))
-            .Select(tensor => $"'{UntrustedText.Safe(tensor.Name)}'").ToList();
+            .Select(tensor => $"'{UntrustedText.Sanitize(tensor.Name)}'").ToList();
         return string.Join(", ", names.Take(MaxNamed)) + (names.Count > MaxNamed ? " and others" : "");
     }
 
     private static Fault DescribeDivergence(TrainingPlan plan, string what)
     {
         if (plan.Model.IsScript)
-            return new Fault(TrainingFaults.TrainingRanAway, what, "job.model.run", DivergenceAdvice.ChecksOfScripts);
+            return new Fault(TrainingFaults.TrainingRanAway, what, "job.model.run", DivergenceAdvice.ScriptChecks);
         var advice = DivergenceAdvice.Checks;
         if (plan is { Model.IsNetwork: true, TakesLocalSteps: true })
             advice += $" 3. If the hospitals differ, the cause can be client drift. {ClientDrift.Advise(plan)}";

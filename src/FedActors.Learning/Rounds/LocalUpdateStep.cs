@@ -71,14 +71,14 @@ internal sealed record LocalUpdateStep : TrainingStep
     {
         var result = await TrainAsync(input, update, cancellationToken);
         if (!IsFinite(update.Span))
-            throw new HospitalFailedException(DivergenceAdvice.OfNetworks);
+            throw new HospitalFailedException(DivergenceAdvice.NetworkFault);
         return result;
     }
 
     private ValueTask<TrainingResult> TrainAsync(
         StepInput input, Memory<byte> update, CancellationToken cancellationToken)
     {
-        var seed = RoundSeed.Of(Plan.Context.Terms.Seed, input.Hospital, Iteration);
+        var seed = RoundSeed.Derive(Plan.Context.Terms.Seed, input.Hospital, Iteration);
         var task = new TrainingTask(Plan, Iteration, Weights.ParameterBytes(), seed)
         {
             ModelHash = Weights.Hash,

@@ -27,13 +27,13 @@ internal sealed record ModelSelection(int Round, double Value, int Worse, bool I
     public bool KeepsBest => IsKept && (Round > 0 || Worse > 0);
 
     /// <summary>Whether the job stops because too many evaluations in a row found no better model.</summary>
-    public bool IsExhausted(EvaluationPlan plan) => plan.Patience > 0 && Worse >= plan.Patience;
+    public bool ShouldStopEarly(EvaluationPlan plan) => plan.Patience > 0 && Worse >= plan.Patience;
 
     /// <summary>The selection after one more evaluation. Figures of different patients cannot be compared: a model
     /// would win because the hardest patients were missing. So the evaluation with more cases decides.</summary>
     /// <param name="value">NaN if the metric is undefined, for example without cases. Nothing changes then.</param>
     /// <param name="cases">The patients or records behind the value.</param>
-    public ModelSelection After(int round, double value, double cases, Metric metric, ModelChoice keep)
+    public ModelSelection Update(int round, double value, double cases, Metric metric, ModelChoice keep)
     {
         if (double.IsNaN(value))
             return this;

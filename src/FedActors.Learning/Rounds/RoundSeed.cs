@@ -12,9 +12,9 @@ internal static class RoundSeed
     /// Calculates the SHA-256 of the job's seed (8 bytes), the round (4 bytes) and the hospital's name in UTF-8. The
     /// seed is its first 8 bytes. All numbers are little-endian.
     /// </summary>
-    public static ulong Of(long jobSeed, HospitalId hospital, int round)
+    public static ulong Derive(long jobSeed, HospitalId hospital, int round)
     {
-        Span<byte> text = stackalloc byte[12 + 3 * HospitalId.Longest];
+        Span<byte> text = stackalloc byte[12 + 3 * HospitalId.MaxLength];
         BinaryPrimitives.WriteInt64LittleEndian(text, jobSeed);
         BinaryPrimitives.WriteInt32LittleEndian(text[8..], round);
         var length = 12 + Encoding.UTF8.GetBytes(hospital.ToString(), text[12..]);

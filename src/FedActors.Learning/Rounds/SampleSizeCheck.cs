@@ -13,24 +13,24 @@ public enum SampleSizeVerdict { TooFew, Scarce, Enough }
 /// <summary>Compares a training's number of patients with the number that its differential privacy noise
 /// requires.</summary>
 /// <param name="Patients">0 if their number is unknown.</param>
-/// <param name="NoiseLength">The L2 norm of the noise of one sum that takes the whole training's budget.</param>
-public sealed record SampleSizeCheck(long Patients, int Weights, double NoiseLength)
+/// <param name="NoiseNorm">The L2 norm of the noise of one sum that takes the whole training's budget.</param>
+public sealed record SampleSizeCheck(long Patients, int Weights, double NoiseNorm)
 {
     private const double EnoughPerNoise = 30;
     private const double MinPerNoise = 2;
 
     /// <summary>With so many patients, the model often comes near one without noise.</summary>
-    public long Enough => RoundUp(EnoughPerNoise * NoiseLength);
+    public long RecommendedPatients => RoundUp(EnoughPerNoise * NoiseNorm);
 
     /// <summary>With fewer patients, even a strong signal is lost.</summary>
-    public long Fewest => RoundUp(MinPerNoise * NoiseLength);
+    public long MinPatients => RoundUp(MinPerNoise * NoiseNorm);
 
     /// <summary>Null if the number of patients is unknown.</summary>
     public SampleSizeVerdict? Verdict => Patients switch
     {
         0 => null,
-        _ when Patients >= Enough => SampleSizeVerdict.Enough,
-        _ when Patients >= Fewest => SampleSizeVerdict.Scarce,
+        _ when Patients >= RecommendedPatients => SampleSizeVerdict.Enough,
+        _ when Patients >= MinPatients => SampleSizeVerdict.Scarce,
         _ => SampleSizeVerdict.TooFew,
     };
 
@@ -41,15 +41,16 @@ public sealed record SampleSizeCheck(long Patients, int Weights, double NoiseLen
         if (!plan.HasNoise || !plan.IsDecided)
             return null;
         var weights = plan.Model.Layout.Length;
-        return new SampleSizeCheck(plan.Patients, weights, Math.Sqrt(weights) * plan.Budget!.ComputeMinNoise(hospitals));
+        return new SampleSizeCheck(
+            plan.Patients, weights, Math.Sqrt(weights) * plan.Budget!.ComputeMinNoise(hospitals));
     }
 
     /// <summary>The verdict in plain words.</summary>
     public string Describe()
     {
         var model = Invariant($"{Weights:#,0} weights with this noise");
-        var need = Invariant(
-            $"As a rule of thumb, a model near one without differential privacy needs about {Enough:#,0} patients.");
+        var need = "As a rule of thumb, a model near one without differential privacy needs about "
+            + Invariant($"{RecommendedPatients:#,0} patients.");
         return Verdict switch
         {
             SampleSizeVerdict.Enough => $"The patients suffice: they can train {model}. A rare outcome needs more.",
@@ -58,7 +59,7 @@ public sealed record SampleSizeCheck(long Patients, int Weights, double NoiseLen
                 + $"few for {model}. {need}",
             SampleSizeVerdict.TooFew => $"The patients do not suffice: they are too few for {model}. {need} "
                 + "Include more, train fewer weights, or raise privacy.epsilon.",
-            _ => Invariant($"Fewer than {Fewest:#,0} patients do not suffice for {model}. {need}"),
+            _ => Invariant($"Fewer than {MinPatients:#,0} patients do not suffice for {model}. {need}"),
         };
     }
 

@@ -25,7 +25,7 @@ internal sealed class ScriptRounds(TrainingPlan plan, Func<AnalysisState, Traini
         catch (FaultException e)
         {
             throw new FaultException(
-                e.Faults[0] with { Where = "job.model.run", Fix = DivergenceAdvice.ChecksOfScripts });
+                e.Faults[0] with { Where = "job.model.run", Fix = DivergenceAdvice.ScriptChecks });
         }
     }
 }

@@ -106,9 +106,9 @@ internal sealed class ServerUpdate(IServerOptimizer optimizer, ModelLayout layou
                 Element.Read(content[LocateState(vector, offset, length)], state.Slice(vector * length, length));
 
             var update = new AggregatedUpdate(mean, sum.TotalWeight, sum.Parties) { Offset = offset };
-            optimizer.Move(weights, state, update);
+            optimizer.ApplyInPlace(weights, state, update);
             if (!ModelBound.Holds(weights, state))
-                throw OptimizerChecks.NotFinite();
+                throw OptimizerChecks.CreateNotFiniteFault();
 
             Element.Write(weights, stored);
             for (var vector = 0; vector < _initialState.Length; vector++)
@@ -131,5 +131,5 @@ internal sealed class ServerUpdate(IServerOptimizer optimizer, ModelLayout layou
         Element.Locate(layout.Length + vector * layout.Length + start, length);
 
     private GlobalModel CreateModel(byte[] content) =>
-        GlobalModel.Own(content, Digest.Of(content), layout.Length, Element);
+        GlobalModel.Wrap(content, Digest.Of(content), layout.Length, Element);
 }

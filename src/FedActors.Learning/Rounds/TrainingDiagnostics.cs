@@ -32,7 +32,7 @@ internal static class TrainingDiagnostics
         result = WarnOfUnvalidatedClasses(result, job, tests.Values).WithTraining(summary)
             .Add(TraceTraining(job, iterations, tests))
             .Add(ParticipationRow.Table.Write(rows));
-        result = WarnOfOtherCount(result, counted: rounds[0], [.. included.Keys.Order(StringComparer.Ordinal)]);
+        result = WarnOfCountMismatch(result, counted: rounds[0], [.. included.Keys.Order(StringComparer.Ordinal)]);
 
         if (DescribePath(job) is { } path)
             result = result with { Methods = [path, .. result.Methods] };
@@ -88,13 +88,14 @@ internal static class TrainingDiagnostics
             + "rounds is incomplete. Raise evaluation.validation.");
     }
 
-    private static JobResult WarnOfOtherCount(JobResult result, RoundRecord counted, List<string> trainers)
+    private static JobResult WarnOfCountMismatch(JobResult result, RoundRecord counted, List<string> trainingHospitals)
     {
         var names = counted.Included.Select(hospital => $"{hospital}").ToHashSet();
-        if (counted.Iteration > 0 || names.SetEquals(trainers))
+        if (counted.Iteration > 0 || names.SetEquals(trainingHospitals))
             return result;
         var sentence = "The numbers of patients are not those of the training. They were counted at "
-            + $"{TruncatedList.Of(names.Order(StringComparer.Ordinal))}, but {TruncatedList.Of(trainers)} trained the "
+            + $"{TruncatedList.Of(names.Order(StringComparer.Ordinal))}, "
+            + $"but {TruncatedList.Of(trainingHospitals)} trained the "
             + "model.";
         return result.Explain(sentence).Warn(JobFaults.HospitalsAbsent, sentence);
     }

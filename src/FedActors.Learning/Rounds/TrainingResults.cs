@@ -19,9 +19,9 @@ public static class TrainingResults
         /// </summary>
         public int? KeptRound => result.Find<int?>("keptRound");
 
-        /// <summary>For a test of a finished training: that job's <see cref="JobResult.ModelSha256"/>. Else null.
+        /// <summary>For a test of a finished training: that job's <see cref="JobResult.ModelSha256"/>. Otherwise null.
         /// </summary>
-        public string? TestedModel => result.Find<string>("testedModel");
+        public string? EvaluatedModelHash => result.Find<string>("testedModel");
 
         /// <summary>The model that the job has trained; null if it has none.</summary>
         public ModelMetadata? ModelMetadata => result.Model is { } model ? ModelJson.Read(model).ToMetadata() : null;
@@ -29,12 +29,14 @@ public static class TrainingResults
         /// <summary>The last time until which a model of survival predicts risks; null for other results.</summary>
         public double? Horizon => BaselineHazard.Read(result.Model?["baseline"])?.Times[^1];
 
-        /// <summary>The hospitals that trained, if others have counted the patients; else null. A hospital can miss the
-        /// count, or every step of the training.</summary>
+        /// <summary>The hospitals that trained, if others have counted the patients; otherwise null. A hospital can
+        /// miss the count, or every step of the training.</summary>
         public ImmutableArray<string>? FindTrainingHospitals()
         {
             var training = result.Steps.FirstOrDefault(step => step.Name == TrainingStep.StepName)?.Hospitals;
-            return training is { } trainers && !trainers.SequenceEqual(result.Steps[0].Hospitals) ? trainers : null;
+            return training is { } trainingHospitals && !trainingHospitals.SequenceEqual(result.Steps[0].Hospitals)
+                ? trainingHospitals
+                : null;
         }
 
         public int CountTrainingHospitals() => result.FindTrainingHospitals()?.Length ?? result.CountHospitals();
@@ -42,7 +44,7 @@ public static class TrainingResults
         public JobResult WithTraining(TrainingSummary training) =>
             result.With("training", training);
 
-        public JobResult WithTestedModel(Digest model) =>
+        public JobResult WithEvaluatedModelHash(Digest model) =>
             result.With("testedModel", $"{model}");
 
         public JobResult WithKeptRound(int round) => result.With("keptRound", round);

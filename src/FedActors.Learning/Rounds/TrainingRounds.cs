@@ -21,7 +21,8 @@ namespace FedActors.Learning.Rounds;
 /// object for the same choices.</param>
 internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPlan> resolvePlan) : IAnalysis
 {
-    public AnalysisLimits Limits => field ??= plan.DescribeLimits(plan.Rounds + CountEvaluations()) with { Sums = [.. ListSums()] };
+    public AnalysisLimits Limits =>
+        field ??= plan.DescribeLimits(plan.Rounds + CountEvaluations()) with { Sums = [.. ListSums()] };
 
     public MaxVectorLengths MaxVectorLengths
     {
@@ -29,7 +30,8 @@ internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPla
         {
             var weights = CountMaxWeights();
             var vectors = 1 + plan.CreateServerOptimizer(round: 1).CreateInitialState(1).Length;
-            var testLength = CountEvaluations() > 0 ? new InterimEvaluation(plan.WithWidestDesign(), GlobalModel.None).Length : 0;
+            var testLength =
+                CountEvaluations() > 0 ? new InterimEvaluation(plan.WithWidestDesign(), GlobalModel.None).Length : 0;
             return new MaxVectorLengths(testLength)
             {
                 InTraining = MaxUpdateLength,
@@ -55,7 +57,8 @@ internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPla
         var resolved = resolvePlan(before);
         var layout = resolved.Model.Layout;
         var start = before.Weights.IsEmpty
-            ? GlobalModel.Of(layout.CreateInitialParameters(resolved.Context.Terms.Seed).AsSpan(), element: layout.Element)
+            ? GlobalModel.Of(
+                layout.CreateInitialParameters(resolved.Context.Terms.Seed).AsSpan(), element: layout.Element)
             : ZeroExcludedFeatures(resolved.Model, before.Weights);
         return before with { Weights = CreateServerUpdate(resolved, round: 1).Start(start) };
     }
@@ -79,7 +82,7 @@ internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPla
             return ApplyEvaluation(resolved, state, sum);
         // The model would not change, so the next round would fail in the same way.
         if (sum.Decoded.Failed == sum.Decoded.Parties)
-            throw new FaultException(DivergenceAdvice.Fault("Training diverged at all hospitals."));
+            throw new FaultException(DivergenceAdvice.CreateFault("Training diverged at all hospitals."));
         return ApplyUpdate(resolved, state, round: CountTrainedRounds(state) + 1, sum);
     }
 
@@ -162,7 +165,8 @@ internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPla
         return GlobalModel.Of(weights, element: model.Element);
     }
 
-    private static int CountTrainedRounds(AnalysisState state) => state.Sums - (state.Find<EvaluationsSoFar>()?.Count ?? 0);
+    private static int CountTrainedRounds(AnalysisState state) =>
+        state.Sums - (state.Find<EvaluationsSoFar>()?.Count ?? 0);
 
     private int CountEvaluations() => Enumerable.Range(0, plan.Rounds + 1).Count(plan.IsEvaluatedAfter);
 
@@ -201,7 +205,7 @@ internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPla
         var selection = state.Find<ModelSelection>() ?? ModelSelection.None;
         var metric = resolved.Metric;
         var cases = metrics.FindCustom(metric)?.Patients ?? metrics.N;
-        var best = selection.After(round, metrics.GetValue(metric), cases, metric, resolved.Evaluation.Keep);
+        var best = selection.Update(round, metrics.GetValue(metric), cases, metric, resolved.Evaluation.Keep);
         state = state.With(best);
         var isNewBest = best.IsKept && best.Round == round;
         return isNewBest ? state.KeepWeights() : state;
@@ -234,7 +238,7 @@ internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPla
     }
 
     private bool IsFinished(AnalysisState state, int rounds) =>
-        rounds >= plan.Rounds || state.Find<ModelSelection>()?.IsExhausted(plan.Evaluation) == true;
+        rounds >= plan.Rounds || state.Find<ModelSelection>()?.ShouldStopEarly(plan.Evaluation) == true;
 
     /// <param name="LastRound">The training round whose model was tested last.</param>
     [StatePart("tests-so-far")]

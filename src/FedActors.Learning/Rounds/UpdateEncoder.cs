@@ -57,7 +57,8 @@ internal sealed class UpdateEncoder(ModelLayout layout, UpdateEncoding encoding,
         WriteValues(element, update, factor, details.Weight, encoded);
         var tensors = beyond.ToImmutable();
         if (encoding.DescribesTraining)
-            details = details with { IsShortened = isShortened, Statistics = [.. statistics], OutOfRangeTensors = tensors };
+            details =
+                details with { IsShortened = isShortened, Statistics = [.. statistics], OutOfRangeTensors = tensors };
         encoding.WriteDetails(details, encoded);
         return tensors;
     }

@@ -35,12 +35,12 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
     public ImmutableArray<PatientRecords> TestRecords { get; init; } = [];
 
     /// <summary>Whether nobody is held out, so that <see cref="Test"/> has the training patients.</summary>
-    public bool TestsOnTraining { get; init; }
+    public bool EvaluatesOnTrainingSet { get; init; }
 
     /// <summary>The outcome of the preparation for a simulation.</summary>
     /// <param name="where">The query, for faults.</param>
     /// <exception cref="FaultException">FA-20nn: the patients cannot be trained on.</exception>
-    public static FederatedData Of(Cohort cohort, ModelDesign design, string where)
+    public static FederatedData FromCohort(Cohort cohort, ModelDesign design, string where)
     {
         var leftOut = cohort.Hospitals.Where(hospitalRecords => hospitalRecords.Excluded > 0)
             .Select(hospitalRecords =>
@@ -53,7 +53,7 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
             Validation = Usable(hospitalRecords.Validation, $"{hospitalRecords.Hospital}"),
         }).OrderBy(hospitalRecords => hospitalRecords.Train.Rows.Length == 0).ToList();
         ImmutableArray<PatientRecords> tested =
-            [.. hospitals.Select(hospitalRecords => hospitalRecords.Test), Usable(cohort.OfNoHospital, "")];
+            [.. hospitals.Select(hospitalRecords => hospitalRecords.Test), Usable(cohort.UnassignedRecords, "")];
         var trains = design.Tabulate(hospitals.ConvertAll(hospitalRecords => hospitalRecords.Train), where);
         var tests = design.Tabulate(tested, where);
         var training =
@@ -71,7 +71,7 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
             {
                 LeftOut = [.. leftOut],
                 TestRecords = [.. training.Select(data => data.TrainRecords!)],
-                TestsOnTraining = true,
+                EvaluatesOnTrainingSet = true,
             };
         return new FederatedData(training, PatientTable.Concat([.. tests.Where(test => test.Rows > 0)]))
         {

@@ -32,13 +32,13 @@ public sealed record ModelPatients(PatientRecords Train, PatientRecords Test, IT
     public Action<Table> OnFilesRead { get; init; } = _ => { };
 
     // A probe's features do not exist before its files are read, and with differential privacy that follows the charge.
-    public override Readiness Check(IQuestion question)
+    public override Readiness CheckReadiness(IQuestion question)
     {
         var features = question is PrivateQuestion ? Trainer.OutlineFeatures(Train.Table) : null;
         if (features is null)
-            return base.Check(question);
+            return base.CheckReadiness(question);
         var nobody = new PatientRecords(features, [], []);
-        return new JobPatients(nobody, nobody).Check(question);
+        return new JobPatients(nobody, nobody).CheckReadiness(question);
     }
 
     public ValueTask<IDisposable?> ReserveAsync(CancellationToken cancellationToken) =>
@@ -56,7 +56,7 @@ public sealed record ModelPatients(PatientRecords Train, PatientRecords Test, IT
     {
         var query = (PrivateQuestion)question;
         if (query is ModelQuestion { EvaluatedModel: { } weights } evaluation)
-            Defer(() => EvaluateHere(evaluation.Plan, weights));
+            Defer(() => EvaluateLocally(evaluation.Plan, weights));
         var readable = await ReadFilesAsync(cancellationToken);
         var table = readable.Compute(query.Columns);
         var outputs = await Trainer.ComputeOutputsAsync(table, query, cancellationToken);
@@ -88,13 +88,14 @@ public sealed record ModelPatients(PatientRecords Train, PatientRecords Test, IT
         PatientRecords Move(PatientRecords records) => records with { Table = table };
     }
 
-    private void EvaluateHere(TrainingPlan plan, GlobalModel weights)
+    private void EvaluateLocally(TrainingPlan plan, GlobalModel weights)
     {
         var design = plan.Model.Design;
         var selected = RowFilter.Parse(plan.Context).Apply(plan.OnlyEvaluates ? Train : Test);
         var table = design.Tabulate(selected.KeepUsable(design, onlyLearnable: true), "the hospital's query");
         if (table.Rows > 0)
-            OnEvaluated?.Invoke(plan, weights, ModelCatalog.Create(plan.Model).Predict(plan.ReadWeights(weights), table));
+            OnEvaluated?.Invoke(
+                plan, weights, ModelCatalog.Create(plan.Model).Predict(plan.ReadWeights(weights), table));
     }
 }
 

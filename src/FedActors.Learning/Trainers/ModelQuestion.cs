@@ -39,8 +39,10 @@ internal sealed record ModelQuestion(TrainingPlan Plan, int Length, Func<IPatien
         TrainingPlan plan, GlobalModel weights, int length, Func<IRowPredictor, IPatientQuery> createQuery)
     {
         if (!plan.Model.IsNetwork)
-            return new ModelQuestion(plan, length, () => createQuery(new RowModel(plan.Model, plan.ReadWeights(weights))));
-        var outputs = plan.Model.Network?.Mask is { } mask ? PrivateOutputs.CountScores(mask) : plan.Model.Layout.Outputs;
+            return new ModelQuestion(plan, length, () =>
+                createQuery(new RowModel(plan.Model, plan.ReadWeights(weights))));
+        var outputs =
+            plan.Model.Network?.Mask is { } mask ? PrivateOutputs.CountScores(mask) : plan.Model.Layout.Outputs;
         return new ModelQuestion(plan, length, () => PredictionQuery.Create(createQuery, outputs))
         {
             Call = new NetworkCall(NetworkPass.Prediction, () => plan.ReadNetworkWeights(weights)),
@@ -69,7 +71,7 @@ internal sealed record ModelQuestion(TrainingPlan Plan, int Length, Func<IPatien
             Design = design.Matrix.Design,
             Features = design.Features,
             Outcome = design.Target.ReadOutcome(),
-            Values = plan.Subgroups.BindPlaces(),
+            Values = plan.Subgroups.BindLevelIndices(),
             // The runner has its own limit for a network.
             ModelOperations = model.IsNetwork ? 0 : operations,
         };
@@ -78,7 +80,7 @@ internal sealed record ModelQuestion(TrainingPlan Plan, int Length, Func<IPatien
     public override async ValueTask<Readiness> PrepareAsync(IJobData data)
     {
         var readiness = await data.Trainer.PrepareAsync(Plan, default);
-        return readiness.Fault is null ? data.Check(this) : readiness;
+        return readiness.Fault is null ? data.CheckReadiness(this) : readiness;
     }
 }
 

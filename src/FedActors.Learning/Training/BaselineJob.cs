@@ -122,7 +122,12 @@ public sealed class BaselineJob
         // dp-auto has no penalty to share. This one is a prior that gives the linear predictor a standard deviation of
         // 2.
         var penalty = federated.IsDpAuto ? federated.Model.Features.Length / 4.0 : federated.Algorithm.Penalty;
-        return new NewtonSettings { L2 = penalty, Rounds = IsWide(federated) ? RoundsOfWideFit : 10 * NewtonSettings.DefaultRounds };
+        return new NewtonSettings
+        {
+            L2 =
+            penalty,
+            Rounds = IsWide(federated) ? RoundsOfWideFit : 10 * NewtonSettings.DefaultRounds
+        };
     }
 
     // A private network is compared with the default training that it would have without differential privacy.

@@ -25,7 +25,7 @@ internal sealed class FeatureMoments(ModelDesign draft)
     private const int MinMissingForIndicator = 10;
 
     // A hospital computes this many cells of the matrix at once.
-    private const int CellsAtOnce = 1 << 21;
+    private const int CellsPerBlock = 1 << 21;
 
     private readonly Design _design = draft.Matrix.Design;
     private readonly Variable[] _inputs =
@@ -39,7 +39,7 @@ internal sealed class FeatureMoments(ModelDesign draft)
     {
         var width = _design.Columns.Length;
         var sums = new ColumnSums[width + 1];
-        foreach (var rows in records.InTableOrder.Rows.Chunk(1 + CellsAtOnce / width))
+        foreach (var rows in records.InTableOrder.Rows.Chunk(1 + CellsPerBlock / width))
             ColumnSums.Add(_design.Evaluate(new PatientRecords(records.Table, rows, rows)), sums.AsSpan(..width));
         var unscaled = draft.Target with { Centre = 0, Scale = 1 };
         ColumnSums.Add(unscaled.ReadOutcomes(records, "job.target").Labels, sums.AsSpan(width));
@@ -144,14 +144,14 @@ internal sealed class FeatureMoments(ModelDesign draft)
 
     private struct ColumnSums
     {
-        private const int MomentsAt = 2;
+        private const int MomentsOffset = 2;
 
         private long _count;
         private long _notBinary;
         private DoubleDoubleSum _sum;
         private DoubleDoubleSum _squares;
 
-        public static int Length => MomentsAt + MomentSums.Length;
+        public static int Length => MomentsOffset + MomentSums.Length;
 
         // Code that is compiled ahead has no instruction for a fused multiply-add.
         [MethodImpl(MethodImplOptions.AggressiveOptimization)]
@@ -173,7 +173,7 @@ internal sealed class FeatureMoments(ModelDesign draft)
         public static ColumnSummary Read(double[] totals)
         {
             var known = (long)totals[0];
-            var (mean, variance) = known == 0 ? (0, 0) : MomentSums.Read(known, totals.AsSpan(MomentsAt));
+            var (mean, variance) = known == 0 ? (0, 0) : MomentSums.Read(known, totals.AsSpan(MomentsOffset));
             return new ColumnSummary(known, IsBinary: totals[1] == 0, mean, Math.Sqrt(variance));
         }
 

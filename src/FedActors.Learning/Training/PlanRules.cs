@@ -22,43 +22,48 @@ internal static class PlanRules
     public static IEnumerable<Fault> FindFaults(TrainingPlan plan)
     {
         // The other rules need a sound model.
-        if (ModelRules.FindFaults(plan).ToList() is [_, ..] ofModel)
-            return ofModel;
-        var ofNoise = plan.HasNoise ? CheckNoise(plan) : [];
-        var ofSelection = plan.Evaluation.Selects ? CheckSelection(plan) : [];
-        var ofDpAuto = plan.IsDpAuto && plan.HasNoise ? CheckDpAuto(plan) : [];
-        return CheckAlgorithm(plan).Concat(ofSelection).Concat(ofNoise).Concat(ofDpAuto);
+        if (ModelRules.FindFaults(plan).ToList() is [_, ..] modelFaults)
+            return modelFaults;
+        var noiseFaults = plan.HasNoise ? CheckNoise(plan) : [];
+        var selectionFaults = plan.Evaluation.Selects ? CheckSelection(plan) : [];
+        var dpAutoFaults = plan.IsDpAuto && plan.HasNoise ? CheckDpAuto(plan) : [];
+        return CheckAlgorithm(plan).Concat(selectionFaults).Concat(noiseFaults).Concat(dpAutoFaults);
     }
 
     private static IEnumerable<Fault> CheckAlgorithm(TrainingPlan plan)
     {
         const string Key = "training.algorithm";
         if (plan.IsExactFit && !plan.Model.IsProbe && !ModelTraits.Of(plan.Model.Kind).HasHessian)
-            yield return Conflict(Key,
+            yield return CreateConflictFault(Key,
                 $"newton needs second derivatives, which {EnumText.Of(plan.Model.Kind)} does not support.",
                 "Use fedavg, or choose another model.");
         if (plan is { Model.Kind: ModelKind.Cox, IsExactFit: false, HasNoise: false })
-            yield return Conflict(Key, $"A Cox model is always fitted exactly, and {plan.Algorithm.Name} cannot do that.",
+            yield return CreateConflictFault(
+                Key, $"A Cox model is always fitted exactly, and {plan.Algorithm.Name} cannot do that.",
                 "Set training.algorithm = newton, and remove the keys of gradient steps.");
         // A network's file always has weights.
         var hasStartWeights = plan.Context.Terms.Weights is not null && !plan.Model.IsNetwork;
         if (plan.IsExactFit && (plan.Context.Terms.StartFrom is not null || hasStartWeights))
-            yield return Conflict("start-from", "newton finds the exact fit, and starts from no earlier model.",
+            yield return CreateConflictFault(
+                "start-from", "newton finds the exact fit, and starts from no earlier model.",
                 "Remove it, or set training.algorithm = fedavg.");
         if (plan.IsExactFit && plan.SecureAggregation.RingBits == 32)
-            yield return Conflict("secure-aggregation.ring-bits", "newton needs more precision than 32 bits.",
+            yield return CreateConflictFault(
+                "secure-aggregation.ring-bits", "newton needs more precision than 32 bits.",
                 "Set ring-bits = 64, or remove the key.");
         if (plan.Model.IsScript && plan.Algorithm is FedProxSettings)
-            yield return Conflict(Key, "fedprox changes the steps of the training. A script takes its steps itself.",
+            yield return CreateConflictFault(
+                Key, "fedprox changes the steps of the training. A script takes its steps itself.",
                 "Use fedavg, fedavgm, fedadam, fedyogi or fedadagrad. Or pull the weights back in the script.");
         if (plan.Algorithm is FedSgdSettings && (!plan.Model.IsNetwork || plan.HasNoise))
-            yield return Conflict(Key, "fedsgd trains only PyTorch networks, and only without differential privacy.",
+            yield return CreateConflictFault(
+                Key, "fedsgd trains only PyTorch networks, and only without differential privacy.",
                 "Remove the key. With differential privacy, the default also sends one gradient in each round.");
         if (plan.Algorithm is FedSgdSettings && plan.SecureAggregation.RingBits != FedSgdSettings.Encoding.RingBits)
-            yield return Conflict("secure-aggregation.ring-bits", "The gradients of fedsgd need 64 bits.",
+            yield return CreateConflictFault("secure-aggregation.ring-bits", "The gradients of fedsgd need 64 bits.",
                 "Remove the key, or set training.algorithm = fedavg.");
         if (plan.Algorithm is DpAutoSettings or DpSgdSettings && !plan.HasNoise)
-            yield return Conflict(
+            yield return CreateConflictFault(
                 Key, $"{plan.Algorithm.Name} adds differential privacy, which this job does not ask for.",
                 "Set privacy.epsilon. To train without differential privacy, set training.algorithm = fedavg.");
     }
@@ -69,15 +74,16 @@ internal static class PlanRules
         const string UseDpSgd = "set training.algorithm = dp-sgd";
         var privacy = plan.Privacy;
         if (privacy.NoiseMultiplier is not null)
-            yield return Conflict("privacy.noise-multiplier", "dp-auto divides an epsilon among its sums.",
+            yield return CreateConflictFault("privacy.noise-multiplier", "dp-auto divides an epsilon among its sums.",
                 $"Give privacy.epsilon instead, or {UseDpSgd}.");
         if (!privacy.DerivesClip)
-            yield return Conflict("privacy.clip", "dp-auto finds its clip itself.", $"Remove the key, or {UseDpSgd}.");
+            yield return CreateConflictFault(
+                "privacy.clip", "dp-auto finds its clip itself.", $"Remove the key, or {UseDpSgd}.");
         if (privacy.SamplingRate != 1)
-            yield return Conflict(
+            yield return CreateConflictFault(
                 "privacy.sampling-rate", "dp-auto takes all patients in each step.", $"Remove the key, or {UseDpSgd}.");
         if (plan.SecureAggregation.RingBits == 32)
-            yield return Conflict("secure-aggregation.ring-bits",
+            yield return CreateConflictFault("secure-aggregation.ring-bits",
                 "dp-auto uses 32 bits only where they add less than 3% of noise.",
                 "Remove the key, so that dp-auto can choose.");
     }
@@ -87,18 +93,19 @@ internal static class PlanRules
         const string Purpose = "To keep the best model or to stop early, a job";
         var key = plan.Evaluation.Keep == ModelChoice.Best ? "evaluation.keep" : "evaluation.patience";
         if (!plan.HospitalsEvaluate)
-            yield return Conflict(key, $"{Purpose} needs evaluations by the hospitals. They are off in this job.",
+            yield return CreateConflictFault(
+                key, $"{Purpose} needs evaluations by the hospitals. They are off in this job.",
                 "Set evaluation.by-hospitals = on and remove any privacy settings, or set keep = last and "
                     + "patience = off.");
         if (plan.Evaluation.Validation == 0)
-            yield return Conflict("evaluation.validation", $"{Purpose} needs validation patients.",
+            yield return CreateConflictFault("evaluation.validation", $"{Purpose} needs validation patients.",
                 "Remove the key, or set evaluation.keep = last and patience = off.");
         if (plan.Context.Participation.Fraction < 1)
-            yield return Conflict("participation.fraction",
+            yield return CreateConflictFault("participation.fraction",
                 $"{Purpose} must test each model on the same patients. This job invites other hospitals to each round.",
                 "Set it to 1, or set evaluation.keep = last and patience = off.");
         if (plan.ListMetrics().IsEmpty)
-            yield return Conflict("evaluation.metrics", $"{Purpose} needs a metric.",
+            yield return CreateConflictFault("evaluation.metrics", $"{Purpose} needs a metric.",
                 "Declare a metric that the script sends, or name a target.");
     }
 
@@ -108,13 +115,13 @@ internal static class PlanRules
         foreach (var fault in CheckClipping(plan))
             yield return fault;
         if (plan.Privacy is { EvaluationShare: > 0, Epsilon: null })
-            yield return NeedOthers(
+            yield return CreateModeFault(
                 "evaluation-share", plan.FindObstacleToNoisyEvaluation()!, "Remove evaluation-share.");
         if (plan.IsExactFit)
             yield return RefuseMode("Newton sends second derivatives, and nothing clips what one patient adds to them.",
                 "Remove job.training.algorithm, or remove the privacy settings.");
         if (plan.Algorithm is FedAvgSettings { BatchSize: { } size })
-            yield return NeedOthers("sampling-rate",
+            yield return CreateModeFault("sampling-rate",
                 $"Differential privacy does not support batches of a fixed size ({size} patients): it needs Poisson "
                     + "samples.",
                 "Set job.training.batch-size = full, and set job.privacy.sampling-rate to the share of patients in a "
@@ -134,10 +141,10 @@ internal static class PlanRules
                 "Train a model such as logistic-regression, or remove the privacy settings.");
     }
 
-    private static Fault Conflict(string key, string what, string fix) =>
+    private static Fault CreateConflictFault(string key, string what, string fix) =>
         SettingFault.Describe(InputFaults.NotAllowedTogether, key, what, fix);
 
-    private static Fault NeedOthers(string key, string what, string fix) =>
+    private static Fault CreateModeFault(string key, string what, string fix) =>
         SettingFault.Describe(PrivacyFaults.ModeNeedsOtherSettings, $"privacy.{key}", what, fix);
 
     private static Fault RefuseMode(string what, string fix) =>

@@ -35,8 +35,8 @@ public readonly record struct DropoutForecast(double Share, int Hospitals, doubl
 /// unknown.</param>
 /// <param name="Dropouts">The same if 10, 20 and 30 % of the hospitals drop out; empty if the job's size is
 /// unknown.</param>
-/// <param name="TruePositiveRate">The largest share of participants that an attacker can identify with false alarms for 1 % of the
-/// others.</param>
+/// <param name="TruePositiveRate">The largest share of participants that an attacker can identify with false alarms for
+/// 1 % of the others.</param>
 public sealed record PrivacyForecast(
     double NoiseMultiplier, PrivacyBudget Enforced, ImmutableArray<(long Rounds, double Epsilon)> EpsilonByRound,
     double? SignalToNoise, ImmutableArray<DropoutForecast> Dropouts, double TruePositiveRate)
@@ -66,28 +66,30 @@ public sealed record PrivacyForecast(
     /// <summary>Computes the forecast. Its noise and its rounds are those of most of the job's sums.</summary>
     /// <param name="run">A job with differential privacy.</param>
     /// <exception cref="FaultException">FA-6006: no noise reaches the epsilon.</exception>
-    public static PrivacyForecast Of(AnalysisRun run, JobSize? size)
+    public static PrivacyForecast Compute(AnalysisRun run, JobSize? size)
     {
         var noise = run.Limits.MainNoise!;
         var enforced = run.ComputePrivacyCost();
-        var accountant = RdpAccountant.Integer.Compose(run.Budget!.Terms.Whole);
-        var found = MembershipInferenceBound.Found(accountant, FalsePositiveRate);
+        var accountant = RdpAccountant.Integer.Compose(run.Budget!.Terms.ComposedEvent);
+        var found = MembershipInferenceBound.ComputeMaxTruePositiveRate(accountant, FalsePositiveRate);
         // Only a tuned training has equal rounds.
-        var course = run.Model is TrainingPlan { IsDpAuto: false, OnlyEvaluates: false } ? ListEpsilonByRound(noise) : [];
-        var forecast = new PrivacyForecast(noise.Multiplier, enforced, course, null, [], found);
+        var epsilonByRound =
+            run.Model is TrainingPlan { IsDpAuto: false, OnlyEvaluates: false } ? ListEpsilonByRound(noise) : [];
+        var forecast = new PrivacyForecast(noise.Multiplier, enforced, epsilonByRound, null, [], found);
         if (run.Model is TrainingPlan { OnlyEvaluates: false } training)
         {
             var counted = size is { } given ? training with { Patients = given.Patients } : training;
             var hospitals =
-                size?.Hospitals ?? Math.Max(run.Context.Participation.CountMin(), noise.Privacy.MinimumSurvivors);
+                size?.Hospitals
+                    ?? Math.Max(run.Context.Participation.GetMinHospitals(), noise.Privacy.MinimumSurvivors);
             forecast = forecast with { TrainingSampleSize = SampleSizeCheck.TryCreate(counted, hospitals) };
         }
         if (size is not { } known)
             return forecast;
         return forecast with
         {
-            SignalToNoise = Ratio(noise, known, known.Hospitals),
-            Dropouts = [.. DropoutShares.Select(share => Dropout(run.Quorum, noise, known, share))],
+            SignalToNoise = ComputeSignalToNoise(noise, known, known.Hospitals),
+            Dropouts = [.. DropoutShares.Select(share => ForecastDropout(run.Quorum, noise, known, share))],
         };
     }
 
@@ -108,15 +110,15 @@ public sealed record PrivacyForecast(
             .Select(count => (count, budget.ComputeEpsilon(others + count * noise.Parts)))];
     }
 
-    private static DropoutForecast Dropout(Quorum quorum, StepNoise noise, JobSize size, double share)
+    private static DropoutForecast ForecastDropout(Quorum quorum, StepNoise noise, JobSize size, double share)
     {
         var left = size.Hospitals - (int)Math.Ceiling(share * size.Hospitals - 1e-9);
         if (left >= quorum.CountNeeded(size.Hospitals))
-            return new DropoutForecast(share, left, Ratio(noise, size, left), MoreNoise: null);
+            return new DropoutForecast(share, left, ComputeSignalToNoise(noise, size, left), MoreNoise: null);
 
         // A secure sum needs its quorum, whatever the noise is.
         var privacy = noise.Privacy;
-        var neededAnyway = Thresholds.Choose(size.Hospitals, quorum.Participation.CountMin()).MinSurvivors;
+        var neededAnyway = Thresholds.Choose(size.Hospitals, quorum.Participation.GetMinHospitals()).MinSurvivors;
         var honest = left - privacy.AssumedColluders;
         if (!privacy.IsDistributed || left < neededAnyway || honest <= 0)
             return new DropoutForecast(share, left, SignalToNoise: null, MoreNoise: null);
@@ -124,7 +126,7 @@ public sealed record PrivacyForecast(
         return new DropoutForecast(share, left, SignalToNoise: null, moreNoise);
     }
 
-    private static double Ratio(StepNoise noise, JobSize size, int left)
+    private static double ComputeSignalToNoise(StepNoise noise, JobSize size, int left)
     {
         var privacy = noise.Privacy;
         var patients = size.Patients * ((double)left / size.Hospitals);

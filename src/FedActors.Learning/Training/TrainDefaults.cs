@@ -32,7 +32,7 @@ internal static class TrainDefaults
             settings = settings with { Evaluation = settings.Evaluation with { Every = 1 } };
         if (settings.Training is FedSgdSettings)
         {
-            job = job with { Settings = job.Settings with { SecureAggregation = SuitGradients(job, isGiven) } };
+            job = job with { Settings = job.Settings with { SecureAggregation = WithGradientEncoding(job, isGiven) } };
             var every = Math.Max(1, settings.Training.Rounds / EvaluationsOfFedSgd);
             if (!isGiven("evaluation.every"))
                 settings = settings with { Evaluation = settings.Evaluation with { Every = every } };
@@ -55,7 +55,7 @@ internal static class TrainDefaults
         new("privacy.rows-per-patient", "a training takes all rows of a patient", "choose another analysis"),
     ];
 
-    private static SecureAggregationPlan SuitGradients(JobContext job, Func<string, bool> isGiven)
+    private static SecureAggregationPlan WithGradientEncoding(JobContext job, Func<string, bool> isGiven)
     {
         var given = job.Settings.SecureAggregation;
         return new SecureAggregationPlan
@@ -89,7 +89,8 @@ internal static class TrainDefaults
         DpAutoSettings =>
             UnusedSetting.List("the algorithm dp-auto chooses its steps itself", "set training.algorithm = dp-sgd",
             "training.local-steps", "training.learning-rate", "training.l2"),
-        NewtonSettings => UnusedSetting.List("the algorithm newton takes no gradient steps", "set training.algorithm = fedavg",
+        NewtonSettings =>
+            UnusedSetting.List("the algorithm newton takes no gradient steps", "set training.algorithm = fedavg",
             "training.local-steps", "training.learning-rate", "training.batch-size"),
         FedSgdSettings => UnusedSetting.List("fedsgd takes its batch size from the epochs in each round",
             "set training.algorithm = fedavg", "training.batch-size"),

@@ -146,7 +146,7 @@ public sealed class TrainableModel(TrainingPlan plan)
         catch (FaultException)
         {
             throw new FaultException(
-                DivergenceAdvice.Fault("Training diverged. The next model's predictions are not finite."));
+                DivergenceAdvice.CreateFault("Training diverged. The next model's predictions are not finite."));
         }
     }
 
@@ -167,5 +167,5 @@ public sealed class TrainableModel(TrainingPlan plan)
 
 /// <summary>How long a training takes.</summary>
 /// <param name="Algorithm">The name in the job file.</param>
-/// <param name="OpenEnd">Its length in words, if <paramref name="LastRound"/> is only a limit; else null.</param>
+/// <param name="OpenEnd">Its length in words, if <paramref name="LastRound"/> is only a limit; otherwise null.</param>
 public sealed record TrainingSchedule(string Algorithm, int LastRound, string? OpenEnd);

@@ -28,7 +28,7 @@ internal static class TrainingBinder
         var declared = BindDesign(plan.Model, dictionary);
         plan = plan with { Model = plan.Model.With(declared) };
         if (plan.Model.IsNetwork)
-            NetworkInputs.RequireFit(plan.Model, dictionary);
+            NetworkInputs.RequireCompatible(plan.Model, dictionary);
         SettingFault.ThrowIfAny(ModelRules.FindFaults(plan.WithWidestDesign()));
         if (!plan.Times.IsEmpty)
             BaselineHazard.CheckTimes(
@@ -58,7 +58,11 @@ internal static class TrainingBinder
     {
         var (inputs, target, formula) = settings.ListColumns();
         var model = settings.Model.ToPlan().With(new ModelDesign(target) { Inputs = inputs, Formula = formula });
-        model = model with { IsProbe = model.Network?.Probe is not null && settings.Training is NewtonSettings or DpAutoSettings };
+        model = model with
+        {
+            IsProbe =
+            model.Network?.Probe is not null && settings.Training is NewtonSettings or DpAutoSettings
+        };
 
         // Results lead with the chosen metric.
         var evaluation = settings.Evaluation;
@@ -129,7 +133,11 @@ internal static class TrainingBinder
         plan = plan with { Model = model, Algorithm = plan.Algorithm.WithModelDefaults(model, squaredLength) };
         if (!plan.Privacy.DerivesClip)
             return plan;
-        return plan with { Context = plan.Context.With(plan.Privacy with { Clip = DataIndependentDefaults.ChooseClip(scaled) }) };
+        return plan with
+        {
+            Context =
+            plan.Context.With(plan.Privacy with { Clip = DataIndependentDefaults.ChooseClip(scaled) })
+        };
     }
 
     // Weights fit only the inputs that they were trained on. So an earlier job also gives its centres and scales.

@@ -62,7 +62,7 @@ public sealed record TrainingLimits(
     }
 
     private static RuleVerdict Judge(string key, bool holds, string asked, string allowed) =>
-        RuleVerdict.Judge(key, holds, TrainingFaults.UpdateAgainstPolicy, asked, allowed);
+        RuleVerdict.Create(key, holds, TrainingFaults.UpdateAgainstPolicy, asked, allowed);
 
     private static string Write(double value) => RuleVerdict.Write(value);
 

@@ -23,7 +23,7 @@ public sealed class TrainingRequest(JobContext job)
 
     /// <summary>False if the settings alone rule out a test with differential privacy, however many patients there
     /// are.</summary>
-    public bool MayBeTestedWithNoise =>
+    public bool MayEvaluateWithNoise =>
         job.Privacy.EvaluationShare > 0 && _settings.Evaluation.ByHospitals && _settings.Model.Kind != ModelKind.Cox;
 
     /// <summary>The job for a simulation that tests the model itself. Its held-out patients never train.</summary>

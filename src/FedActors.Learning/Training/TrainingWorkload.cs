@@ -29,10 +29,11 @@ public sealed record TrainingWorkload(long BytesPerRound, int Rounds, double? Pa
         {
             _ when job.Model.IsScript => workload,
             DpAutoSettings => workload with { Passes = 1 },
-            LocalSgdSettings steps when job.HasNoise => workload with { Passes = steps.LocalSteps * job.Privacy.SamplingRate },
+            LocalSgdSettings steps when job.HasNoise =>
+                workload with { Passes = steps.LocalSteps * job.Privacy.SamplingRate },
             FedSgdSettings settings => workload with
             {
-                Passes = settings.ChooseShare(allRows: long.MaxValue),
+                Passes = settings.GetBatchFraction(allRows: long.MaxValue),
                 GrowsForFewRows = settings.Epochs is null,
             },
             FedAvgSettings settings => workload with { Passes = settings.Epochs ?? 1 },

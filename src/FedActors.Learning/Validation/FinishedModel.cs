@@ -42,7 +42,7 @@ public sealed class FinishedModel
         description["numbers"] = EnumText.Of(layout.Element);
         _description = description.ToJsonString();
         _model = ModelJson.Read(description);
-        if ($"{ModelHash.Of(_model, Weights.Hash)}" != result.ModelSha256)
+        if ($"{ModelHash.Compute(_model, Weights.Hash)}" != result.ModelSha256)
             throw Refuse("The model does not have the SHA-256 that result.json names. Its description or "
                 + "model.safetensors was changed.", "Export the result again.");
     }
@@ -89,7 +89,7 @@ public sealed class FinishedModel
     public ReadOnlyMemory<byte> Graph { get; }
 
     /// <summary>Null for a regression.</summary>
-    public ModelMetadata? Facts => _model?.ToMetadata();
+    public ModelMetadata? Metadata => _model?.ToMetadata();
 
     /// <summary>The variables that the model may use.</summary>
     public ImmutableArray<NamedExpression> Variables { get; }

@@ -38,10 +38,11 @@ internal sealed class NoisyValidation : IAnalysis
         _threshold = settings.Evaluation.Threshold;
         validated.RequireRanges();
         ImmutableArray<string>? reached = validated.TrainedJob is null ? null : validated.Limits.Columns;
-        _cohort = new NoisyCohort(job, selection, RepeatedSum.PlanBudget(job, CountParts), MeasureNeed, reached)
-        {
-            Columns = validated.DeclareColumns(),
-        };
+        _cohort =
+            new NoisyCohort(job, selection, RepeatedSum.PlanBudget(job, CountParts), GetRequiredSampleSize, reached)
+            {
+                Columns = validated.DeclareColumns(),
+            };
     }
 
     public AnalysisLimits Limits => field ??= new(MaxRounds: 1)
@@ -80,14 +81,14 @@ internal sealed class NoisyValidation : IAnalysis
         if (RepeatedSum.Read(state) is { } totals)
             return test.Publish(totals.Values, totals.Noise, result);
         return result.Warn(AnalysisFaults.NotEvaluated, "The prediction is not tested. With this noise, a test needs "
-            + Invariant($"about {test.Needed:#,0} {test.NameOfPatients}, ")
+            + Invariant($"about {test.RequiredPatients:#,0} {test.PatientsLabel}, ")
             + Invariant($"but the noisy count is {Math.Max(0, test.Patients):#,0}. Include more patients, or raise ")
             + "privacy.epsilon.");
     }
 
-    private RequiredSampleSize MeasureNeed(double noise)
+    private RequiredSampleSize GetRequiredSampleSize(double noise)
     {
-        var needed = ChooseEvaluation(new double[Outcomes], noise).Needed;
+        var needed = ChooseEvaluation(new double[Outcomes], noise).RequiredPatients;
         return IsBinary ? new RequiredSampleSize("for a test", 2 * needed, needed)
             : new RequiredSampleSize("for a test", needed, 0);
     }
@@ -96,7 +97,7 @@ internal sealed class NoisyValidation : IAnalysis
     {
         var counted = state.Find<Counted>()!;
         var test = ChooseEvaluation(counted.Outcomes, counted.NoiseOfEvaluation);
-        var min = Math.Max(_cohort.Context.MinimumCount, test.Needed);
+        var min = Math.Max(_cohort.Context.MinimumCount, test.RequiredPatients);
         return test.Patients < min ? null : _validated.CreateQuestion(state, test, _cohort.Columns);
     }
 

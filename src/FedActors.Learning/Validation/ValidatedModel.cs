@@ -37,19 +37,19 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
     private readonly ModelDesign _design;
     private readonly DataDictionary _dictionary;
     private readonly string _identity;
-    private readonly bool _isOwnNetwork;
+    private readonly bool _isExternalNetwork;
 
     public ValidatedModel(ValidateSettings settings, JobContext job)
     {
         _describedModel = ReadModel(settings.Model, WarmStartMetadata.Read(job).Model);
-        _isOwnNetwork = _describedModel is { IsNetwork: true, Design.HasFixedTerms: false };
-        if (_isOwnNetwork)
-            _describedModel = BindOwnNetwork(_describedModel, job.Columns);
+        _isExternalNetwork = _describedModel is { IsNetwork: true, Design.HasFixedTerms: false };
+        if (_isExternalNetwork)
+            _describedModel = BindExternalNetwork(_describedModel, job.Columns);
         _job = ReadJob(settings, job, _describedModel);
         _design = _job.Model.Design;
         _dictionary = job.Columns;
         _identity = job.StartWeights is { } weights
-            ? $"SHA-256 {_job.Identify(weights)}"
+            ? $"SHA-256 {_job.ComputeHash(weights)}"
             : $"that of job {job.Terms.StartFrom ?? throw CreateDamagedModelFault()}";
         CheckSettings(settings);
         CheckDictionary();
@@ -93,7 +93,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
     public void AddTo(Selection selection)
     {
         if (Outcome == OutcomeKind.Survival)
-            selection.Need(Key, new SurvivalOutcome(
+            selection.RequireFormula(Key, new SurvivalOutcome(
                 Target.Start is { } start
                     ? ReadColumn(start)
                     : null, ReadColumn(Target.Time), ReadColumn(Target.Event)));
@@ -108,7 +108,8 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
 
     public QueryColumns DeclareColumns() => ModelQuestion.DeclareColumns(_job);
 
-    public PrivateQuestion CreateQuestion(AnalysisState state, PrivateEvaluation evaluationSettings, QueryColumns columns) =>
+    public PrivateQuestion CreateQuestion(
+        AnalysisState state, PrivateEvaluation evaluationSettings, QueryColumns columns) =>
         ModelQuestion.CreateEvaluation(_job, state.Weights, evaluationSettings) with { Columns = columns };
 
     public ValueRange RequireRanges()
@@ -133,9 +134,9 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
                 $"The model does not know all values of '{column.Name}'. The others count as {substitute}.",
                 column.Name);
         }
-        result = result.WithTestedModel(_job.Identify(_job.ReadParameters(state.Weights).Hash));
-        if (_isOwnNetwork)
-            return ExplainOwnNetwork(result);
+        result = result.WithEvaluatedModelHash(_job.ComputeHash(_job.ReadParameters(state.Weights).Hash));
+        if (_isExternalNetwork)
+            return ExplainExternalNetwork(result);
         return result.Explain($"We tested a finished model ({EnumText.Of(_job.Model.Kind)}, {_identity}) without "
             + "training it. Missing inputs were treated as in its training. If it was trained on these patients, "
             + "the figures are too good.");
@@ -143,7 +144,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
 
     // No training has decided how to scale or impute, so the network receives the values as they are. A formula leaves
     // out the rows that lack one.
-    private static ModelPlan BindOwnNetwork(ModelPlan model, DataDictionary dictionary)
+    private static ModelPlan BindExternalNetwork(ModelPlan model, DataDictionary dictionary)
     {
         var design = model.Design with { Target = DeclaredTarget.Bind(model.Design.Target, dictionary) };
         design = NetworkInputs.Declare(design, dictionary);
@@ -152,7 +153,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
         return model.With(design.WithDeclarations(dictionary).WithoutScaling());
     }
 
-    private JobResult ExplainOwnNetwork(JobResult result)
+    private JobResult ExplainExternalNetwork(JobResult result)
     {
         if (_job.Model.Network!.Terms is { IsEmpty: false } terms)
             result = result.Warn(NetworkFaults.InputsUnscaled,
@@ -212,7 +213,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
     {
         SettingFault.ThrowIfAny(ModelRules.FindFaults(_job));
         if (_job.Model.IsNetwork)
-            NetworkInputs.RequireFit(_job.Model, _dictionary);
+            NetworkInputs.RequireCompatible(_job.Model, _dictionary);
         if (settings.Prediction is not null)
             throw SettingFault.Forbid("prediction", "the model predicts");
         var predicted = _job.Model.Network?.Mask?.Column ?? Target.Name;

@@ -107,7 +107,7 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
         if (_survival is null)
             selection.Require("target", _target);
         else
-            selection.Need("target", _survival);
+            selection.RequireFormula("target", _survival);
         selection.Outcome = _target;
         selection.Require("prediction", _predictions.Select(part => part with { ExclusionReason = "no prediction" }));
         if (_survival is null)
@@ -136,7 +136,7 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
     public QueryColumns DeclareColumns() => new(_job)
     {
         Outcome = _classes.IsEmpty ? _target : _target.KeepLevels(_classes),
-        Values = [.. Subgroups.BindPlaces(), .. _predictions],
+        Values = [.. Subgroups.BindLevelIndices(), .. _predictions],
     };
 
     public PrivateQuestion CreateQuestion(AnalysisState state, PrivateEvaluation test, QueryColumns columns) =>

@@ -77,7 +77,7 @@ internal sealed class ValidationJob
 
         if (_subject.TrainedJob is { Model.IsBuiltIn: false })
             yield return new PublicationStage(new AnalysisLimits(MaxRounds: 0),
-                (state, result) => FinalPredictions.WarnOfUntested(result, state, cohort.Read(state).Used));
+                (state, result) => FinalPredictions.WarnOfUnevaluated(result, state, cohort.Read(state).Used));
         if (_subject.Outcome is OutcomeKind.Binary or OutcomeKind.Real or OutcomeKind.Survival)
             yield return new AnalysisSequence(
                 new CalibrationStage(_job, cohort, _subject.Outcome, _subject.Goal.Target, CreateModel)

@@ -22,8 +22,8 @@ internal sealed class BackupFolder : IDisposable
     {
         DeleteLeftovers(parent);
         _outer = Path.Combine(parent, Prefix + Path.GetRandomFileName());
-        PrivateFile.MakeFolder(_outer);
-        _lock = FolderLock.Hold(_outer);
+        PrivateFile.EnsureFolder(_outer);
+        _lock = FolderLock.TryAcquire(_outer);
         _root = Directory.CreateDirectory(Path.Combine(_outer, "content")).FullName;
     }
 
@@ -46,7 +46,7 @@ internal sealed class BackupFolder : IDisposable
     {
         foreach (var folder in Directory.GetDirectories(parent, $"{Prefix}*"))
         {
-            if (FolderLock.Hold(folder) is not { } unused)
+            if (FolderLock.TryAcquire(folder) is not { } unused)
                 continue;
             unused.Dispose();
             Directory.Delete(folder, recursive: true);
@@ -60,7 +60,7 @@ internal sealed class BackupFolder : IDisposable
     {
         if (Directory.Exists(from))
         {
-            PrivateFile.MakeFolder(to);
+            PrivateFile.EnsureFolder(to);
             foreach (var entry in Directory.GetFileSystemEntries(from))
                 Copy(entry, Path.Combine(to, Path.GetFileName(entry)));
             return;
@@ -129,7 +129,7 @@ internal sealed class BackupFolder : IDisposable
                 file.Flush(flushToDisk: true);
             }
             File.Move(part, path, overwrite: false);
-            FolderFlush.Of(path);
+            FolderFlush.FlushParent(path);
         }
         finally
         {

@@ -33,7 +33,7 @@ public static class NodeBackup
             SoftwareVersion.Text, node.Storage.Provider, [.. ListNamedFiles(node)]);
         try
         {
-            PrivateFile.MakeFolder(node.Data);
+            PrivateFile.EnsureFolder(node.Data);
             using var folder = new BackupFolder(node.Data);
             BackupFolder.Copy(node.File, folder.NodeFile);
             foreach (var (index, path) in manifest.Settings.Index())

@@ -52,8 +52,8 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
             using var backup = new BackupFolder(ChooseWorkFolder());
             var manifest = backup.Open(file, passphrase);
             var node = ReadNode(backup, manifest);
-            PrivateFile.MakeFolder(node.Data);
-            using var folderLock = FolderLock.Hold(node.Data)
+            PrivateFile.EnsureFolder(node.Data);
+            using var folderLock = FolderLock.TryAcquire(node.Data)
                 ?? throw CreateRefusal("The node is running.", node.Data, "Stop it, and repeat the command.");
             BackupFolder.DeleteLeftovers(NodeBackup.Locate(nodeFile, "."));
             var keepsLedger = HasNewerLedger(node, backup);
@@ -145,7 +145,8 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
 
     private bool HasNewerLedger(NodeOptions node, BackupFolder backup)
     {
-        if (node.Hospital?.Privacy is not { Ledger: var path } || ReadLedger(path) is not { } currentLedger)
+        var path = node.Hospital?.Privacy?.Ledger;
+        if (path is null || ReadLedger(path) is not { } currentLedger)
             return false;
         if (LedgerContainsHead(path, ReadLedger(backup.Ledger)!.Head))
         {
@@ -217,7 +218,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         var identity = new IdentityFolder(node.Identity);
         if (File.Exists(identity.KeyFile))
             return;
-        PrivateFile.MakeFolder(identity.Location);
+        PrivateFile.EnsureFolder(identity.Location);
         foreach (var file in identity.Files)
             CopyIfMissing(Path.Combine(backup.Identity, Path.GetFileName(file)), file);
     }
@@ -227,7 +228,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         if (paths.Count == 0)
             return;
         var folder = Path.Combine(node.Data, _replacedFolderName);
-        PrivateFile.MakeFolder(folder);
+        PrivateFile.EnsureFolder(folder);
         foreach (var path in paths)
         {
             var target = Path.Combine(folder, Path.GetFileName(path));

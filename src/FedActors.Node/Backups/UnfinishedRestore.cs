@@ -23,13 +23,13 @@ internal sealed class UnfinishedRestore(string data)
 
     internal void Mark()
     {
-        PrivateFile.Make(_file);
-        FolderFlush.Of(_file);
+        PrivateFile.EnsureFile(_file);
+        FolderFlush.FlushParent(_file);
     }
 
     internal void Clear()
     {
         File.Delete(_file);
-        FolderFlush.Of(_file);
+        FolderFlush.FlushParent(_file);
     }
 }

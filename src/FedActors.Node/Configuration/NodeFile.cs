@@ -60,7 +60,7 @@ public static class NodeFile
                 otherSection, "Remove the section, or change node.role.");
         // Mark the section as read, so that it is not also reported as an unknown key.
         node.Section(otherSection);
-        node.Done();
+        node.ReportUnknownKeys();
         faults.RemoveAll(
             fault => ignoredSections.Any(section => fault.Where.Contains(section, StringComparison.Ordinal)));
         return faults.Count == 0 ? options : throw new FaultException(faults);
@@ -85,7 +85,7 @@ public static class NodeFile
             return null;
         if (IPEndPoint.TryParse(text, out var address) && address.Port > 0)
             return address;
-        node.Report(RuntimeFaults.AddressMalformed, $"'{text}' is not an IP address with a port.", "monitoring",
+        node.Report(InfrastructureFaults.AddressMalformed, $"'{text}' is not an IP address with a port.", "monitoring",
             "Write an address of this machine in quotes, such as \"10.0.0.5:7076\". \"0.0.0.0:7076\" is all of them.");
         return null;
     }
@@ -106,7 +106,7 @@ public static class NodeFile
             KeptSumBytes = reader.Integer("kept-sums", 0, 1 << 24) << 20,
             RoundPause = reader.Duration("round-pause", TimeSpan.Zero, TimeSpan.FromSeconds(10)),
         };
-        reader.Done();
+        reader.ReportUnknownKeys();
         return hub;
     }
 

@@ -105,7 +105,7 @@ public sealed record HubNodeOptions(
         return Management.Port ?? (address.Port < FirstUnprivilegedPort ? DefaultManagementPort : address.Port + 1);
     }
 
-    /// <summary>A fault if two services would use the same port; else null.</summary>
+    /// <summary>A fault if two services would use the same port; otherwise null.</summary>
     /// <param name="file">The path of the node file, for the fault.</param>
     public Fault? FindPortConflict(HostPort address, string file)
     {

@@ -107,7 +107,7 @@ internal sealed class HospitalDiagnostics(DoctorReport report, NodeOptions optio
             return;
         // Only jobs with differential privacy use the nominal number of patients.
         if (patients is { Trained: > 0 } && !policy.Modes.IsEmpty
-            && policy.Misjudges(patients.Trained) is { } misjudged)
+            && policy.CheckNominalPatients(patients.Trained) is { } misjudged)
             report.Warn("policy file", misjudged);
         report.Check("privacy ledger", () => ExamineLedger(files.Ledger, policy, studyLog, isRunning));
     }

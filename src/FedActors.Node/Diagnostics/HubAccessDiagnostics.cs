@@ -74,7 +74,8 @@ internal sealed class HubAccessDiagnostics(DoctorReport report, HospitalOptions 
         {
             var fault = trouble.Fault;
             // A hub that is away can come back by itself. A refusal or an unknown name needs a person.
-            var isAway = fault.Number == RuntimeFaults.HubUnreachable && trouble is { IsFinal: false, WasCut: false }
+            var isAway =
+                fault.Number == InfrastructureFaults.HubUnreachable && trouble is { IsFinal: false, WasCut: false }
                 && trouble.InnerException is not HttpRequestException
                 {
                     HttpRequestError: HttpRequestError.NameResolutionError,

@@ -92,7 +92,8 @@ internal sealed class PortDiagnostics(DoctorReport report, bool isRunning)
         catch (TaskCanceledException)
         {
             report.Add("management port", Health.Fail, $"The node runs, but does not answer on {endpoint}.",
-                RuntimeFaults.EndpointUnreachable, "Read the node's log. If the node is frozen, start it again.");
+                InfrastructureFaults.EndpointUnreachable,
+                "Read the node's log. If the node is frozen, start it again.");
         }
     }
 }

@@ -23,8 +23,8 @@ internal sealed class StorageDiagnostics(DoctorReport report, NodeOptions nodeOp
         var isRunning = false;
         try
         {
-            PrivateFile.MakeFolder(nodeOptions.Data);
-            using var held = FolderLock.Hold(nodeOptions.Data);
+            PrivateFile.EnsureFolder(nodeOptions.Data);
+            using var held = FolderLock.TryAcquire(nodeOptions.Data);
             isRunning = held is null;
             report.Add("data folder", isRunning ? $"{nodeOptions.Data}: in use by a running node"
                 : $"{nodeOptions.Data}: writable, and no node is using it");
@@ -48,7 +48,9 @@ internal sealed class StorageDiagnostics(DoctorReport report, NodeOptions nodeOp
         const string fix = "Free some disk space. If the disk is full, the node stops its work until there is space. "
             + "No data are lost.";
         if (free < LowFreeBytes)
-            report.Add("disk", free < MinFreeBytes ? Health.Fail : Health.Warn, what, RuntimeFaults.DiskLow, fix);
+            report.Add("disk", free < MinFreeBytes
+                ? Health.Fail
+                : Health.Warn, what, InfrastructureFaults.DiskLow, fix);
         else
             report.Add("disk", what);
     }
@@ -74,7 +76,7 @@ internal sealed class StorageDiagnostics(DoctorReport report, NodeOptions nodeOp
             return "none yet; the node creates the journal at its first start";
         try
         {
-            JournalFormat.CheckFile(file);
+            JournalFormat.RequireCompatibleFile(file);
             using var connection = new SqliteConnection(
                 new SqliteConnectionStringBuilder
                 {
@@ -118,7 +120,7 @@ internal sealed class StorageDiagnostics(DoctorReport report, NodeOptions nodeOp
         var said = new DateTimeOffset((DateTime)Query(connection, "SELECT clock_timestamp()")!);
         new ClockDiagnostics(report, clock).Compare("the database's", asked, said);
         if (Query(connection, "SHOW synchronous_commit") is not "on")
-            throw new FaultException(new Fault(RuntimeFaults.DatabaseNotDurable,
+            throw new FaultException(new Fault(InfrastructureFaults.DatabaseNotDurable,
                 "The server ignores this user's setting synchronous_commit = on. A power failure could lose "
                     + "committed data.", server.Place,
                 "Connect the node directly to the server. A connection pooler may drop start-up options."));

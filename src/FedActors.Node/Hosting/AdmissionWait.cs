@@ -39,7 +39,7 @@ internal static class AdmissionWait
             if (options.Hospital is { } hospital)
                 await MembershipClient.JoinAsync(folder, hospital.Hubs, hospital.Proxy, clock, cancellationToken);
         }
-        catch (FaultException away) when (away.Faults[0].Number == RuntimeFaults.HubUnreachable)
+        catch (FaultException away) when (away.Faults[0].Number == InfrastructureFaults.HubUnreachable)
         {
             return away.Faults[0];
         }

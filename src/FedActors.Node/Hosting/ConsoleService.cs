@@ -18,12 +18,13 @@ internal sealed class ConsoleService(
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         var options = node.Hospital!.Console;
-        var links = LoginLinks.OfNode(node.Data, clock);
+        var links = LoginLinks.ForNode(node.Data, clock);
         await TryAsync(async () =>
         {
             links.Announce(null);
             if (options.Port is { } port)
-                links.Announce((await OpenAsync(new OneTimeLinkLogin(port, links.Redeem, options.LoginLifetime))).Address);
+                links.Announce(
+                    (await OpenAsync(new OneTimeLinkLogin(port, links.Redeem, options.LoginLifetime))).Address);
         });
         if (options.Intranet is not { } intranet)
             return;

@@ -98,7 +98,7 @@ internal sealed class OidcLogin : ConsoleLogin
         }
     }
 
-    // The login holds only the name for the record. A person can choose her name, but not her subject.
+    // The login holds only the name for the record. A person can choose their name, but not their subject.
     private Task Admit(TicketReceivedContext ticket)
     {
         var person = ticket.Principal!;
@@ -107,7 +107,7 @@ internal sealed class OidcLogin : ConsoleLogin
         var subject = person.FindFirstValue("sub")!;
         var name = NameClaims.Select(person.FindFirstValue).FirstOrDefault(text => !string.IsNullOrWhiteSpace(text));
         var shortName = string.Concat((name ?? "").EnumerateRunes().Take(MaxNameLength));
-        var officer = UntrustedText.Safe(name is null ? subject : $"{shortName} ({subject})");
+        var officer = UntrustedText.Sanitize(name is null ? subject : $"{shortName} ({subject})");
         ticket.Principal = new ClaimsPrincipal(new ClaimsIdentity([new(ClaimTypes.Name, officer)], "oidc"));
         return Task.CompletedTask;
     }

@@ -139,13 +139,13 @@ internal sealed class StudyLogWatcher(HospitalRole hospital, TimeProvider clock,
             log.LogInformation(
                 "Decision {Decision}: {Subject}. Officer: {Officer}. Account: {Account}. Decided at {DecidedAt}, in "
                     + "entry {Entry} of the book",
-                note.Kind, UntrustedText.Safe(note.Subject), FormatName(note.Officer), FormatName(account),
+                note.Kind, UntrustedText.Sanitize(note.Subject), FormatName(note.Officer), FormatName(account),
                     Invariant($"{at:u}"),
                 entry);
             _lastLoggedEntry = entry;
         }
 
-        static string FormatName(string? text) => string.IsNullOrEmpty(text) ? "none" : UntrustedText.Safe(text);
+        static string FormatName(string? text) => string.IsNullOrEmpty(text) ? "none" : UntrustedText.Sanitize(text);
     }
 
     private bool AreReleasesDue()

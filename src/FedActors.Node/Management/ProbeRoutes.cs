@@ -59,7 +59,7 @@ internal sealed class ProbeRoutes(NodeOptions options, NodeHealth health, NodeGa
     // Some gauges show the result of the last health check.
     private async Task CheckFirstAsync(HttpContext context, RequestDelegate next)
     {
-        var checks = Task.WhenAll(health.CheckAsync(CancellationToken.None), gauges.LookAsync());
+        var checks = Task.WhenAll(health.CheckAsync(CancellationToken.None), gauges.RefreshAsync());
         await Task.WhenAny(checks, Task.Delay(CheckTimeout));
         await next(context);
     }

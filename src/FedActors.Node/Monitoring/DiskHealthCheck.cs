@@ -13,7 +13,7 @@ internal sealed class DiskHealthCheck(NodeOptions options) : FaultHealthCheck
         var free = new DriveInfo(options.Data).AvailableFreeSpace;
         if (free < StorageDiagnostics.MinFreeBytes)
             faults.Add(new Fault(
-                RuntimeFaults.DiskLow, $"Only {free >> 20} MiB are free for the data folder.", options.Data,
+                InfrastructureFaults.DiskLow, $"Only {free >> 20} MiB are free for the data folder.", options.Data,
                 "Free some disk space. The node then continues by itself."));
         return Task.CompletedTask;
     }

@@ -40,7 +40,8 @@ internal sealed class HubHealthCheck(HubRole hub, ActorSystem system, TimeProvid
         {
             Connections = [];
             // A node that could take over is ready while another node leads.
-            if (e.Faults[0].Number != RuntimeFaults.NodeNotLeading || !hub.Operators.Nodes().Any(node => node.IsLeader))
+            if (e.Faults[0].Number != InfrastructureFaults.NodeNotLeading
+                || !hub.Operators.Nodes().Any(node => node.IsLeader))
                 faults.AddRange(e.Faults);
         }
     }

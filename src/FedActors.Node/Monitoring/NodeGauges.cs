@@ -67,9 +67,9 @@ internal sealed class NodeGauges(
     /// Looks at what waits and at the hub's jobs, for the next measurement. The gauges are absent while the node cannot
     /// tell.
     /// </summary>
-    public Task LookAsync() => Task.WhenAll(LookAtNeedsAsync(), LookAtJobsAsync());
+    public Task RefreshAsync() => Task.WhenAll(RefreshAlertsAsync(), RefreshJobsAsync());
 
-    private async Task LookAtJobsAsync()
+    private async Task RefreshJobsAsync()
     {
         if (hubRole is null)
             return;
@@ -83,7 +83,7 @@ internal sealed class NodeGauges(
         }
     }
 
-    private async Task LookAtNeedsAsync()
+    private async Task RefreshAlertsAsync()
     {
         try
         {
@@ -125,7 +125,7 @@ internal sealed class NodeGauges(
     private void MeasureHospital(HospitalRole role)
     {
         _meter.CreateObservableGauge("fedactors.hub.contact.timestamp",
-            () => RoundDown(role.Connectivity.HeardAt?.ToUnixTimeSeconds() ?? 0, ContactStepSeconds), "s",
+            () => RoundDown(role.Connectivity.LastContactAt?.ToUnixTimeSeconds() ?? 0, ContactStepSeconds), "s",
             "The minute in which the hub was last heard.");
         if (role.Privacy is not { Policy.Scope: var scope, Ledger: { } ledger })
             return;
@@ -146,7 +146,7 @@ internal sealed class NodeGauges(
     private static long RoundDown(long value, long step) => value - value % step;
 
     private static double RoundUp(double epsilon) =>
-        epsilon > 0 ? double.Parse(NumberText.Above(epsilon, 4), CultureInfo.InvariantCulture) : 0;
+        epsilon > 0 ? double.Parse(NumberText.RoundUp(epsilon, 4), CultureInfo.InvariantCulture) : 0;
 
     private static KeyValuePair<string, object?> Label(string name, string value) => new(name, value);
 }

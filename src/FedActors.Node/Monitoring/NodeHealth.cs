@@ -41,7 +41,7 @@ internal sealed class NodeHealth(HealthCheckService checks)
 
     private static Fault Redact(Fault fault)
     {
-        if (fault.Number.IsAnyOf(RuntimeFaults.ClusterLinkBroken, JobFaults.HubNotReady))
+        if (fault.Number.IsAnyOf(InfrastructureFaults.ClusterLinkBroken, JobFaults.HubNotReady))
             return fault;
         return new Fault(fault.Number, "The details stay at the hospital.", "",
             "Look up this number in the error reference, or ask the hospital's operator to run 'fedactors doctor'.");

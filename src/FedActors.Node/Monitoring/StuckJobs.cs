@@ -24,7 +24,7 @@ internal sealed class StuckJobs(NodeOptions node, HubRole hub, TimeProvider cloc
                 new SchedulerProtocol.ViewRequested(), cancellationToken);
             return [.. view.Jobs.Select(Describe).OfType<Alert>()];
         }
-        catch (FaultException e) when (e.Faults[0].Number == RuntimeFaults.NodeNotLeading)
+        catch (FaultException e) when (e.Faults[0].Number == InfrastructureFaults.NodeNotLeading)
         {
             return [];
         }

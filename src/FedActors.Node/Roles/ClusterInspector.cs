@@ -100,9 +100,10 @@ internal sealed class ClusterInspector(HubNode self, HubClusterOptions? options,
     private static Fault ExplainAbsence(HubNode node)
     {
         if (node.Status == Removed)
-            return new Fault(RuntimeFaults.ClusterLinkBroken, "It is running, but has not rejoined the cluster.", "",
+            return new Fault(
+                InfrastructureFaults.ClusterLinkBroken, "It is running, but has not rejoined the cluster.", "",
                 "Ask again in half a minute. If a link is blocked, the node will then name it.");
-        return new Fault(RuntimeFaults.ClusterLinkBroken, "It has not joined the cluster.", "",
+        return new Fault(InfrastructureFaults.ClusterLinkBroken, "It has not joined the cluster.", "",
             "Check that the node runs, and read its log. A hospital that uses HTTPS does not need to be listed.");
     }
 

@@ -28,8 +28,8 @@ internal sealed class DataFolder(NodeOptions options, MemberIdentity identity) :
         var folder = options.Data;
         try
         {
-            PrivateFile.MakeFolder(folder);
-            var held = FolderLock.Hold(folder) ?? throw new FaultException(new Fault(
+            PrivateFile.EnsureFolder(folder);
+            var held = FolderLock.TryAcquire(folder) ?? throw new FaultException(new Fault(
                 HospitalFaults.NodeFolderInUse, "Another node uses this folder.",
                 folder, "Give each node its own data folder, or stop the other node."));
             StartupSettings.Remember(options);

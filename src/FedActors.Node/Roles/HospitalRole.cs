@@ -254,7 +254,7 @@ internal sealed class HospitalRole : INodeRole
         var jobs = studyLog.Studies.SelectMany(study => study.Jobs);
         foreach (var job in jobs.Where(job => File.Exists(store.NameFile(job.Name, JobFileKind.Keys))))
         {
-            if (authorizer.Judge(job.Hash) is { Verdict: not Verdict.Approved } answer)
+            if (authorizer.Evaluate(job.Hash) is { Verdict: not Verdict.Approved } answer)
                 _log.Warning("Job {Job} is unfinished, and this hospital does not go on with it: {Reason}",
                     job.Name, answer);
             else
@@ -267,7 +267,7 @@ internal sealed class HospitalRole : INodeRole
     {
         try
         {
-            new ResultStore(_options.Data).Keep(job, outcome);
+            new ResultStore(_options.Data).Save(job, outcome);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

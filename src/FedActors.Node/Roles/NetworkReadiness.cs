@@ -40,8 +40,9 @@ internal sealed class NetworkReadiness(HospitalNode node, CancellationToken canc
     /// <param name="undecided">The answer until the environment's first check has ended.</param>
     public Fault? CheckEnvironment(CompiledJob job, Fault undecided)
     {
-        if (FindModel(job) is not { Environment: var name } model)
+        if (FindModel(job) is not { } model)
             return null;
+        var name = model.Environment;
         if (node.Settings.Environments.FirstOrDefault(
             pythonEnvironment => pythonEnvironment.Name == name) is not { } environment)
             return Refuse(EnvironmentCheck.DescribeMissing(name));
@@ -70,7 +71,7 @@ internal sealed class NetworkReadiness(HospitalNode node, CancellationToken canc
 
     // The fault leaves the hospital, and its place is a path there.
     private static Fault? Refuse(Fault? cause) =>
-        cause is null ? null : new Fault(JobFaults.CannotRunNetwork, UntrustedText.Safe(cause.What), "", cause.Fix);
+        cause is null ? null : new Fault(JobFaults.CannotRunNetwork, UntrustedText.Sanitize(cause.What), "", cause.Fix);
 
     private Fault? CheckFile(string path, Digest hash, ModelMetadata model)
     {

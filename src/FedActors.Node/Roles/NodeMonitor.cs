@@ -84,10 +84,10 @@ internal sealed class NodeMonitor : ReceiveActor
     // Unlike Ask, this checks who answers. So a hospital cannot report in the name of another node.
     private sealed class Inquiry : ReceiveActor, IWithTimers
     {
-        public Inquiry(IActorRef monitor, IActorRef asker)
+        public Inquiry(IActorRef monitor, IActorRef replyTo)
         {
             monitor.Tell(new NodeProtocol.ReadinessRequested(), Self);
-            Receive<NodeProtocol.ReadinessReport>(_ => Sender.Path.Address == monitor.Path.Address, asker.Tell);
+            Receive<NodeProtocol.ReadinessReport>(_ => Sender.Path.Address == monitor.Path.Address, replyTo.Tell);
         }
 
         public ITimerScheduler Timers { get; set; } = null!;

@@ -21,10 +21,10 @@ public readonly struct ByteString : IEquatable<ByteString>
     public ReadOnlyMemory<byte> AsMemory() => _bytes;
 
     /// <summary>Uses <paramref name="owned"/> without a copy. Do not change the array afterwards.</summary>
-    public static ByteString Own(byte[] owned) => new(owned.AsMemory());
+    public static ByteString Wrap(byte[] owned) => new(owned.AsMemory());
 
     /// <summary>Uses a part of an array without a copy. Do not change the array afterwards.</summary>
-    public static ByteString Own(ReadOnlyMemory<byte> owned) => new(owned);
+    public static ByteString Wrap(ReadOnlyMemory<byte> owned) => new(owned);
 
     public bool Equals(ByteString other) => Span.SequenceEqual(other.Span);
 

@@ -19,7 +19,7 @@ internal static class P256Scalar
     /// happens less than once in 2^32 draws.
     /// </summary>
     /// <param name="scalar">32 bytes, big-endian; overwritten.</param>
-    public static void Draw(IRandomSource random, Span<byte> scalar)
+    public static void Generate(IRandomSource random, Span<byte> scalar)
     {
         do
             random.Fill(scalar);

@@ -14,7 +14,7 @@ namespace FedActors.Protocol.Exchanges;
 public sealed class AttemptKeys : IDisposable
 {
     private readonly Dictionary<HospitalId, SecretKey> _seeds = [];
-    private readonly Dictionary<HospitalId, SecretKey> _boxKeys = [];
+    private readonly Dictionary<HospitalId, SecretKey> _envelopeKeys = [];
     private readonly SecretKey _nonceKey;
 
     internal AttemptKeys(
@@ -29,7 +29,7 @@ public sealed class AttemptKeys : IDisposable
         {
             _seeds[other] = link.Derive(new CanonicalWriter("FA/seed/v1").Digest(cipher.View));
             if (offer.IsGuarded)
-                _boxKeys[other] = link.Derive(new CanonicalWriter("FA/box/v1").Digest(cipher.View));
+                _envelopeKeys[other] = link.Derive(new CanonicalWriter("FA/box/v1").Digest(cipher.View));
         }
     }
 
@@ -55,7 +55,7 @@ public sealed class AttemptKeys : IDisposable
     public void Dispose()
     {
         _nonceKey.Dispose();
-        foreach (var key in _seeds.Values.Concat(_boxKeys.Values))
+        foreach (var key in _seeds.Values.Concat(_envelopeKeys.Values))
             key.Dispose();
     }
 
@@ -66,7 +66,7 @@ public sealed class AttemptKeys : IDisposable
 
     /// <summary>The key of the envelope that one of the two hospitals deals to the other.</summary>
     internal SecretKey DeriveEnvelopeKey(HospitalId other, HospitalId dealer) =>
-        _boxKeys[other].Derive(new CanonicalWriter("FA/envelope-key/v1").Hospital(dealer));
+        _envelopeKeys[other].Derive(new CanonicalWriter("FA/envelope-key/v1").Hospital(dealer));
 
     /// <summary>Tags the vector, adds the one-time pad and the masks, and erases the keys.</summary>
     /// <param name="together">The hospitals that mask together, sorted.</param>
@@ -78,14 +78,14 @@ public sealed class AttemptKeys : IDisposable
         LinearTag.Clamp(vector, shape.WordBits, Offer.Invited.Length);
         var tag = Seal.ComputeTag(vector);
         var contribution = new Contribution(Self, DeriveNonce(tag), note);
-        var groupHash = Masks.Name(together);
+        var groupHash = Masks.HashHospitals(together);
 
         using var masks = new Masks();
         masks.Add(Seal.DerivePad(contribution));
         foreach (var other in together.Where(other => other != Self))
             masks.AddPair(_seeds[other], Self, other, groupHash);
         if (ownSeed is not null)
-            masks.Add(Masks.DeriveOwn(ownSeed, groupHash));
+            masks.Add(Masks.DeriveSelfMaskKey(ownSeed, groupHash));
         Dispose();
         var maskedTag = masks.Apply(tag, vector, shape.WordBits);
         var masked = SealedVector.Of(shape.WordBits, maskedTag, vector);

@@ -49,10 +49,10 @@ public sealed class GuardedAttempt : IDisposable
         _keys = keys;
         _vector = vector;
         _note = note;
-        _ownSeed = SecretKey.Draw(random);
-        using var escrowKey = SecretKey.Draw(random);
+        _ownSeed = SecretKey.Generate(random);
+        using var escrowKey = SecretKey.Generate(random);
         var (envelopes, escrows) = SplitSecrets(escrowKey, random);
-        var dealer = new Dealer(keys.Self, _ownSeed.Identify(), escrowKey.Identify(), escrows);
+        var dealer = new Dealer(keys.Self, _ownSeed.ComputeKeyId(), escrowKey.ComputeKeyId(), escrows);
         Deal = new Deal(Id, dealer, View, envelopes);
     }
 
@@ -67,9 +67,9 @@ public sealed class GuardedAttempt : IDisposable
     private Thresholds Thresholds => _keys.Seal.Shape.Thresholds;
 
     /// <summary>The digest that a hospital signs in the consistency check.</summary>
-    public static Digest DescribeSets(
+    public static Digest ComputeConsistencyHash(
         Digest view, ImmutableArray<HospitalId> dealers, ImmutableArray<HospitalId> survivors) =>
-        new CanonicalWriter("FA/consistency/v1").Digest(view).Hospitals(dealers).Hospitals(survivors).Seal();
+        new CanonicalWriter("FA/consistency/v1").Digest(view).Hospitals(dealers).Hospitals(survivors).ToDigest();
 
     /// <summary>Opens the envelopes of all dealers, and masks the vector with these hospitals.</summary>
     public Upload Answer(Inbox inbox)
@@ -99,7 +99,7 @@ public sealed class GuardedAttempt : IDisposable
         if (!_survivors.IsEmpty && !_survivors.SequenceEqual(survivors.Hospitals))
             throw SumFaults.Refuse(SumFaults.SecaggEquivocation, "The hub has sent two lists of survivors.");
         _survivors = survivors.Hospitals;
-        var sets = DescribeSets(View, _inbox.Dealers, _survivors);
+        var sets = ComputeConsistencyHash(View, _inbox.Dealers, _survivors);
         return new Consistency(Id, _keys.Self, key.Sign(sets));
     }
 
@@ -109,10 +109,10 @@ public sealed class GuardedAttempt : IDisposable
         if (_survivors.IsEmpty)
             throw SumFaults.Refuse(SumFaults.SecaggViewMismatch, "The hub asks for shares before it names survivors.");
         var dealers = _inbox!.Dealers;
-        var sets = DescribeSets(View, dealers, _survivors);
-        var signers = request.Signatures.Where(signed => HospitalSet.Holds(_survivors, signed.Hospital))
+        var sets = ComputeConsistencyHash(View, dealers, _survivors);
+        var signers = request.Signatures.Where(signed => HospitalSet.Contains(_survivors, signed.Hospital))
             .DistinctBy(signed => signed.Hospital)
-            .Count(signed => roster.KeyOf(signed.Hospital)?.Verifies(sets, signed.Signature) == true);
+            .Count(signed => roster.KeyOf(signed.Hospital)?.Verify(sets, signed.Signature) == true);
         if (signers < Thresholds.Quorum)
             throw SumFaults.Refuse(SumFaults.SecaggNotEnoughSignatures,
                 $"{signers} survivors have signed the same sets, but {Thresholds.Quorum} must.");
@@ -182,7 +182,7 @@ public sealed class GuardedAttempt : IDisposable
 
     private void RequireEnough(ImmutableArray<HospitalId> part, ImmutableArray<HospitalId> whole)
     {
-        if (!HospitalSet.IsSortedSubset(part, whole) || !HospitalSet.Holds(part, _keys.Self))
+        if (!HospitalSet.IsSortedSubset(part, whole) || !HospitalSet.Contains(part, _keys.Self))
             throw SumFaults.Refuse(
                 SumFaults.SecaggViewMismatch, "The hub's list of hospitals does not fit the attempt.");
         if (part.Length < Thresholds.MinSurvivors)
@@ -202,7 +202,7 @@ public sealed class GuardedAttempt : IDisposable
     private ByteString ChooseShare(HospitalId dealer)
     {
         var both = _shares[dealer];
-        var hasSurvived = HospitalSet.Holds(_survivors, dealer);
+        var hasSurvived = HospitalSet.Contains(_survivors, dealer);
         return new ByteString(hasSurvived ? both[..ShareSize] : both[ShareSize..]);
     }
 }

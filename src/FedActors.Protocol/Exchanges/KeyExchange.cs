@@ -27,7 +27,7 @@ public sealed class KeyExchange : IDisposable
     /// <inheritdoc cref="SecureSum.KeyAnnouncement" path="/param"/>
     public KeyExchange(Signer self, Digest job, int lastRound, bool reviews, SignedLedgerHead? ledger)
     {
-        _key = HybridKey.Draw(self.Random);
+        _key = HybridKey.Generate(self.Random);
         Announcement = new KeyAnnouncement(job, self.Hospital, _key.Public, lastRound, reviews, ledger)
             .SignedBy(self.Key);
     }
@@ -49,7 +49,7 @@ public sealed class KeyExchange : IDisposable
     public KeyProtocol.Keys Answer(
         KeyProtocol.Members members, ImmutableArray<HospitalId> studyHospitals, JobKeys jobKeys, Signer self)
     {
-        var generation = KeyAnnouncement.NameGeneration(members.Announcements);
+        var generation = KeyAnnouncement.ComputeGenerationId(members.Announcements);
         if (Sent?.Generation == generation)
             return Sent;
         if (Sent is not null)
@@ -58,8 +58,8 @@ public sealed class KeyExchange : IDisposable
         _announcements = members.Announcements;
         _members = [.. _announcements.Select(announcement => announcement.Hospital)];
         if (_announcements[0].Hospital == self.Hospital)
-            _newKey = SecretKey.Draw(self.Random);
-        var keyId = _newKey?.Identify() ?? default;
+            _newKey = SecretKey.Generate(self.Random);
+        var keyId = _newKey?.ComputeKeyId() ?? default;
         using var keys = jobKeys.Export(_newKey);
         ImmutableArray<KeyEnvelope> envelopes =
             [.. Others.Select(other => CreateEnvelope(other, generation, keyId, keys, self))];
@@ -124,7 +124,7 @@ public sealed class KeyExchange : IDisposable
             var encapsulated = other.Key.Encapsulate(self.Random);
             var pair = new Pair(_key.Agree(other.Key.Curve), encapsulated.Secret);
             _pairs.Add(other.Hospital, pair);
-            using var boxKey = pair.DeriveBoxKey(generation, pair.Sent, self.Hospital, other.Hospital);
+            using var boxKey = pair.DeriveEnvelopeKey(generation, pair.Sent, self.Hospital, other.Hospital);
             var box = Cipher.Encrypt(boxKey, keys.Span, self.Random);
             var heads = GetWitnessedHeads(other.Hospital, _members);
             return new KeyEnvelope(self.Hospital, other.Hospital, encapsulated.Ciphertext, box, keyId) { Heads = heads }
@@ -145,7 +145,7 @@ public sealed class KeyExchange : IDisposable
             throw SumFaults.Refuse(SumFaults.SecaggBadKey, $"The ciphertext of {envelope.From} has a wrong length.");
         var pair = _pairs[envelope.From];
         pair.Received = _key.Decapsulate(envelope.Ciphertext);
-        using var boxKey = pair.DeriveBoxKey(generation, pair.Received, envelope.From, self.Hospital);
+        using var boxKey = pair.DeriveEnvelopeKey(generation, pair.Received, envelope.From, self.Hospital);
         pair.Keys = Cipher.Decrypt(boxKey, envelope.Box)
             ?? throw SumFaults.Refuse(SumFaults.SecaggBadKey, $"The job keys of {envelope.From} cannot be opened.");
     }
@@ -174,7 +174,7 @@ public sealed class KeyExchange : IDisposable
     {
         var keys = _pairs[first.From].Keys!;
         using var last = keys.Length < SecretKey.Size ? null : SecretKey.Copy(keys[^SecretKey.Size..]);
-        if (last?.Identify() != first.KeyId || jobKeys.Find(first.KeyId) is not null)
+        if (last?.ComputeKeyId() != first.KeyId || jobKeys.Find(first.KeyId) is not null)
             throw SumFaults.Refuse(SumFaults.SecaggBadKey, $"{first.From} has not sent the new key that it names.");
         return first.KeyId;
     }
@@ -192,7 +192,7 @@ public sealed class KeyExchange : IDisposable
         /// <summary>The content of the other member's box.</summary>
         public SecretBuffer? Keys { get; set; }
 
-        public SecretKey DeriveBoxKey(Digest generation, SecretKey kemSecret, HospitalId from, HospitalId to)
+        public SecretKey DeriveEnvelopeKey(Digest generation, SecretKey kemSecret, HospitalId from, HospitalId to)
         {
             using var root = SecretKey.Extract(generation, WriteSecrets().Bytes(kemSecret.Span));
             return root.Derive(new CanonicalWriter("FA/ring/v1").Hospital(from).Hospital(to));

@@ -34,7 +34,7 @@ public sealed class KeyGeneration : IDisposable
         Members = [.. announcements.Select(announcement => announcement.Hospital)];
         _self = self.Hospital;
         _links = links;
-        _nonceKey = SecretKey.Draw(self.Random);
+        _nonceKey = SecretKey.Generate(self.Random);
         _memberKeys = self.Roster.HashKeys(Members);
     }
 
@@ -59,26 +59,26 @@ public sealed class KeyGeneration : IDisposable
 
     /// <summary>Checks that this key generation has unused links for an offer.</summary>
     /// <exception cref="FaultException">It has none.</exception>
-    public void Check(RoundOffer offer)
+    public void RequireUnusedLinks(RoundOffer offer)
     {
         if (offer.Generation != Id || offer.KeyId != KeyId)
             throw SumFaults.Refuse(SumFaults.SecaggSecretsLost, "The offer belongs to another key generation.");
         if (offer.Serial <= LastSerial || offer.Serial - LastSerial > MaxSkipped)
             throw SumFaults.Refuse(SumFaults.SecaggStaleRound, "The offer's serial is used, or too far ahead.");
-        if (!HospitalSet.IsSortedSubset(offer.Invited, Members) || !HospitalSet.Holds(offer.Invited, _self))
+        if (!HospitalSet.IsSortedSubset(offer.Invited, Members) || !HospitalSet.Contains(offer.Invited, _self))
             throw SumFaults.Refuse(
                 SumFaults.SecaggNotInvited, "The offer invites other hospitals than the key generation has.");
     }
 
     /// <summary>Derives the keys of an attempt, and wipes its links and all before them.</summary>
     /// <param name="cipher">For this hospital's own view of the offer.</param>
-    /// <inheritdoc cref="Check" path="/exception"/>
+    /// <inheritdoc cref="RequireUnusedLinks" path="/exception"/>
     public AttemptKeys Use(RoundOffer offer, SumCipher cipher)
     {
-        Check(offer);
+        RequireUnusedLinks(offer);
         while (LastSerial < offer.Serial - 1)
             Advance();
-        var links = _links.Where(link => HospitalSet.Holds(offer.Invited, link.Key));
+        var links = _links.Where(link => HospitalSet.Contains(offer.Invited, link.Key));
         var keys = new AttemptKeys(_self, offer, cipher, links, _nonceKey);
         Advance();
         return keys;

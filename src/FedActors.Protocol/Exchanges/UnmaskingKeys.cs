@@ -32,17 +32,17 @@ public sealed record UnmaskingKeys(
     /// <exception cref="FaultException">FA-5015: a secret cannot be recovered. The words are unchanged.</exception>
     public UInt128 Apply(UInt128 tag, Memory<byte> words, int wordBits)
     {
-        var together = Masks.Name([.. Dealers.Select(dealer => dealer.Hospital)]);
+        var together = Masks.HashHospitals([.. Dealers.Select(dealer => dealer.Hospital)]);
         var holders = Responses[..Quorum];
         var combiner = new ShareCombiner(ListPositions(holders));
         using var masks = new Masks();
         foreach (var (index, dealer) in Dealers.Index())
         {
-            var hasSurvived = HospitalSet.Holds(Survivors, dealer.Hospital);
+            var hasSurvived = HospitalSet.Contains(Survivors, dealer.Hospital);
             var commitment = hasSurvived ? dealer.SeedCommitment : dealer.EscrowCommitment;
             using var secret = Combine(combiner, holders, index, commitment) ?? CorrectErrors(index, commitment);
             if (hasSurvived)
-                masks.Subtract(Masks.DeriveOwn(secret, together));
+                masks.Subtract(Masks.DeriveSelfMaskKey(secret, together));
             else
                 AddPairs(masks, dealer, secret, together);
         }
@@ -111,7 +111,7 @@ public sealed record UnmaskingKeys(
     private static SecretKey? CheckCommitment(SecretBuffer secret, Digest commitment)
     {
         var key = SecretKey.Copy(secret.Span);
-        if (key.Identify() == commitment)
+        if (key.ComputeKeyId() == commitment)
             return key;
         key.Dispose();
         return null;

@@ -41,7 +41,8 @@ public sealed class VectorSum(int wordBits, int bytes)
         : SealedVector.Of(wordBits, _tag, []) with { Words = _running.Finish(_count) };
 
     // A finished sum has its bytes in memory, and is added like any other vector.
-    private static RunningSum? FindRunningSum(Payload words) => words.IsInMemory ? null : (words as Payload.Accumulated)?.Sum;
+    private static RunningSum? FindRunningSum(Payload words) =>
+        words.IsInMemory ? null : (words as Payload.Accumulated)?.Sum;
 
     private byte[] CreateZeros()
     {

@@ -142,7 +142,7 @@ public static class JobFaults
 
     /// <summary>The hub or a hospital knows another study with this name. Nobody can change a proposed study, because
     /// officers may have read it.</summary>
-    /// <remedy>To change your own study, run <c>fedactors study amend</c>. Else choose another name.</remedy>
+    /// <remedy>To change your own study, run <c>fedactors study amend</c>. Otherwise choose another name.</remedy>
     public static readonly FaultNumber StudyNameTaken = new(8102, ExitCode.BadInput);
 
     /// <summary>No current researcher in the members file has signed this study or job. The person is revoked or has a

@@ -95,7 +95,7 @@ public sealed class CanonicalWriter : IDisposable
     public Digest Hash() => Cryptography.Digest.Of(Written);
 
     /// <summary>Returns <see cref="Hash"/> and disposes this writer.</summary>
-    public Digest Seal()
+    public Digest ToDigest()
     {
         using (this)
             return Hash();

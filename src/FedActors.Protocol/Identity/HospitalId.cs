@@ -11,7 +11,7 @@ namespace FedActors.Protocol.Identity;
 public readonly record struct HospitalId : IComparable<HospitalId>
 {
     /// <summary>The most characters in a name.</summary>
-    public const int Longest = 200;
+    public const int MaxLength = 200;
 
     private static readonly SearchValues<char> Controls =
         SearchValues.Create([.. Enumerable.Range(0, 256).Select(code => (char)code).Where(char.IsControl)]);
@@ -22,12 +22,12 @@ public readonly record struct HospitalId : IComparable<HospitalId>
     public HospitalId(string name) => _name = IsValid(name)
         ? name
         : throw new ArgumentException(
-            $"A hospital name must have 1 to {Longest} characters on one line.", nameof(name));
+            $"A hospital name must have 1 to {MaxLength} characters on one line.", nameof(name));
 
     /// <summary>Names the hospital's files and actors. A name that is not plain is replaced by its hash.</summary>
     public string FileName => IsPlain(_name) ? _name! : $"_{Digest.Of(Encoding.UTF8.GetBytes(ToString()))}"[..17];
 
-    public static bool IsValid(string? name) => name is { Length: >= 1 and <= Longest }
+    public static bool IsValid(string? name) => name is { Length: >= 1 and <= MaxLength }
         && !name.AsSpan().ContainsAny(Controls);
 
     /// <summary>

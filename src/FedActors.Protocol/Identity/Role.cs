@@ -6,7 +6,7 @@ public enum Role
     Hub = 1,
     Hospital = 2,
 
-    /// <summary>Sees the datasets, proposes studies, and runs and reads the jobs of her own studies.</summary>
+    /// <summary>Sees the datasets, proposes studies, and runs and reads the jobs of their own studies.</summary>
     Researcher = 3,
 
     /// <summary>Controls jobs and hospitals, and reads no results.</summary>

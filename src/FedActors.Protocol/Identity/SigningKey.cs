@@ -30,7 +30,7 @@ public sealed class SigningKey : IDisposable
         Span<byte> scalar = stackalloc byte[P256Scalar.Size];
         try
         {
-            P256Scalar.Draw(random, scalar);
+            P256Scalar.Generate(random, scalar);
             var key = FromScalar(scalar);
             key._isSimulated = isSimulated;
             return key;
@@ -61,7 +61,7 @@ public sealed class SigningKey : IDisposable
     /// <summary>Uses a key from a key store or a key file.</summary>
     /// <param name="key">The new site key owns and disposes it.</param>
     /// <exception cref="ArgumentException">The key is not a P-256 key.</exception>
-    public static SigningKey Own(ECDsa key) => new(key);
+    public static SigningKey Wrap(ECDsa key) => new(key);
 
     /// <summary>Signs <paramref name="statement"/>, the SHA-256 of a canonical encoding.</summary>
     public Signature Sign(Digest statement)
@@ -74,7 +74,7 @@ public sealed class SigningKey : IDisposable
                 throw new CryptographicException("The platform did not create a signature.");
         var made = new Signature(signature);
         if (_isSimulated)
-            Public.Recognise(statement, made);
+            Public.CacheValidSignature(statement, made);
         return made;
     }
 

@@ -48,7 +48,7 @@ public sealed class SigningPublicKey : IEquatable<SigningPublicKey>
     /// Whether <paramref name="signature"/> was made with this key for <paramref name="statement"/>, the SHA-256 of a
     /// canonical encoding.
     /// </summary>
-    public bool Verifies(Digest statement, Signature signature)
+    public bool Verify(Digest statement, Signature signature)
     {
         if (signature.Span.Length != Signature.Size)
             return false;
@@ -78,7 +78,7 @@ public sealed class SigningPublicKey : IEquatable<SigningPublicKey>
 
     /// <summary>For a simulation: makes the public key recognise a signature, so that nobody computes again whether it
     /// is valid.</summary>
-    internal void Recognise(Digest statement, Signature signature) =>
+    internal void CacheValidSignature(Digest statement, Signature signature) =>
         _signed[(uint)Interlocked.Increment(ref _next) % _signed.Length] = new Signed(statement, signature);
 
     private sealed record Signed(Digest Statement, Signature Signature);

@@ -36,14 +36,14 @@ public static class Cipher
     public static ByteString EncryptPadded(
         SecretKey key, ReadOnlySpan<byte> message, IRandomSource random, int minLength = 0)
     {
-        var bytes = new byte[MeasurePadded(Math.Max(message.Length, minLength))];
+        var bytes = new byte[GetPaddedLength(Math.Max(message.Length, minLength))];
         BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(NonceSize), message.Length);
         message.CopyTo(bytes.AsSpan(NonceSize + sizeof(int)));
         return EncryptInPlace(key, bytes, random);
     }
 
     /// <summary>The bytes that <see cref="EncryptPadded"/> makes of a message with this length.</summary>
-    public static int MeasurePadded(int length)
+    public static int GetPaddedLength(int length)
     {
         var padded = Math.Max(MinPadded, sizeof(int) + length);
         if (padded < MaxPadded)
@@ -86,7 +86,7 @@ public static class Cipher
         random.Fill(nonce);
         using var cipher = new AesGcm(key.Span, TagSize);
         cipher.Encrypt(nonce, text, text, bytes.AsSpan(^TagSize));
-        return ByteString.Own(bytes);
+        return ByteString.Wrap(bytes);
     }
 
     private static bool TryDecrypt(SecretKey key, ReadOnlySpan<byte> bytes, Span<byte> message)

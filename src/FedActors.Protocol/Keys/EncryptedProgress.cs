@@ -29,11 +29,11 @@ public sealed record EncryptedProgress(
             return null;
         var text = bytes[Signature.Size..];
         var signature = new Signature(bytes.AsSpan(0, Signature.Size));
-        return isSigned(Describe(job, Hospital, Round, text), signature) ? text : null;
+        return isSigned(ComputeHash(job, Hospital, Round, text), signature) ? text : null;
     }
 
-    internal static Digest Describe(Digest job, HospitalId hospital, int round, ReadOnlySpan<byte> text) =>
-        new CanonicalWriter("FA/letter/v1").Digest(job).Hospital(hospital).Int32(round).Bytes(text).Seal();
+    internal static Digest ComputeHash(Digest job, HospitalId hospital, int round, ReadOnlySpan<byte> text) =>
+        new CanonicalWriter("FA/letter/v1").Digest(job).Hospital(hospital).Int32(round).Bytes(text).ToDigest();
 }
 
 /// <summary>Writes a hospital's progress reports about one job to a fixed set of readers. All progress reports have the
@@ -44,24 +44,24 @@ public sealed class ProgressEncryptor : IDisposable
     private readonly HospitalId _hospital;
     private readonly IRandomSource _random;
     private readonly SecretKey _key;
-    private readonly ImmutableArray<WrappedKey> _boxes;
+    private readonly ImmutableArray<WrappedKey> _wrappedKeys;
 
     public ProgressEncryptor(Digest job, HospitalId hospital, ImmutableArray<Person> readers, IRandomSource random)
     {
         _job = job;
         _hospital = hospital;
         _random = random;
-        _key = SecretKey.Draw(random);
-        _boxes = WrappedKey.PackForAll(_key, readers, random);
+        _key = SecretKey.Generate(random);
+        _wrappedKeys = WrappedKey.WrapForAll(_key, readers, random);
     }
 
     /// <param name="length">The progress report looks as if its text had this length. The text must not be
     /// longer.</param>
     public EncryptedProgress Write(int round, ReadOnlySpan<byte> text, int length, SigningKey signer)
     {
-        var signature = signer.Sign(EncryptedProgress.Describe(_job, _hospital, round, text));
+        var signature = signer.Sign(EncryptedProgress.ComputeHash(_job, _hospital, round, text));
         var content = Cipher.EncryptPadded(_key, [.. signature.Span, .. text], _random, Signature.Size + length);
-        return new EncryptedProgress(_hospital, round, _boxes, content);
+        return new EncryptedProgress(_hospital, round, _wrappedKeys, content);
     }
 
     public void Dispose() => _key.Dispose();

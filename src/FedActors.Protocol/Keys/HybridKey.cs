@@ -39,10 +39,10 @@ public sealed class HybridKey : IDisposable
 
     private ReadOnlySpan<byte> LatticeSeed => _seed[P256Scalar.Size..];
 
-    public static HybridKey Draw(IRandomSource random)
+    public static HybridKey Generate(IRandomSource random)
     {
         using var seed = new SecretBuffer(SeedSize);
-        P256Scalar.Draw(random, seed[..P256Scalar.Size]);
+        P256Scalar.Generate(random, seed[..P256Scalar.Size]);
         random.Fill(seed[P256Scalar.Size..]);
         return new HybridKey(seed.Span);
     }

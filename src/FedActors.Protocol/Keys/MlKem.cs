@@ -25,7 +25,7 @@ internal static class MlKem
     private static MLKemParameters Parameters => MLKemParameters.ml_kem_768;
 
     public static ByteString DerivePublicKey(ReadOnlySpan<byte> seed) =>
-        ByteString.Own(Expand(seed).GetPublicKeyEncoded());
+        ByteString.Wrap(Expand(seed).GetPublicKeyEncoded());
 
     /// <summary>Draws a secret for the owner of a key.</summary>
     /// <exception cref="ArgumentException">The bytes are not a public key.</exception>
@@ -37,7 +37,7 @@ internal static class MlKem
         var ciphertext = new byte[CiphertextSize];
         using var secret = new SecretBuffer(SecretKey.Size);
         encapsulator.Encapsulate(ciphertext, secret.Span);
-        return (ByteString.Own(ciphertext), SecretKey.Copy(secret.Span));
+        return (ByteString.Wrap(ciphertext), SecretKey.Copy(secret.Span));
     }
 
     /// <exception cref="ArgumentException">The ciphertext has another length.</exception>

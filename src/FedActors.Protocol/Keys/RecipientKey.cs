@@ -9,7 +9,7 @@ public sealed record RecipientKey(HybridPublicKey Key, Signature Signature)
 {
     private const int MaxTextLength = 2000;
 
-    public static RecipientKey Sign(HybridPublicKey key, SigningKey owner) => new(key, owner.Sign(Describe(key)));
+    public static RecipientKey Sign(HybridPublicKey key, SigningKey owner) => new(key, owner.Sign(ComputeHash(key)));
 
     /// <summary>Reads <see cref="ToText"/>. Null if the text is not such a key. No signature is checked.</summary>
     public static RecipientKey? Parse(string text)
@@ -26,7 +26,7 @@ public sealed record RecipientKey(HybridPublicKey Key, Signature Signature)
             return null;
         }
 
-        static ByteString Decode(string part) => ByteString.Own(Convert.FromBase64String(part));
+        static ByteString Decode(string part) => ByteString.Wrap(Convert.FromBase64String(part));
     }
 
     /// <summary>Both keys and the signature in Base64, with dots between them.</summary>
@@ -35,7 +35,8 @@ public sealed record RecipientKey(HybridPublicKey Key, Signature Signature)
         Convert.ToBase64String(Key.Lattice.Span),
         Convert.ToBase64String(Signature.Span));
 
-    public bool IsSignedBy(SigningPublicKey owner) => owner.Verifies(Describe(Key), Signature);
+    public bool IsSignedBy(SigningPublicKey owner) => owner.Verify(ComputeHash(Key), Signature);
 
-    private static Digest Describe(HybridPublicKey key) => key.WriteTo(new CanonicalWriter("FA/reader/v1")).Seal();
+    private static Digest ComputeHash(HybridPublicKey key) =>
+        key.WriteTo(new CanonicalWriter("FA/reader/v1")).ToDigest();
 }

@@ -19,7 +19,7 @@ public sealed class SecretKey : IDisposable
     /// <exception cref="ObjectDisposedException">The key is wiped.</exception>
     public ReadOnlySpan<byte> Span => _bytes.Span;
 
-    public static SecretKey Draw(IRandomSource random)
+    public static SecretKey Generate(IRandomSource random)
     {
         var key = new SecretKey();
         random.Fill(key._bytes.Span);
@@ -47,7 +47,7 @@ public sealed class SecretKey : IDisposable
     public SecretKey Derive(CanonicalWriter purpose) => Compute(Span, purpose);
 
     /// <summary>As <see cref="Derive"/>, for a value that becomes public.</summary>
-    public Digest Authenticate(CanonicalWriter message)
+    public Digest ComputeMac(CanonicalWriter message)
     {
         using var code = Derive(message);
         return new Digest(code.Span);
@@ -55,7 +55,7 @@ public sealed class SecretKey : IDisposable
 
     /// <summary>A public name of the key, and a commitment to it. It hides the key only because the key is random.
     /// </summary>
-    public Digest Identify() => new CanonicalWriter("FA/key/v1").Bytes(Span).Seal();
+    public Digest ComputeKeyId() => new CanonicalWriter("FA/key/v1").Bytes(Span).ToDigest();
 
     public void Dispose() => _bytes.Dispose();
 

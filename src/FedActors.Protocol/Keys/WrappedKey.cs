@@ -14,14 +14,14 @@ namespace FedActors.Protocol.Keys;
 public sealed record WrappedKey(Digest Reader, ByteString Point, ByteString Ciphertext, ByteString Content)
 {
     /// <summary>A wrapped key for each person who has a valid reader key.</summary>
-    public static ImmutableArray<WrappedKey> PackForAll(
+    public static ImmutableArray<WrappedKey> WrapForAll(
         SecretKey content, IEnumerable<Person> readers, IRandomSource random) =>
-        [.. readers.Select(reader => Pack(content, reader, random)).OfType<WrappedKey>()];
+        [.. readers.Select(reader => Wrap(content, reader, random)).OfType<WrappedKey>()];
 
     public long CountBytes() => (long)Digest.Size + Point.Length + Ciphertext.Length + Content.Length;
 
     /// <summary>The key in the wrapped key. Null if the wrapped key was changed, or is for another key.</summary>
-    public SecretKey? Open(HybridKey reader)
+    public SecretKey? Unwrap(HybridKey reader)
     {
         try
         {
@@ -37,13 +37,13 @@ public sealed record WrappedKey(Digest Reader, ByteString Point, ByteString Ciph
     }
 
     // One person's malformed key must not keep a result from the others.
-    private static WrappedKey? Pack(SecretKey content, Person reader, IRandomSource random)
+    private static WrappedKey? Wrap(SecretKey content, Person reader, IRandomSource random)
     {
         if (reader.Reader is not { } signed || !signed.IsSignedBy(reader.Key))
             return null;
         try
         {
-            using var own = HybridKey.Draw(random);
+            using var own = HybridKey.Generate(random);
             using var curveSecret = own.Agree(signed.Key.Curve);
             var encapsulated = signed.Key.Encapsulate(random);
             using var latticeSecret = encapsulated.Secret;
@@ -60,7 +60,7 @@ public sealed record WrappedKey(Digest Reader, ByteString Point, ByteString Ciph
 
     private SecretKey DeriveKey(HybridPublicKey reader, SecretKey curveSecret, SecretKey latticeSecret)
     {
-        var salt = reader.WriteTo(new CanonicalWriter("FA/reader-box/v1")).Bytes(Point).Bytes(Ciphertext).Seal();
+        var salt = reader.WriteTo(new CanonicalWriter("FA/reader-box/v1")).Bytes(Point).Bytes(Ciphertext).ToDigest();
         var secrets = new CanonicalWriter("FA/secrets/v1").Bytes(curveSecret.Span).Bytes(latticeSecret.Span);
         return SecretKey.Extract(salt, secrets);
     }

@@ -15,11 +15,11 @@ public sealed class ReactionBuilder
 
     public void Send(Peer to, object message) => Forward(to, message, Peer.Self);
 
-    /// <summary>Sends a question whose answer goes to <paramref name="asker"/>.</summary>
-    public void Forward(Peer to, object message, Peer asker)
+    /// <summary>Sends a question whose answer goes to <paramref name="replyTo"/>.</summary>
+    public void Forward(Peer to, object message, Peer replyTo)
     {
         if (to != Peer.Nobody)
-            Add(new Effect.Send(to, message, asker));
+            Add(new Effect.Send(to, message, replyTo));
     }
 
     public void Tell(HospitalId hospital, IWireMessage message) => Add(new Effect.TellHospital(hospital, message));

@@ -12,7 +12,7 @@ public sealed record Dropout(HospitalId Hospital, RoundPhase Phase, DropReason R
 
     public static Dropout Of(RoundProtocol.Declined declined, RoundPhase phase) =>
         new(declined.Hospital, phase, declined.Reason,
-            UntrustedText.Safe(declined.Detail))
+            UntrustedText.Sanitize(declined.Detail))
         { Number = declined.Number };
 
     /// <param name="why">The reason, such as "suspended". Null means offline.</param>

@@ -47,7 +47,7 @@ public static class KeyProtocol
 
     /// <summary>Hospital → coordinator.</summary>
     /// <param name="Envelopes">One for each other member, sorted.</param>
-    /// <param name="KeyId">From the first member: the id of the key generation's job key. Else default.</param>
+    /// <param name="KeyId">From the first member: the id of the key generation's job key. Otherwise default.</param>
     public sealed record Keys(
         RoundId Id, HospitalId Hospital, Digest Generation, Digest KeyId,
             ImmutableArray<KeyEnvelope> Envelopes) : IRoundAnswer;

@@ -85,7 +85,7 @@ public static class RoundProtocol
     {
         public HospitalId Hospital => Contribution.Hospital;
 
-        /// <summary>If the step improves the model: its number among such steps, from 1. Else 0.</summary>
+        /// <summary>If the step improves the model: its number among such steps, from 1. Otherwise 0.</summary>
         public int Iteration { get; init; }
 
         /// <summary>The hospital's disk holds its state after this round. It needs no older sum again.</summary>
@@ -133,7 +133,7 @@ public static class RoundProtocol
     public sealed record Survivors(RoundId Id, ImmutableArray<HospitalId> Hospitals) : IRoundMessage;
 
     /// <summary>Hospital → supervisor.</summary>
-    /// <param name="Signature">Of <see cref="GuardedAttempt.DescribeSets"/>.</param>
+    /// <param name="Signature">Of <see cref="GuardedAttempt.ComputeConsistencyHash"/>.</param>
     public sealed record Consistency(RoundId Id, HospitalId Hospital, Signature Signature) : IRoundAnswer;
 
     /// <summary>Supervisor → hospital. A quorum of the survivors has signed the same sets.</summary>
@@ -205,7 +205,8 @@ public static class RoundProtocol
     /// its state, and never answers a round of the job again.</param>
     public sealed record JobClosed(RoundId Id, bool IsFinal) : IRoundMessage
     {
-        /// <summary>Whether the hub may go on by itself. Else the job's author must submit the job again.</summary>
+        /// <summary>Whether the hub may go on by itself. Otherwise the job's author must submit the job
+        /// again.</summary>
         public bool IsPause { get; init; }
 
         /// <summary>The author's signature of the submission that has ended. Default for the first one.</summary>

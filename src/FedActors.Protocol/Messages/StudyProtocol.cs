@@ -83,13 +83,13 @@ public static class StudyProtocol
         /// </summary>
         public ImmutableArray<Digest> Readers { get; init; } = [];
 
-        /// <summary>For the newest version of a study that the hospital has ever approved; else null.</summary>
+        /// <summary>For the newest version of a study that the hospital has ever approved; otherwise null.</summary>
         public StudyUse? Use { get; init; }
 
         /// <summary>True for the newest version of a study that the hospital has never approved.</summary>
         public bool IsUnused { get; init; }
 
-        /// <summary>For a study: the hospital's signature of all other values. Else default.</summary>
+        /// <summary>For a study: the hospital's signature of all other values. Otherwise default.</summary>
         public Signature Signature { get; init; }
 
         /// <summary>Whether only a new decision or a new request can change the answer.</summary>
@@ -103,17 +103,17 @@ public static class StudyProtocol
         /// <summary>The hub shortens the reason and removes its control characters. So this is done first.</summary>
         public RequestVerdict SignedBy(SigningKey key)
         {
-            var safe = this with { Reason = UntrustedText.Safe(Reason) };
-            return safe with { Signature = key.Sign(safe.Describe()) };
+            var safe = this with { Reason = UntrustedText.Sanitize(Reason) };
+            return safe with { Signature = key.Sign(safe.ComputeHash()) };
         }
 
         /// <summary>Whether this member has signed exactly this answer.</summary>
         public bool IsSignedBy(HospitalId hospital, Roster roster) =>
-            roster.KeyOf(hospital)?.Verifies(Describe(), Signature) == true;
+            roster.KeyOf(hospital)?.Verify(ComputeHash(), Signature) == true;
 
         public override string ToString() => Number is { } number ? $"{number.Code()}: {Reason}" : Reason;
 
-        private Digest Describe()
+        private Digest ComputeHash()
         {
             using var writer = new CanonicalWriter("FA/study-answer/v1");
             var number = Number.GetValueOrDefault();

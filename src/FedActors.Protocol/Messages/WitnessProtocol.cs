@@ -40,7 +40,7 @@ public static class WitnessProtocol
     /// <summary>Hospital → scheduler. Its own newest head, and the heads of others that the hub seems to lack.
     /// </summary>
     /// <param name="Waiting">The node's <see cref="RecordHead.Run"/>, while it has not heard its witnesses since its
-    /// start; else default.</param>
+    /// start; otherwise default.</param>
     public sealed record HeadsRemembered(HospitalId Hospital, Digest Waiting, ImmutableArray<RecordHead> Heads)
         : IFromHospital;
 }

@@ -36,7 +36,7 @@ public static class ChunkChecksums
                 ComputeChecksum(gmac, index, chunk, checksums.AsSpan(GetChecksumOffset(index), ChecksumBytes));
             }
         });
-        return ByteString.Own(checksums);
+        return ByteString.Wrap(checksums);
     }
 
     /// <summary>The number of bytes that <see cref="Compute"/> returns for a file of this length.</summary>

@@ -11,16 +11,16 @@ namespace FedActors.Protocol.Payloads;
 /// back as <see cref="Plain"/>.</para>
 /// </summary>
 /// <param name="Bytes">Empty if the bytes are not in memory.</param>
-/// <param name="FileHash">The SHA-256 of a large payload, once it has been computed. For an upload, it is the SHA-256 of
-/// its <see cref="ChunkChecksums"/>.</param>
+/// <param name="FileHash">The SHA-256 of a large payload, once it has been computed. For an upload, it is the SHA-256
+/// of its <see cref="ChunkChecksums"/>.</param>
 public abstract record Payload(long Length, ByteString Bytes, Digest? FileHash)
 {
     /// <summary>More bytes than this are large. Akka drops frames over 128,000 bytes.</summary>
-    public const int MaxSmall = 1 << 16;
+    public const int MaxInlineBytes = 1 << 16;
 
     public static Payload Empty { get; } = Of(default);
 
-    public bool IsLarge => Length > MaxSmall;
+    public bool IsLarge => Length > MaxInlineBytes;
 
     /// <summary>Whether <see cref="Bytes"/> holds the whole payload.</summary>
     public bool IsInMemory => Bytes.Length == Length;
@@ -42,7 +42,8 @@ public abstract record Payload(long Length, ByteString Bytes, Digest? FileHash)
     public virtual void AddTo(Span<byte> sum, int wordBits) => MaskStream.Add(sum, Bytes.Span, wordBits);
 
     /// <summary>Bytes that never change, or only their length and hash.</summary>
-    public sealed record Plain(long Length, ByteString Bytes, Digest? FileHash = null) : Payload(Length, Bytes, FileHash);
+    public sealed record Plain(long Length, ByteString Bytes, Digest? FileHash =
+        null) : Payload(Length, Bytes, FileHash);
 
     /// <summary>At a hospital: an upload whose buffer a later round reuses.</summary>
     /// <param name="Lease">The transport must read the bytes through this loan.</param>
@@ -55,14 +56,15 @@ public abstract record Payload(long Length, ByteString Bytes, Digest? FileHash)
         private byte[]? _array;
 
         public Downloaded(byte[] array, Digest file)
-            : base(array.Length, ByteString.Own(array), file) => _array = array;
+            : base(array.Length, ByteString.Wrap(array), file) => _array = array;
 
         public override byte[] TakeBytes() => Interlocked.Exchange(ref _array, null) ?? base.TakeBytes();
     }
 
     /// <summary>At the hub: an upload that was added to a running sum as it arrived, or the finished sum.</summary>
     /// <param name="Bytes">Empty for an upload.</param>
-    public sealed record Accumulated(RunningSum Sum, ByteString Bytes, Digest? FileHash) : Payload(Sum.Length, Bytes, FileHash);
+    public sealed record Accumulated(
+        RunningSum Sum, ByteString Bytes, Digest? FileHash) : Payload(Sum.Length, Bytes, FileHash);
 
     /// <summary>At the hub: an upload that waits in a temporary file.</summary>
     /// <param name="Spool">The temporary file. The last reader disposes it.</param>

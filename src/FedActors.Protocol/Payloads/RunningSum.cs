@@ -67,7 +67,7 @@ public sealed class RunningSum(int wordBits, int length, byte[]? spare = null)
             if (_stage != Stage.Adding || _added.Count != uploads || _added.Values.Any(bytes => bytes != length))
                 throw new InvalidOperationException("The running sum does not hold exactly the named uploads.");
             _stage = Stage.Finished;
-            return new Payload.Accumulated(this, ByteString.Own(_words!), FileHash: null);
+            return new Payload.Accumulated(this, ByteString.Wrap(_words!), FileHash: null);
         }
     }
 

@@ -16,12 +16,12 @@ public static class HospitalSet
     }
 
     /// <summary>Whether a sorted set holds <paramref name="hospital"/>.</summary>
-    public static bool Holds(ImmutableArray<HospitalId> sorted, HospitalId hospital) =>
+    public static bool Contains(ImmutableArray<HospitalId> sorted, HospitalId hospital) =>
         sorted.BinarySearch(hospital) >= 0;
 
     /// <summary>Whether the sorted set <paramref name="whole"/> contains all of <paramref name="part"/>.</summary>
     public static bool IsSubset(ImmutableArray<HospitalId> part, ImmutableArray<HospitalId> whole) =>
-        part.All(hospital => Holds(whole, hospital));
+        part.All(hospital => Contains(whole, hospital));
 
     /// <summary>Whether a list from a peer is sorted, and lies within the sorted set <paramref name="whole"/>.
     /// </summary>

@@ -79,7 +79,7 @@ public sealed class JobKeys : IDisposable
     private void Merge(ReadOnlySpan<byte> bytes, int lastRound, int latestEnd)
     {
         using var key = SecretKey.Copy(bytes);
-        var id = key.Identify();
+        var id = key.ComputeKeyId();
         if (_entries.TryGetValue(id, out var known))
             _entries[id] = known with { LastRound = Math.Min(known.LastRound, lastRound) };
         else if (_entries.Count < Max)

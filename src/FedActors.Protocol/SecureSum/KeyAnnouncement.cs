@@ -19,25 +19,25 @@ public sealed record KeyAnnouncement(
     public Signature Signature { get; init; }
 
     /// <summary>The name of the key generation with these members.</summary>
-    public static Digest NameGeneration(ImmutableArray<KeyAnnouncement> announcements)
+    public static Digest ComputeGenerationId(ImmutableArray<KeyAnnouncement> announcements)
     {
         var writer = new CanonicalWriter("FA/epoch/v1").Int32(announcements.Length);
         foreach (var announcement in announcements)
-            writer.Digest(announcement.Describe());
-        return writer.Seal();
+            writer.Digest(announcement.ComputeHash());
+        return writer.ToDigest();
     }
 
     /// <summary>Signs the key announcement with the hospital's key.</summary>
-    public KeyAnnouncement SignedBy(SigningKey key) => this with { Signature = key.Sign(Describe()) };
+    public KeyAnnouncement SignedBy(SigningKey key) => this with { Signature = key.Sign(ComputeHash()) };
 
     /// <summary>Whether the hospital of this name has signed the key announcement.</summary>
-    public bool HasValidSignature(Roster roster) => roster.KeyOf(Hospital)?.Verifies(Describe(), Signature) == true;
+    public bool HasValidSignature(Roster roster) => roster.KeyOf(Hospital)?.Verify(ComputeHash(), Signature) == true;
 
-    private Digest Describe()
+    private Digest ComputeHash()
     {
         var writer = new CanonicalWriter("FA/hello/v1").Digest(Job).Hospital(Hospital);
         Key.WriteTo(writer).Int32(LastRound).Flag(Reviews);
-        return SignedLedgerHead.Write(Ledger, writer).Seal();
+        return SignedLedgerHead.Write(Ledger, writer).ToDigest();
     }
 }
 
@@ -45,7 +45,7 @@ public sealed record KeyAnnouncement(
 /// needs only the envelopes that are meant for it.</summary>
 /// <param name="Ciphertext">The ML-KEM ciphertext.</param>
 /// <param name="Box">All job keys that the sender has, encrypted.</param>
-/// <param name="KeyId">From the first member: the id of the key generation's job key. Else default.</param>
+/// <param name="KeyId">From the first member: the id of the key generation's job key. Otherwise default.</param>
 public sealed record KeyEnvelope(HospitalId From, HospitalId To, ByteString Ciphertext, ByteString Box, Digest KeyId)
 {
     /// <summary>The sender's own head, and the heads that it remembers of the receiver. The hub cannot remove them.
@@ -57,18 +57,18 @@ public sealed record KeyEnvelope(HospitalId From, HospitalId To, ByteString Ciph
 
     /// <summary>Signs the envelope for one key generation with the sender's key.</summary>
     public KeyEnvelope SignedBy(SigningKey key, Digest generation) =>
-        this with { Signature = key.Sign(Describe(generation)) };
+        this with { Signature = key.Sign(ComputeHash(generation)) };
 
     /// <summary>Whether the sender has signed the envelope for this key generation.</summary>
     public bool HasValidSignature(Roster roster, Digest generation) =>
-        roster.KeyOf(From)?.Verifies(Describe(generation), Signature) == true;
+        roster.KeyOf(From)?.Verify(ComputeHash(generation), Signature) == true;
 
-    private Digest Describe(Digest generation)
+    private Digest ComputeHash(Digest generation)
     {
         var writer = new CanonicalWriter("FA/parcel/v1").Digest(generation).Hospital(From).Hospital(To);
         writer.Bytes(Ciphertext).Bytes(Box).Digest(KeyId).Int32(Heads.Length);
         foreach (var head in Heads)
-            writer.Digest(head.Describe()).Bytes(head.Signature.Span);
-        return writer.Seal();
+            writer.Digest(head.ComputeHash()).Bytes(head.Signature.Span);
+        return writer.ToDigest();
     }
 }

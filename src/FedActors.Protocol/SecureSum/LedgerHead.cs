@@ -23,23 +23,23 @@ public sealed record SignedLedgerHead(HospitalId Hospital, string Scope, LedgerH
     public const int MaxScopeLength = 200;
 
     /// <summary>Signs the head of <paramref name="hospital"/>'s ledger for <paramref name="scope"/>.</summary>
-    public static SignedLedgerHead By(SigningKey key, HospitalId hospital, string scope, LedgerHead head) =>
-        new(hospital, scope, head, key.Sign(Statement(hospital, scope, head)));
+    public static SignedLedgerHead Sign(SigningKey key, HospitalId hospital, string scope, LedgerHead head) =>
+        new(hospital, scope, head, key.Sign(ComputeHash(hospital, scope, head)));
 
     /// <summary>Whether this head has a possible scope and was signed with <paramref name="key"/>.</summary>
     public bool IsSignedBy(SigningPublicKey key) =>
-        Scope.Length <= MaxScopeLength && key.Verifies(Statement(Hospital, Scope, Head), Signature);
+        Scope.Length <= MaxScopeLength && key.Verify(ComputeHash(Hospital, Scope, Head), Signature);
 
     /// <summary>Writes a head and its signature into a message that may contain one.</summary>
     public static CanonicalWriter Write(SignedLedgerHead? head, CanonicalWriter writer)
     {
         writer.Flag(head is not null);
         if (head is not null)
-            writer.Digest(Statement(head.Hospital, head.Scope, head.Head)).Bytes(head.Signature.Span);
+            writer.Digest(ComputeHash(head.Hospital, head.Scope, head.Head)).Bytes(head.Signature.Span);
         return writer;
     }
 
-    private static Digest Statement(HospitalId hospital, string scope, LedgerHead head) =>
+    private static Digest ComputeHash(HospitalId hospital, string scope, LedgerHead head) =>
         new CanonicalWriter("FA/ledger-head/v1").Hospital(hospital).Text(scope)
-            .Int64(head.Sequence).Digest(head.Hash).Double(head.Spent.Epsilon).Double(head.Spent.Delta).Seal();
+            .Int64(head.Sequence).Digest(head.Hash).Double(head.Spent.Epsilon).Double(head.Spent.Delta).ToDigest();
 }

@@ -21,18 +21,18 @@ internal sealed class Masks : IDisposable
 
     /// <summary>A pairwise mask, as <paramref name="self"/> applies it. The other hospital applies it with the opposite
     /// sign, so that the two cancel in the sum.</summary>
-    /// <param name="together">The hash of the hospitals that mask together: see <see cref="Name"/>.</param>
+    /// <param name="together">The hash of the hospitals that mask together: see <see cref="HashHospitals"/>.</param>
     public void AddPair(SecretKey seed, HospitalId self, HospitalId other, Digest together) =>
         Include(seed.Derive(new CanonicalWriter("FA/pair/v1").Digest(together)), isSubtracted: self > other);
 
     /// <summary>The key of a hospital's self mask, which only an attempt with dropout recovery has.</summary>
     /// <inheritdoc cref="AddPair" path="/param"/>
-    public static SecretKey DeriveOwn(SecretKey seed, Digest together) =>
+    public static SecretKey DeriveSelfMaskKey(SecretKey seed, Digest together) =>
         seed.Derive(new CanonicalWriter("FA/own/v1").Digest(together));
 
     /// <summary>Hashes the set of hospitals that mask together (S in SecureAggregation.md).</summary>
-    public static Digest Name(ImmutableArray<HospitalId> together) =>
-        new CanonicalWriter("FA/together/v1").Hospitals(together).Seal();
+    public static Digest HashHospitals(ImmutableArray<HospitalId> together) =>
+        new CanonicalWriter("FA/together/v1").Hospitals(together).ToDigest();
 
     /// <summary>Changes the words in place on all cores, and returns the changed tag.</summary>
     public UInt128 Apply(UInt128 tag, Memory<byte> words, int wordBits)

@@ -47,12 +47,12 @@ public sealed record RecordHead(
     public RecordHead SignedBy(SigningKey key)
     {
         var named = this with { Key = key.Public.Hash };
-        return named with { Signature = key.Sign(named.Describe()) };
+        return named with { Signature = key.Sign(named.ComputeHash()) };
     }
 
     /// <summary>Whether this head has a possible size and was signed with <paramref name="key"/>.</summary>
     public bool IsSignedBy(SigningPublicKey key) =>
-        Left.Length <= MaxLeft && Key == key.Hash && key.Verifies(Describe(), Signature);
+        Left.Length <= MaxLeft && Key == key.Hash && key.Verify(ComputeHash(), Signature);
 
     /// <summary>Orders the heads of one hospital. Only the hospital can tell whether a higher one covers a lower one.
     /// </summary>
@@ -64,7 +64,7 @@ public sealed record RecordHead(
     /// <summary>Whether both chains end at the same entries.</summary>
     public bool HasSameEnds(RecordHead other) => StudyLog == other.StudyLog && Releases == other.Releases;
 
-    internal Digest Describe()
+    internal Digest ComputeHash()
     {
         var writer = new CanonicalWriter("FA/record-head/v1").Hospital(Hospital).Digest(Key).Digest(Run);
         writer.Int64(Generation).Int64(At.UtcTicks).Int64(StudyLog.Entries).Digest(StudyLog.Link);
@@ -72,6 +72,6 @@ public sealed record RecordHead(
         writer.Int32(Left.Length);
         foreach (var study in Left)
             writer.Digest(study);
-        return writer.Seal();
+        return writer.ToDigest();
     }
 }

@@ -13,7 +13,7 @@ namespace FedActors.Protocol.SecureSum;
 /// follow from their number. So they stay the same while a hospital is away.</param>
 /// <param name="Invited">The participants that are asked, sorted. All are members of the key generation.</param>
 /// <param name="Draw">If the participants are a share of the hospitals: the round of training that it was drawn for.
-/// Else 0. </param>
+/// Otherwise 0. </param>
 public sealed record RoundOffer(
     RoundId Id, Digest Generation, Digest KeyId, long Serial, bool IsGuarded,
     ImmutableArray<HospitalId> Participants, ImmutableArray<HospitalId> Invited, int Draw = 0)
@@ -29,5 +29,5 @@ public sealed record RoundOffer(
 
     private Digest ComputeHash() => new CanonicalWriter(EndsStage ? "FA/end-offer/v1" : "FA/offer/v1")
         .Text(Id.Job).Int32(Id.Round).Int32(Id.Attempt).Digest(Generation).Digest(KeyId).Int64(Serial).Flag(IsGuarded)
-        .Hospitals(Participants).Hospitals(Invited).Int32(Draw).Seal();
+        .Hospitals(Participants).Hospitals(Invited).Int32(Draw).ToDigest();
 }

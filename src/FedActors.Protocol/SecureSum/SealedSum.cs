@@ -28,7 +28,7 @@ public sealed record SealedVector(int WordBits, ByteString Tag, Payload Words)
     {
         var bytes = new byte[TagSize];
         BinaryPrimitives.WriteUInt128LittleEndian(bytes, tag);
-        return new SealedVector(wordBits, ByteString.Own(bytes), Payload.Of(ByteString.Own(words)));
+        return new SealedVector(wordBits, ByteString.Wrap(bytes), Payload.Of(ByteString.Wrap(words)));
     }
 
     /// <summary>The tag as a number. Its bytes are little-endian.</summary>

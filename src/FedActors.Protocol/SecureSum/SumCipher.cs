@@ -25,7 +25,7 @@ public sealed class SumCipher
         _jobKey = jobKey;
         Shape = shape;
         var thresholds = shape.Thresholds;
-        View = jobKey.Authenticate(new CanonicalWriter("FA/view/v1")
+        View = jobKey.ComputeMac(new CanonicalWriter("FA/view/v1")
             .Digest(offer.Hash).Digest(shape.Plan).Int32(shape.WordBits).Int32(shape.Words)
             .Int32(thresholds.Corrupt).Int32(thresholds.Quorum).Int32(thresholds.MinSurvivors));
     }
@@ -38,7 +38,7 @@ public sealed class SumCipher
     public Digest View { get; }
 
     /// <summary>Whether a sum has the hospitals and the length that its offer allows. This reads no word.</summary>
-    public bool Fits(SealedSum sum)
+    public bool MatchesOffer(SealedSum sum)
     {
         var offer = sum.Offer;
         var hospitals = sum.ListHospitals();
@@ -56,7 +56,7 @@ public sealed class SumCipher
     /// <summary>Decrypts a sum, and verifies its tag. Returns its words, or null if it is not authentic.</summary>
     public byte[]? Open(SealedSum sum)
     {
-        if (!Fits(sum))
+        if (!MatchesOffer(sum))
             return null;
         var words = sum.Vector.Words.TakeBytes();
         using var pads = new Masks();

@@ -59,5 +59,5 @@ public interface ISectionReader
     void Report(FaultNumber number, string what, string key, string fix);
 
     /// <summary>Reports every key that was not read as unknown.</summary>
-    void Done();
+    void ReportUnknownKeys();
 }

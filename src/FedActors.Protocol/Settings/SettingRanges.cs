@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace FedActors.Protocol.Settings;
 
 /// <summary>Checks a record of settings against its <see cref="SettingAttribute"/>s. A node does this before it uses a
-/// job: the job's author may have changed her client, and a negative number would pass a policy's upper limit.
+/// job: the job's author may have changed their client, and a negative number would pass a policy's upper limit.
 /// </summary>
 public static class SettingRanges
 {

@@ -53,7 +53,7 @@ public sealed record AttachedFile(string Name, Digest Sha256, long Bytes)
     public static long Measure(IEnumerable<AttachedFile> files) =>
         files.DistinctBy(file => (file.Sha256, file.Bytes)).Sum(file => file.Bytes);
 
-    /// <summary>The bytes, in the program that has read the job file; else null. No message holds them.</summary>
+    /// <summary>The bytes, in the program that has read the job file; otherwise null. No message holds them.</summary>
     public ReadOnlyMemory<byte>? FindContent() => _content;
 
     /// <summary>Ignores whether the content is here.</summary>

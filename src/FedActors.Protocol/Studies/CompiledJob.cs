@@ -23,7 +23,7 @@ public sealed record CompiledJob(JobTerms Terms, string Settings)
     /// hash. It can cover an earlier model, so the hub must not learn it.</summary>
     public Digest Hash => Known.GetValue(this, Measure).Run;
 
-    /// <summary>As <see cref="JobTerms.Identify"/>.</summary>
+    /// <summary>As <see cref="JobTerms.ComputeHash"/>.</summary>
     public Digest Identity => Known.GetValue(this, Measure).Terms;
 
     /// <summary>Whether the terms name exactly these settings.</summary>
@@ -35,7 +35,7 @@ public sealed record CompiledJob(JobTerms Terms, string Settings)
         + Terms.Files.Sum(file => file.Name.Length + 2 * Digest.Size);
 
     /// <summary>The job whose terms name these settings.</summary>
-    public static CompiledJob Seal(JobTerms terms, string settings) =>
+    public static CompiledJob Create(JobTerms terms, string settings) =>
         new(terms with { Settings = HashText(settings) }, settings);
 
     /// <summary>Checks all that needs no analysis.</summary>
@@ -63,24 +63,24 @@ public sealed record CompiledJob(JobTerms Terms, string Settings)
             throw Refuse($"job.{key}", $"{key} is out of range.", "See hocon/reference.conf.");
     }
 
-    /// <summary>The job as a study plans it, if this is a later run of it. Else this job.</summary>
+    /// <summary>The job as a study plans it, if this is a later run of it. Otherwise this job.</summary>
     public CompiledJob FirstRun => JobRun.Parse(Terms.Name) is { Number: > 1 } run ? Rename(run.Job) : this;
 
     public CompiledJob Rename(string name) => this with { Terms = Terms with { Name = name } };
 
     /// <summary>The same job in this study.</summary>
-    public CompiledJob Within(string study) => this with { Terms = Terms with { Study = study } };
+    public CompiledJob WithStudy(string study) => this with { Terms = Terms with { Study = study } };
 
     public override string ToString() => $"job {Terms.FullName}";
 
     private static FaultException Refuse(string key, string what, string fix) =>
-        new(new Fault(InputFaults.ValueOutOfRange, UntrustedText.Safe(what), key, fix));
+        new(new Fault(InputFaults.ValueOutOfRange, UntrustedText.Sanitize(what), key, fix));
 
     private static Digest HashText(string text) => Digest.Of(Encoding.UTF8.GetBytes(text));
 
     private static Digests Measure(CompiledJob job)
     {
-        var terms = job.Terms.Identify();
+        var terms = job.Terms.ComputeHash();
         var settings = HashText(job.Settings);
         using var writer = new CanonicalWriter("FA/run/v1");
         writer.Digest(terms).Digest(settings);

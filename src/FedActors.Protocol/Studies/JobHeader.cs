@@ -14,7 +14,7 @@ public sealed record JobHeader(
     public Digest ComputeHash()
     {
         var writer = new CanonicalWriter("FA/job/v3").Digest(Study).Digest(Plan).Flag(NeedsAll).Text(Author);
-        return Outline.WriteTo(Terms.WriteTo(writer)).Seal();
+        return Outline.WriteTo(Terms.WriteTo(writer)).ToDigest();
     }
 
     /// <summary>Whether both are the same job, even if two people of the study have signed them.</summary>
@@ -23,5 +23,5 @@ public sealed record JobHeader(
 
     /// <summary>Whether a researcher of this roster has signed exactly this job.</summary>
     public bool HasValidSignature(Roster roster) =>
-        roster.FindResearcherKey(Author)?.Verifies(ComputeHash(), Signature) == true;
+        roster.FindResearcherKey(Author)?.Verify(ComputeHash(), Signature) == true;
 }

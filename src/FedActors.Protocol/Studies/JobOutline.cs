@@ -37,8 +37,8 @@ public sealed record JobOutline(string Method, string Privacy)
 
     /// <summary>Whether the hub can compute with these values, and can show the texts.</summary>
     public bool IsValid() =>
-        Method == UntrustedText.Safe(Method) && Privacy == UntrustedText.Safe(Privacy)
-            && Guarantee == UntrustedText.Safe(Guarantee)
+        Method == UntrustedText.Sanitize(Method) && Privacy == UntrustedText.Sanitize(Privacy)
+            && Guarantee == UntrustedText.Sanitize(Guarantee)
         && Rounds >= 0 && ModelBytes >= 0 && ModelBytes <= Array.MaxLength
         && SharedNoise is null or { Survivors: >= 0, SurvivorShare: >= 0 and <= 1, Colluders: >= 0 };
 

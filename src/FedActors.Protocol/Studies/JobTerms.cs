@@ -67,7 +67,7 @@ public sealed record JobTerms(
     public JobTerms WithoutStart() => this with { Files = Files.RemoveAll(file => file.Name == AttachedFile.Start) };
 
     /// <summary>Covers everything that can change a question. It leaves out how long the hub waits.</summary>
-    public Digest Identify()
+    public Digest ComputeHash()
     {
         using var writer = new CanonicalWriter("FA/terms/v1");
         writer.Text(Study).Text(Name).Digest(Settings).Int64(Seed);
@@ -83,7 +83,7 @@ public sealed record JobTerms(
     /// <summary>Writes all terms, for a signature.</summary>
     public CanonicalWriter WriteTo(CanonicalWriter writer)
     {
-        writer.Digest(Identify()).Int32(Participation.Attempts);
+        writer.Digest(ComputeHash()).Int32(Participation.Attempts);
         return writer.Int64(Participation.Deadline.Ticks).Int64(Participation.Timeout.Ticks).Int64(PhaseDeadline.Ticks);
     }
 

@@ -12,13 +12,13 @@ public sealed record OfferedDataset(string Name, ImmutableArray<DeclaredColumn> 
     /// <summary>Default until the hospital has signed.</summary>
     public Signature Signature { get; init; }
 
-    public OfferedDataset SignedBy(SigningKey key) => this with { Signature = key.Sign(Describe()) };
+    public OfferedDataset SignedBy(SigningKey key) => this with { Signature = key.Sign(ComputeHash()) };
 
     /// <summary>Whether this member has signed the name and every key of every column.</summary>
     public bool IsSignedBy(HospitalId hospital, Roster roster) =>
-        roster.KeyOf(hospital)?.Verifies(Describe(), Signature) == true;
+        roster.KeyOf(hospital)?.Verify(ComputeHash(), Signature) == true;
 
-    private Digest Describe()
+    private Digest ComputeHash()
     {
         using var writer = new CanonicalWriter("FA/dataset/v1").Text(Name).Int32(Columns.Length);
         foreach (var column in Columns)

@@ -47,17 +47,17 @@ public sealed record ParticipationRules
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(30);
 
     /// <summary>The fewest hospitals in a sum, unless the job needs all.</summary>
-    public int CountMin() => Minimum ?? Thresholds.MinHospitals;
+    public int GetMinHospitals() => Minimum ?? Thresholds.MinHospitals;
 
     /// <summary>Whether these rules are content with a sum that lacks one of these hospitals.</summary>
     /// <param name="hospitals">Sorted.</param>
     public bool AllowsFewer(ImmutableArray<HospitalId> hospitals) =>
-        CountMin() < hospitals.Length && !HospitalSet.IsSubset(hospitals, Require);
+        GetMinHospitals() < hospitals.Length && !HospitalSet.IsSubset(hospitals, Require);
 
     /// <summary>How many of the job's hospitals a round invites.</summary>
     public int CountInvited(int members)
     {
-        var min = Math.Max(CountMin(), Require.Length);
+        var min = Math.Max(GetMinHospitals(), Require.Length);
         var share = (int)Math.Ceiling(Fraction * members);
         return Math.Min(members, Math.Max(min, share));
     }
@@ -65,7 +65,7 @@ public sealed record ParticipationRules
     /// <summary>The rules of a round that needs every one of these hospitals.</summary>
     public ParticipationRules NeedingAll(ImmutableArray<HospitalId> hospitals) => this with
     {
-        Minimum = Math.Max(CountMin(), hospitals.Length),
+        Minimum = Math.Max(GetMinHospitals(), hospitals.Length),
         Fraction = 1,
         Require = [.. Require.Union(hospitals).Order()],
     };
@@ -73,7 +73,7 @@ public sealed record ParticipationRules
     /// <summary>Why these hospitals are too few for the rules; empty if they are enough.</summary>
     public IEnumerable<Fault> FindFaults(ImmutableArray<HospitalId> hospitals)
     {
-        if (CountMin() > hospitals.Length)
+        if (GetMinHospitals() > hospitals.Length)
             yield return LackHospitals(hospitals.Length);
         foreach (var hospital in Require.Except(hospitals))
             yield return new Fault(JobFaults.UnknownHospital,
@@ -82,7 +82,7 @@ public sealed record ParticipationRules
     }
 
     /// <summary>Why no secure sum can follow these rules; null if one can.</summary>
-    public Fault? CheckMinimum() => CountMin() >= Thresholds.MinHospitals ? null : new Fault(
+    public Fault? CheckMinimum() => GetMinHospitals() >= Thresholds.MinHospitals ? null : new Fault(
         InputFaults.NotAllowedTogether,
         $"A secure sum of {Minimum} hides nothing: each of two hospitals can subtract its own update and see the "
             + "other's.",
@@ -94,7 +94,7 @@ public sealed record ParticipationRules
             ? "A secure sum needs 3 hospitals. In a simulation, check the column hospital."
             : $"Set it to {hospitals} or fewer.";
         return new Fault(InputFaults.ValueOutOfRange,
-            $"The job needs {CountMin()} hospitals, but there are only {hospitals}. A revoked hospital does not "
+            $"The job needs {GetMinHospitals()} hospitals, but there are only {hospitals}. A revoked hospital does not "
                 + "count. In a simulation, neither does a hospital without training patients.",
             "job.participation.minimum", fix);
     }

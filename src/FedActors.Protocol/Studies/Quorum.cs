@@ -11,12 +11,12 @@ namespace FedActors.Protocol.Studies;
 public sealed record Quorum(ParticipationRules Participation, SharedNoise? Noise)
 {
     /// <summary>The job's own floor, for a round with so many participants.</summary>
-    public int CountMin(int participants) =>
-        Math.Max(Participation.CountMin(), Noise?.CountSurvivors(participants) ?? 0);
+    public int GetMinHospitals(int participants) =>
+        Math.Max(Participation.GetMinHospitals(), Noise?.CountSurvivors(participants) ?? 0);
 
     /// <summary>The thresholds of the secure sum.</summary>
     public Thresholds ChooseThresholds(int participants) =>
-        Thresholds.Choose(participants, CountMin(participants), Noise?.Colluders ?? 0);
+        Thresholds.Choose(participants, GetMinHospitals(participants), Noise?.Colluders ?? 0);
 
     /// <summary>The hospitals that must be in the sum. This exceeds <paramref name="participants"/> if those are too
     /// few.
@@ -24,7 +24,7 @@ public sealed record Quorum(ParticipationRules Participation, SharedNoise? Noise
     public int CountNeeded(int participants) => ChooseThresholds(participants).MinSurvivors;
 
     /// <summary>How many of a round's participants may be missing from its sum.</summary>
-    public int CountMayBeMissing(int participants)
+    public int GetMaxDropouts(int participants)
     {
         var needed = Math.Max(CountNeeded(participants), Participation.Require.Length);
         return Math.Max(0, participants - needed);
@@ -34,7 +34,7 @@ public sealed record Quorum(ParticipationRules Participation, SharedNoise? Noise
     /// allows.</summary>
     public int CountSigners()
     {
-        int[] floors = [Thresholds.MinHospitals, CountMin(0), Participation.Require.Length];
+        int[] floors = [Thresholds.MinHospitals, GetMinHospitals(0), Participation.Require.Length];
         return ChooseThresholds(floors.Max()).SignatureThreshold;
     }
 

@@ -19,7 +19,7 @@ public enum ResultVerdict
 }
 
 /// <summary>One hospital's answer to a <see cref="ResultClaim"/>.</summary>
-/// <param name="Detail">Why the hospital signs nothing, or where its own result differs. Else empty.</param>
+/// <param name="Detail">Why the hospital signs nothing, or where its own result differs. Otherwise empty.</param>
 /// <param name="Link">The link of this signature in the hospital's release record. So others keep that record's head.
 /// </param>
 public sealed record ResultAnswer(
@@ -56,8 +56,8 @@ public sealed record ResultAnswer(
 
     /// <inheritdoc cref="HasValidSignature(ResultClaim, Roster)"/>
     public bool HasValidSignature(SignedStudy study, Digest claim, Roster roster) =>
-        study.Plan.Hospitals.Contains(Hospital) && roster.KeyOf(Hospital)?.Verifies(Hash(claim), Signature) == true;
+        study.Plan.Hospitals.Contains(Hospital) && roster.KeyOf(Hospital)?.Verify(Hash(claim), Signature) == true;
 
     private Digest Hash(Digest claim) => Snapshot.WriteTo(new CanonicalWriter("FA/result-answer/v3"))
-        .Digest(claim).Hospital(Hospital).Int32((int)Verdict).Text(Detail).Digest(Link).Text(Version).Seal();
+        .Digest(claim).Hospital(Hospital).Int32((int)Verdict).Text(Detail).Digest(Link).Text(Version).ToDigest();
 }

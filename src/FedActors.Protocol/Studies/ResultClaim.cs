@@ -15,5 +15,5 @@ public sealed record ResultClaim(SignedStudy Study, SignedJob Job, Digest Result
     /// <summary>The same for a job of which only the hash is known.</summary>
     public static Digest ComputeHash(SignedStudy study, Digest job, Digest result, Digest model) =>
         new CanonicalWriter("FA/result/v1")
-            .Digest(study.Federation).Digest(study.Hash).Digest(job).Digest(result).Digest(model).Seal();
+            .Digest(study.Federation).Digest(study.Hash).Digest(job).Digest(result).Digest(model).ToDigest();
 }

@@ -37,10 +37,10 @@ public sealed record ResultEvidence(
         if (study.Federation != roster.Federation)
             return Forged("The study belongs to another federation.");
         if (!study.HasValidSignature(roster)
-            && !formerKeys(study.Author).Any(key => key.Verifies(study.Hash, study.Signature)))
+            && !formerKeys(study.Author).Any(key => key.Verify(study.Hash, study.Signature)))
             return Forged("The study is not one that a researcher of this federation signed.");
         var jobHash = job.ComputeHash();
-        if (!job.HasValidSignature(roster) && !formerKeys(job.Author).Any(key => key.Verifies(jobHash, job.Signature)))
+        if (!job.HasValidSignature(roster) && !formerKeys(job.Author).Any(key => key.Verify(jobHash, job.Signature)))
             return Forged("The job is not one that a researcher of this federation signed.");
         if (job.Study != study.Hash || !study.Plan.People.Contains(job.Author))
             return Forged("The job does not belong to this study.");
@@ -59,7 +59,7 @@ public sealed record ResultEvidence(
             return null;
         var names = string.Join(", ", List(ResultVerdict.Differs));
         return new Fault(StudyFaults.ResultDisputed,
-            $"{names} computed another result. {UntrustedText.Safe(first.Detail)}", "",
+            $"{names} computed another result. {UntrustedText.Sanitize(first.Detail)}", "",
             "Do not use the result. Check that all hospitals run the same version of FedActors. If they do, tell the "
             + "federation's office.");
     }

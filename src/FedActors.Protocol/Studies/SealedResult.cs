@@ -16,30 +16,31 @@ public sealed record SealedResult(ByteString WrappedKey, bool HasFailed, Payload
 {
     /// <summary>Identifies these encrypted bytes.</summary>
     public Digest ComputeHash() =>
-        new CanonicalWriter("FA/sealed-result/v1").Bytes(WrappedKey).Flag(HasFailed).Digest(Content.WithHash().FileHash!.Value)
-            .Seal();
+        new CanonicalWriter("FA/sealed-result/v1").Bytes(WrappedKey).Flag(HasFailed)
+            .Digest(Content.WithHash().FileHash!.Value)
+            .ToDigest();
 
     /// <param name="history">The running hash of all folded sums.</param>
     /// <param name="key">R.</param>
-    /// <param name="room">The outcome is padded to this length.</param>
-    public static SealedResult Pack(
-        SecretKey jobKey, Digest history, SecretKey key, ReadOnlySpan<byte> outcome, int room, bool hasFailed,
+    /// <param name="paddedLength">The outcome is padded to this length.</param>
+    public static SealedResult Encrypt(
+        SecretKey jobKey, Digest history, SecretKey key, ReadOnlySpan<byte> outcome, int paddedLength, bool hasFailed,
         IRandomSource random)
     {
-        using var wrapping = DeriveWrapping(jobKey, history);
+        using var wrapping = DeriveWrappingKey(jobKey, history);
         var wrapped = Cipher.Encrypt(wrapping, key.Span, random);
-        var content = ResultPart.Outcome.Encrypt(key, outcome, random, room);
+        var content = ResultPart.Outcome.Encrypt(key, outcome, random, paddedLength);
         return new SealedResult(wrapped, hasFailed, Payload.Of(content));
     }
 
     /// <summary>R; null if it was wrapped under another job key, or after other sums.</summary>
     public SecretKey? Unwrap(SecretKey jobKey, Digest history)
     {
-        using var wrapping = DeriveWrapping(jobKey, history);
+        using var wrapping = DeriveWrappingKey(jobKey, history);
         return Cipher.DecryptKey(wrapping, WrappedKey);
     }
 
-    private static SecretKey DeriveWrapping(SecretKey jobKey, Digest history) =>
+    private static SecretKey DeriveWrappingKey(SecretKey jobKey, Digest history) =>
         jobKey.Derive(new CanonicalWriter("FA/result-key/v2").Digest(history));
 }
 
@@ -62,11 +63,11 @@ public sealed class ResultPart
     /// <summary>Under the job key of a later job: the result that this job starts from.</summary>
     public static ResultPart Start { get; } = new("FA/start/v1");
 
-    /// <param name="room">The message is padded at least to this length.</param>
-    public ByteString Encrypt(SecretKey key, ReadOnlySpan<byte> message, IRandomSource random, int room = 0)
+    /// <param name="paddedLength">The message is padded at least to this length.</param>
+    public ByteString Encrypt(SecretKey key, ReadOnlySpan<byte> message, IRandomSource random, int paddedLength = 0)
     {
         using var own = key.Derive(new CanonicalWriter(_label));
-        return Cipher.EncryptPadded(own, message, random, room);
+        return Cipher.EncryptPadded(own, message, random, paddedLength);
     }
 
     /// <summary>Null if the bytes were changed, or have another key.</summary>
@@ -91,7 +92,7 @@ public sealed record SealedVerdict(HospitalId Hospital, Digest Result, bool Agre
 
     /// <inheritdoc cref="SignedBy" path="/param"/>
     public bool HasValidSignature(Roster roster, Digest job) =>
-        roster.KeyOf(Hospital)?.Verifies(ComputeHash(job), Signature) == true;
+        roster.KeyOf(Hospital)?.Verify(ComputeHash(job), Signature) == true;
 
     /// <summary>The answer; null if R does not open it, or if it is not this hospital's. No signature is checked.
     /// </summary>
@@ -102,7 +103,7 @@ public sealed record SealedVerdict(HospitalId Hospital, Digest Result, bool Agre
     }
 
     private Digest ComputeHash(Digest job) => new CanonicalWriter("FA/sealed-verdict/v1")
-        .Digest(job).Hospital(Hospital).Digest(Result).Flag(Agrees).Bytes(Answer).Seal();
+        .Digest(job).Hospital(Hospital).Digest(Result).Flag(Agrees).Bytes(Answer).ToDigest();
 }
 
 /// <summary>All that the hub keeps of a job's end.</summary>
@@ -119,7 +120,7 @@ public sealed record ReleasedResult(
     /// <param name="name">As <see cref="WrappedKey.Reader"/>.</param>
     public (SecretKey Key, byte[] Outcome)? Open(Digest name, HybridKey reader)
     {
-        foreach (var key in Boxes.Where(wrappedKey => wrappedKey.Reader == name).Select(box => box.Open(reader))
+        foreach (var key in Boxes.Where(wrappedKey => wrappedKey.Reader == name).Select(box => box.Unwrap(reader))
             .OfType<SecretKey>())
         {
             if (ResultPart.Outcome.Decrypt(key, Result.Content.Bytes) is { } outcome)

@@ -25,7 +25,7 @@ public sealed record SignedStudy(Digest Federation, StudyPlan Plan, string Autho
 
     /// <summary>Whether a researcher of this roster has signed exactly this study.</summary>
     public bool HasValidSignature(Roster roster) => Federation == roster.Federation
-        && roster.FindResearcherKey(Author)?.Verifies(Hash, Signature) == true;
+        && roster.FindResearcherKey(Author)?.Verify(Hash, Signature) == true;
 
     private Digest ComputeHash()
     {
@@ -51,6 +51,6 @@ public sealed record SignedStudy(Digest Federation, StudyPlan Plan, string Autho
             job.Terms.WriteTo(writer.Digest(job.Hash));
         if (Plan.Budget is { } budget)
             writer.Double(budget.Epsilon).Double(budget.Delta);
-        return writer.Seal();
+        return writer.ToDigest();
     }
 }

@@ -25,14 +25,14 @@ public sealed record SignedSnapshot(HospitalId Hospital, SnapshotName Name)
 
     /// <param name="study">Any version.</param>
     public SignedSnapshot SignedBy(SigningKey key, SignedStudy study) =>
-        this with { Signature = key.Sign(Describe(study)) };
+        this with { Signature = key.Sign(ComputeHash(study)) };
 
     /// <inheritdoc cref="SignedBy" path="/param"/>
     public bool HasValidSignature(Roster roster, SignedStudy study) => study.Plan.Hospitals.Contains(Hospital)
-        && roster.KeyOf(Hospital)?.Verifies(Describe(study), Signature) == true;
+        && roster.KeyOf(Hospital)?.Verify(ComputeHash(study), Signature) == true;
 
-    private Digest Describe(SignedStudy study) =>
+    private Digest ComputeHash(SignedStudy study) =>
         Name.WriteTo(
             new CanonicalWriter("FA/snapshot/v1").Digest(study.Federation).Text(study.Plan.Name).Hospital(Hospital))
-            .Seal();
+            .ToDigest();
 }

@@ -70,8 +70,8 @@ public sealed record StudyPlan(
     /// <summary>The values of <see cref="HospitalColumn"/>.</summary>
     public IEnumerable<string> ListHospitalNames() => Hospitals.Select(hospital => $"{hospital}");
 
-    /// <summary>FA-8105 if another job takes the name of a planned one, or of its later runs; else null. Other jobs
-    /// refer to a planned job by its name, so the name must mean what the officers have seen.</summary>
+    /// <summary>FA-8105 if another job takes the name of a planned one, or of its later runs; otherwise null. Other
+    /// jobs refer to a planned job by its name, so the name must mean what the officers have seen.</summary>
     public Fault? CheckName(CompiledJob job)
     {
         var first = job.FirstRun;
@@ -79,7 +79,7 @@ public sealed record StudyPlan(
         if (namesakes.Count == 0 || namesakes.Exists(planned => planned.FirstRun.Hash == first.Hash))
             return null;
         return new Fault(JobFaults.JobBeyondStudy,
-            UntrustedText.Safe($"The name '{first.Terms.Name}' is reserved for a planned job with other settings."),
+            UntrustedText.Sanitize($"The name '{first.Terms.Name}' is reserved for a planned job with other settings."),
             "job.name", "Give the job another name. To change the planned job, run 'fedactors study amend'.");
 
         static string GetBaseName(CompiledJob named) => JobRun.Parse(named.Terms.Name.ToLowerInvariant()).Job;

@@ -35,14 +35,14 @@ public static class StudyRules
             yield return OutOfRange("name", $"Use 1 to {MaxNameLength} letters, digits, '-' or '_'.");
         foreach (var (key, text) in ((string, string)[])[("purpose", plan.Purpose), ("dataset", plan.Dataset)])
         {
-            if (string.IsNullOrWhiteSpace(text) || text.Length > UntrustedText.Longest)
-                yield return OutOfRange(key, $"Write 1 to {UntrustedText.Longest} characters.");
+            if (string.IsNullOrWhiteSpace(text) || text.Length > UntrustedText.MaxLength)
+                yield return OutOfRange(key, $"Write 1 to {UntrustedText.MaxLength} characters.");
         }
         foreach (var fault in CheckWords(plan).Concat(CheckDefinitions(plan)).Concat(CheckUnseenJobs(plan)))
             yield return fault;
         if (!plan.People.All(HospitalId.IsPlain) || !plan.People.Contains(study.Author))
             yield return OutOfRange(
-                "people", $"List the researchers by their names, among them {UntrustedText.Safe(study.Author)}.");
+                "people", $"List the researchers by their names, among them {UntrustedText.Sanitize(study.Author)}.");
         if (plan.Hospitals.IsEmpty || !plan.Hospitals.SequenceEqual(plan.Hospitals.Distinct().Order()))
             yield return OutOfRange("hospitals", "Name each hospital once. 'fedactors datasets list' shows them.");
         if (plan.Columns.Length is 0 or > MaxColumns || plan.Columns.Any(column => column.TrimEnd('*').Contains('*')))
@@ -59,16 +59,16 @@ public static class StudyRules
             yield return OutOfRange("jobs",
                 Invariant($"A study has at most {MaxStudyDuration:#,0} characters. Plan fewer jobs."));
         else if (plan.Jobs.Select(job => CheckFiles(job.Terms, plan)).OfType<string>().FirstOrDefault() is { } mistake)
-            yield return OutOfRange("jobs", UntrustedText.Safe(mistake));
+            yield return OutOfRange("jobs", UntrustedText.Sanitize(mistake));
         var names = plan.Jobs.CountBy(job => job.Terms.Name, StringComparer.OrdinalIgnoreCase);
         if (names.FirstOrDefault(name => name.Value > 1).Key is { } twice)
             yield return new Fault(InputFaults.DuplicateName,
-                $"Two planned jobs have the name '{UntrustedText.Safe(twice)}'.", "study.jobs",
+                $"Two planned jobs have the name '{UntrustedText.Sanitize(twice)}'.", "study.jobs",
                 "Give each job its own name. Upper and lower case count as the same.");
     }
 
-    /// <summary>A fault if the name of a study or a job differs from a known one only in case; else null. On Windows
-    /// and macOS, the two would share their files.</summary>
+    /// <summary>A fault if the name of a study or a job differs from a known one only in case; otherwise null. On
+    /// Windows and macOS, the two would share their files.</summary>
     /// <param name="where">The key of the name.</param>
     public static Fault? CheckCase(string name, IEnumerable<string> known, string where)
     {
@@ -76,7 +76,7 @@ public static class StudyRules
         if (twin is null)
             return null;
         return new Fault(InputFaults.DuplicateName,
-            UntrustedText.Safe($"The name '{name}' differs from '{twin}' only in upper and lower case."), where,
+            UntrustedText.Sanitize($"The name '{name}' differs from '{twin}' only in upper and lower case."), where,
             "Choose another name.");
     }
 
@@ -105,11 +105,12 @@ public static class StudyRules
         var (controller, basis, permit, contact) = plan.Legal;
         if (plan.Title.Length > MaxColumnLength)
             yield return OutOfRange("title", $"Write at most {MaxColumnLength} characters.");
-        if (((string[])[controller, basis, permit, contact]).Any(text => text.Length > UntrustedText.Longest))
-            yield return OutOfRange("legal", $"Write at most {UntrustedText.Longest} characters in each text.");
+        if (((string[])[controller, basis, permit, contact]).Any(text => text.Length > UntrustedText.MaxLength))
+            yield return OutOfRange("legal", $"Write at most {UntrustedText.MaxLength} characters in each text.");
         var lacksReason = plan.Version > 1 && string.IsNullOrWhiteSpace(plan.Reason);
-        if (plan.Version < 1 || lacksReason || plan.Reason.Length > UntrustedText.Longest)
-            yield return OutOfRange("reason", $"Say in 1 to {UntrustedText.Longest} characters why the study changes.");
+        if (plan.Version < 1 || lacksReason || plan.Reason.Length > UntrustedText.MaxLength)
+            yield return OutOfRange(
+                "reason", $"Say in 1 to {UntrustedText.MaxLength} characters why the study changes.");
     }
 
     private static IEnumerable<Fault> CheckDefinitions(StudyPlan plan)

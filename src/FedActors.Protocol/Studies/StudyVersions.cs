@@ -32,7 +32,7 @@ public static class StudyVersions
             return Refuse("name", $"The study has {Max} versions already.", "Propose a new study.");
         if (FindDoubleName([.. known.Select(version => version.Plan), plan]) is { } name)
             return Refuse(
-                "variables", UntrustedText.Safe($"'{name}' would be both a column and a variable of the study."),
+                "variables", UntrustedText.Sanitize($"'{name}' would be both a column and a variable of the study."),
                 "A name keeps its meaning in all versions. Give the variable another name.");
         return FindRedefinition(known, plan, "variables", studyPlan => studyPlan.Variables)
             ?? FindRedefinition(known, plan, "populations", studyPlan => studyPlan.Populations);
@@ -60,7 +60,7 @@ public static class StudyVersions
 
     private static bool IsSubset<T>(IEnumerable<T> items, IEnumerable<T> others) => !items.Except(others).Any();
 
-    // Else a definition that reads this name would change its meaning.
+    // Otherwise a definition that reads this name would change its meaning.
     private static string? FindDoubleName(StudyPlan[] versions) => versions.SelectMany(plan => plan.Columns)
         .Intersect(
             versions.SelectMany(plan => plan.Variables).Select(expression => expression.Name),
@@ -72,10 +72,12 @@ public static class StudyVersions
         IEnumerable<SignedStudy> known, StudyPlan plan, string key, Func<StudyPlan, IEnumerable<NamedExpression>> list)
     {
         var earlier = known.SelectMany(version => list(version.Plan)).Distinct().ToList();
-        if (list(plan).FirstOrDefault(expression => expression.Contradicts(earlier)) is not { Name: var name })
+        if (list(plan).FirstOrDefault(expression => expression.Contradicts(earlier)) is not { } redefined)
             return null;
+        var name = redefined.Name;
         return Refuse(
-            UntrustedText.Safe($"{key}.{name}"), UntrustedText.Safe($"An earlier version defines '{name}' otherwise."),
+            UntrustedText.Sanitize($"{key}.{name}"),
+            UntrustedText.Sanitize($"An earlier version defines '{name}' otherwise."),
             "A name keeps its definition and its label. Give the new definition another name.");
     }
 

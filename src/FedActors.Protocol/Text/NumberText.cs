@@ -27,7 +27,7 @@ public static class NumberText
     /// Rounds an upper bound up to the given number of significant digits, so that the printed bound also holds.
     /// </summary>
     /// <param name="bound">Finite, above 0.</param>
-    public static string Above(double bound, int digits)
+    public static string RoundUp(double bound, int digits)
     {
         var unit = Math.Pow(10, Math.Floor(Math.Log10(bound)) - digits + 1);
         var text = Of(bound, digits);

@@ -6,13 +6,13 @@ namespace FedActors.Protocol.Text;
 public static class UntrustedText
 {
     /// <summary>The most characters that are kept.</summary>
-    public const int Longest = 2000;
+    public const int MaxLength = 2000;
 
     /// <summary>One short line without control characters. So the text cannot forge other lines or fill a disk.
     /// </summary>
-    public static string Safe(string text) => string.Concat(text.EnumerateRunes().Take(Longest).Select(Defuse));
+    public static string Sanitize(string text) => string.Concat(text.EnumerateRunes().Take(MaxLength).Select(Defuse));
 
-    /// <summary>As <see cref="Safe"/>, for a text of any length.</summary>
+    /// <summary>As <see cref="Sanitize"/>, for a text of any length.</summary>
     public static string RemoveControls(string text) => string.Concat(text.EnumerateRunes().Select(Defuse));
 
     /// <summary>As <see cref="RemoveControls"/>, but the text keeps its lines.</summary>

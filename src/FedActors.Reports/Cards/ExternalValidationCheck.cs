@@ -7,8 +7,8 @@ namespace FedActors.Reports.Cards;
 /// <summary>Says whether one job of a study is an external validation of another job's model.</summary>
 internal static class ExternalValidationCheck
 {
-    public static string Judge(JobResult trained, JobResult test) =>
-        SelectedPatients.Of(trained).Compare(SelectedPatients.Of(test)) switch
+    public static string DescribeOverlap(JobResult trained, JobResult test) =>
+        SelectedPatients.FromResult(trained).Compare(SelectedPatients.FromResult(test)) switch
         {
             Overlap.Shared => "This is no external validation: the test includes the patients who trained the model, "
                 + "so its figures are too good.",

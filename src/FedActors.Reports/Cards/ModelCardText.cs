@@ -99,7 +99,7 @@ internal sealed class ModelCardText(ModelCardView card)
         else
             yield return "The job’s own test is an internal validation: its patients come from the hospitals that "
                 + "trained the model. The model can be worse at another hospital.";
-        if (card.LaterTests.IsEmpty)
+        if (card.LaterEvaluations.IsEmpty)
             yield return "This card has no external validation of this model.";
     }
 

@@ -15,7 +15,7 @@ public sealed record ModelCardView(ReportView Report)
     public StudyPlan? Study { get; init; }
 
     /// <summary>The results of other jobs that have tested this model.</summary>
-    public ImmutableArray<JobResult> LaterTests { get; init; } = [];
+    public ImmutableArray<JobResult> LaterEvaluations { get; init; } = [];
 
     /// <summary>The report without a simulation's own counts. They hide no small group, and a card travels with its
     /// model.</summary>
@@ -33,6 +33,6 @@ public sealed record ModelCardView(ReportView Report)
         new(new ReportView(trained, DataDescription.None) { IsSimulation = isSimulation })
         {
             Study = study,
-            LaterTests = [.. results.Where(result => result.TestedModel == trained.ModelSha256)],
+            LaterEvaluations = [.. results.Where(result => result.EvaluatedModelHash == trained.ModelSha256)],
         };
 }

@@ -12,7 +12,7 @@ public static class AdaptationText
     {
         if (summary is not { Federated: not null, Own: not null, Adapted: not null })
             return null;
-        var metrics = ComparisonColumns.MetricsOf(summary.Federated).Remove(Metric.Accuracy);
+        var metrics = ComparisonColumns.ListMetrics(summary.Federated).Remove(Metric.Accuracy);
         var hasRisks = summary.Federated.PredictedRisk is not null;
         string[] risk = hasRisks ? ["Mean risk"] : [];
         var observed = hasRisks ? $" The observed risk is {ResultText.Percent(summary.Federated.ObservedRisk)}." : "";

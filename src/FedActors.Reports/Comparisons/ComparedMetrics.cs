@@ -27,7 +27,7 @@ public sealed record ComparedMetrics : EvaluatedMetrics
     [JsonPropertyOrder(-2)]
     public string? Hospital { get; init; }
 
-    /// <summary>For a model that one hospital trains alone: its training patients. Else null.</summary>
+    /// <summary>For a model that one hospital trains alone: its training patients. Otherwise null.</summary>
     [JsonPropertyOrder(-1)]
     public int? TrainedOn { get; init; }
 
@@ -78,7 +78,7 @@ public sealed record AloneSummary(ComparedMetrics Mean, ImmutableArray<ComparedM
     public int LeftOut => ByHospital.Count(metrics => metrics.Failed is not null);
 
     /// <param name="byHospital">At least one, all evaluated on the same cases.</param>
-    public static AloneSummary Of(ImmutableArray<ComparedMetrics> byHospital)
+    public static AloneSummary Create(ImmutableArray<ComparedMetrics> byHospital)
     {
         ComparedMetrics[] succeeded = [.. byHospital.Where(metrics => metrics.Failed is null)];
         var mean = succeeded.Length > 0
@@ -100,7 +100,8 @@ public sealed record AloneSummary(ComparedMetrics Mean, ImmutableArray<ComparedM
     /// <param name="maxHospitals">The most hospitals to list individually.</param>
     public ImmutableArray<AloneRow> ListRows(int maxHospitals)
     {
-        var average = new AloneRow($"Average of {ResultText.Plural(ByHospital.Length - LeftOut, "hospital")} alone", Mean);
+        var average =
+            new AloneRow($"Average of {ResultText.Plural(ByHospital.Length - LeftOut, "hospital")} alone", Mean);
         if (ByHospital.Length <= maxHospitals)
             return [.. Rank().Select(metrics => new AloneRow($"{metrics.Hospital} alone", metrics)), average];
         if (Rank().FindAll(metrics => metrics.Failed is null) is not [var worst, .., var best])

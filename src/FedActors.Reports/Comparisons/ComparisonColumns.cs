@@ -11,18 +11,18 @@ public static class ComparisonColumns
     /// For a binary model, the table counts errors. Doctors ask how many cases were missed, and out of how many.
     /// </summary>
     /// <param name="federated">Decides which metrics there are.</param>
-    public static ImmutableArray<(string Name, int? OutOf, Func<Metrics, string> Text)> Of(
+    public static ImmutableArray<(string Name, int? OutOf, Func<Metrics, string> Text)> List(
         Metrics federated, CaseNouns words, HeldOutSummary test)
     {
         var score = ChooseScore(federated);
         if (federated.Missed is null)
         {
-            var classColumns = ListClassColumns(federated).Select(ColumnOf);
-            return [.. MetricsOf(federated).Union([score]).Select(ColumnOf), .. classColumns];
+            var classColumns = ListClassColumns(federated).Select(CreateColumn);
+            return [.. ListMetrics(federated).Union([score]).Select(CreateColumn), .. classColumns];
         }
         return
         [
-            .. federated.List().Take(federated.Own.Length + 2).Union([score]).Select(ColumnOf),
+            .. federated.List().Take(federated.Own.Length + 2).Union([score]).Select(CreateColumn),
             ($"{words.Plural} missed", test.Positives, metrics => ResultText.Count(metrics.Missed)),
             ("False positives", test.N - test.Positives, metrics => ResultText.Count(metrics.FalseAlarms)),
         ];
@@ -40,7 +40,7 @@ public static class ComparisonColumns
 
     /// <summary>The metrics of a model on held-out cases, the main one first. The partial log loss is left out, because
     /// it is only useful for ranking models.</summary>
-    public static ImmutableArray<Metric> MetricsOf(Metrics figures) => figures.List().Remove(Metric.PartialLogLoss);
+    public static ImmutableArray<Metric> ListMetrics(Metrics figures) => figures.List().Remove(Metric.PartialLogLoss);
 
     /// <summary>The Dice of each class of a mask, and then the false findings. None for any other model.</summary>
     public static IEnumerable<ClassColumn> ListClassColumns(Metrics federated)
@@ -55,10 +55,10 @@ public static class ComparisonColumns
         return dice.Concat(falseFindings);
     }
 
-    private static (string Name, int? OutOf, Func<Metrics, string> Text) ColumnOf(ClassColumn column) =>
+    private static (string Name, int? OutOf, Func<Metrics, string> Text) CreateColumn(ClassColumn column) =>
         (column.Name, null, column.Format);
 
-    private static (string Name, int? OutOf, Func<Metrics, string> Text) ColumnOf(Metric metric) =>
+    private static (string Name, int? OutOf, Func<Metrics, string> Text) CreateColumn(Metric metric) =>
         (MetricInfo.Of(metric).Name, null, metrics => ResultText.FormatMetric(metric, metrics.GetValue(metric)));
 }
 

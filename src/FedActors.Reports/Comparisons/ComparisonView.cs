@@ -9,7 +9,7 @@ namespace FedActors.Reports.Comparisons;
 public sealed record ComparisonView(
     RunSummary Summary, IReadOnlyList<RoundLine> Rounds, ImmutableArray<HospitalCounts> Hospitals, string Command)
 {
-    /// <summary>The test on all held-out rows, if the hospitals could not make it themselves; else null.</summary>
+    /// <summary>The test on all held-out rows, if the hospitals could not make it themselves; otherwise null.</summary>
     public JobResult? Test { get; init; }
 
     public ImageGallery? Images { get; init; }

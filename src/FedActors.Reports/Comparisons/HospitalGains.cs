@@ -21,7 +21,8 @@ public static class HospitalGains
         var ownHeads = hasOwnTests ? models.Select(model => $"{model}, own") : [];
         var patients = hasOwnTests ? "its own test patients and on all" : "all test patients";
         return new TextTable("adapted", $"{MetricInfo.Of(metric).Name} of each hospital's models, on {patients}",
-            ["Hospital", .. ownHeads, .. models.Select(model => $"{model}, all")], [.. rows.Append(mean).Select(FormatRow)])
+            ["Hospital", .. ownHeads, .. models.Select(model => $"{model}, all")],
+            [.. rows.Append(mean).Select(FormatRow)])
         {
             Note = string.Join(' ', ListNotes(run, adapted)),
         };

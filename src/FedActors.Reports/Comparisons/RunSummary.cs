@@ -65,10 +65,10 @@ public sealed record RunSummary(
     public required PatientsSummary Patients { get; init; }
 
     /// <summary>For a binary outcome: the probability from which a case counts as positive, in all models that are
-    /// compared. Else null.</summary>
+    /// compared. Otherwise null.</summary>
     public double? Threshold { get; init; }
 
-    /// <summary>For a binary outcome: the federated model's sensitivity at the job's target specificity. Else
+    /// <summary>For a binary outcome: the federated model's sensitivity at the job's target specificity. Otherwise
     /// null.</summary>
     public SensitivityAt? AtSpecificity { get; init; }
 
@@ -192,7 +192,7 @@ public sealed record PrivacySummary(
     /// hospital adds all the noise itself.</summary>
     public int Shares { get; init; } = 1;
 
-    /// <summary>A warning to show beside epsilon if it excludes the cost of an earlier job; else empty.</summary>
+    /// <summary>A warning to show beside epsilon if it excludes the cost of an earlier job; otherwise empty.</summary>
     public string Caveat { get; init; } = "";
 
     /// <summary>The difference between the two data sets that the bound compares.</summary>

@@ -12,7 +12,7 @@ public static class TrainingTables
 {
     /// <summary>The hospitals' test of the model, rounded for readers. Empty unless the result has a tested model.
     /// </summary>
-    public static IEnumerable<TextTable> ListTests(JobResult result)
+    public static IEnumerable<TextTable> ListEvaluationTables(JobResult result)
     {
         if (result.ModelMetadata is not { } model || PaperTables.CreateMetricsTable(result) is not { } metrics)
             return [];

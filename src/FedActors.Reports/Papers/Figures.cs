@@ -110,8 +110,8 @@ public static class Figures
         ForestRow[] rows = [.. all];
         var values = rows.SelectMany(row => (double[])[row.Value, row.Ends.Low, row.Ends.High]);
         var forest = result.Ratio is { } ratio
-            ? new Forest(name, caption, Axis.Ratios(ResultText.Capitalize(ratio), values), Neutral: 1, rows)
-            : new Forest(name, caption, Axis.Around("Estimate", values.Append(0), ticks: 3), Neutral: 0, rows);
+            ? new Forest(name, caption, Axis.Ratios(ResultText.Capitalize(ratio), values), NullValue: 1, rows)
+            : new Forest(name, caption, Axis.Around("Estimate", values.Append(0), ticks: 3), NullValue: 0, rows);
         return forest with { Heads = [EffectText.GetColumnHeader(result)] };
     }
 

@@ -21,8 +21,8 @@ public sealed record Chart(string Name, string Caption, Axis X, Axis Y, Line[] L
 }
 
 /// <summary>One estimate in each row.</summary>
-/// <param name="Neutral">The value without an effect.</param>
-public sealed record Forest(string Name, string Caption, Axis Axis, double Neutral, ForestRow[] Rows)
+/// <param name="NullValue">The value without an effect.</param>
+public sealed record Forest(string Name, string Caption, Axis Axis, double NullValue, ForestRow[] Rows)
     : Figure(Name, Caption)
 {
     /// <summary>The heads of the rows' cells.</summary>
@@ -31,7 +31,7 @@ public sealed record Forest(string Name, string Caption, Axis Axis, double Neutr
     /// <summary>This many cells stand before the intervals.</summary>
     public int CellsBefore { get; init; }
 
-    /// <summary>What an estimate below <see cref="Neutral"/> means, and then one above it. May be empty.</summary>
+    /// <summary>What an estimate below <see cref="NullValue"/> means, and then one above it. May be empty.</summary>
     public string[] Sides { get; init; } = [];
 
     /// <summary>The coefficient that all rows estimate, each at one hospital. Null for any other plot.</summary>

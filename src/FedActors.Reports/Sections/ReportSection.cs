@@ -26,7 +26,7 @@ public abstract class ReportSection : ComponentBase
     /// <summary>Null unless a simulation has trained a model.</summary>
     protected RunSummary? Summary => View.Comparison?.Summary;
 
-    protected CaseNouns Words => field ??= CaseNouns.Choose(View.Story, View.Model, Result.Label);
+    protected CaseNouns Nouns => field ??= CaseNouns.Choose(View.DataDescription, View.Model, Result.Label);
 
     /// <summary>Only for the sections that need a <see cref="ReportView.Model"/>.</summary>
     protected ModelMetadata Model => View.Model!;
@@ -36,16 +36,17 @@ public abstract class ReportSection : ComponentBase
     protected OutcomeKind Outcome => View.Model?.Outcome ?? Result.Metrics?.Outcome ?? OutcomeKind.Nothing;
 
     /// <summary>The figures that lead the report. A simulation may have test patients that no hospital has.</summary>
-    protected EvaluatedMetrics? Leading => UsesSimulation ? Summary!.Federated : Result.Metrics;
+    protected EvaluatedMetrics? HeadlineMetrics => UsesSimulation ? Summary!.Federated : Result.Metrics;
 
     protected bool UsesSimulation => Summary is { HasTestSet: true };
 
     /// <summary>The metrics that the report explains, the main one first.</summary>
-    protected IReadOnlyList<Metric> Shown => field ??= (Leading ?? Summary?.Federated) is { Main: not null } figures
-        ? ComparisonColumns.MetricsOf(figures)
+    protected IReadOnlyList<Metric> ShownMetrics =>
+        field ??= (HeadlineMetrics ?? Summary?.Federated) is { Main: not null } figures
+        ? ComparisonColumns.ListMetrics(figures)
         : Metric.ListFor(Outcome).Remove(Metric.PartialLogLoss);
 
-    protected Metric MainMetric => Shown.Count > 0 ? Shown[0] : Metric.Auto;
+    protected Metric MainMetric => ShownMetrics.Count > 0 ? ShownMetrics[0] : Metric.Auto;
 
     protected string MainName => MetricInfo.Of(MainMetric).Name;
 
@@ -53,7 +54,7 @@ public abstract class ReportSection : ComponentBase
         Result.Patients?.Rows is not null || Summary?.Patients.Rows > Summary?.Patients.Total;
 
     /// <summary>A model answers once for each record, so its tests count records.</summary>
-    protected string Tested => HasSeveralRecords && Outcome != OutcomeKind.Nothing ? "records" : Words.Case;
+    protected string EvaluatedNoun => HasSeveralRecords && Outcome != OutcomeKind.Nothing ? "records" : Nouns.Case;
 
     protected string FormatMain(double value) => ResultText.FormatMetricBriefly(MainMetric, value);
 

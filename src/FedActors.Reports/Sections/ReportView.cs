@@ -8,8 +8,8 @@ using FedActors.Tables.Patients;
 namespace FedActors.Reports.Sections;
 
 /// <summary>Everything that the report of a job shows.</summary>
-/// <param name="Story">The job's own words. A hub does not know them.</param>
-public sealed record ReportView(JobResult Result, DataDescription Story)
+/// <param name="DataDescription">The job's own words. A hub does not know them.</param>
+public sealed record ReportView(JobResult Result, DataDescription DataDescription)
 {
     /// <summary>The model that the job has trained; null if it has none.</summary>
     public ModelMetadata? Model { get; init; } = Result.ModelMetadata;
@@ -20,7 +20,7 @@ public sealed record ReportView(JobResult Result, DataDescription Story)
     /// <summary>What a simulation found in the tables of single hospitals, one sentence each.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];
 
-    /// <summary>The access level that a real study of this simulated job would need, in a sentence; else null.
+    /// <summary>The access level that a real study of this simulated job would need, in a sentence; otherwise null.
     /// </summary>
     public string? Access { get; init; }
 

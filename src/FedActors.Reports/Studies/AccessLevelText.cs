@@ -144,7 +144,8 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
         if (plan.Budget is not { } budget)
             yield break;
         yield return new("Privacy budget",
-            $"Jobs may spend {budget} in total. That is {RateProtection(budget.Epsilon, budget.Delta)} protection, provided "
+            $"Jobs may spend {budget} in total. "
+                + $"That is {RateProtection(budget.Epsilon, budget.Delta)} protection, provided "
                 + $"{CollusionClause} with the hub. Spent budget is never restored. Epsilon does not cover exact "
                 + "results from any study.");
         yield return new("Timing and failures", SideChannels);

@@ -50,25 +50,26 @@ public sealed class RequestCostCheck(AnalysisCatalog analyses, ParsingLimit limi
         var jobs = single is null ? reader.ReadPlanned(study).Known : [reader.ReadJob(study, single, "job")];
         columns ??= jobs.SelectMany(job => job.Context.Dictionary).DistinctBy(column => column.Name);
         var dictionary = new DataDictionary(columns);
-        var words = CreateWords(plan, jobs, dictionary);
+        var words = CreateDescription(plan, jobs, dictionary);
         foreach (var job in jobs)
         {
-            Measure(() => _ = job.Run.Outline);
-            Measure(() => _ = job.Run.Budget?.Terms);
-            Measure(() => job.Run.FindFaults(plan.Hospitals, "job"));
-            Measure(() => words.Describe(job, "Job"));
+            RunWithinBudget(() => _ = job.Run.Outline);
+            RunWithinBudget(() => _ = job.Run.Budget?.Terms);
+            RunWithinBudget(() => job.Run.FindFaults(plan.Hospitals, "job"));
+            RunWithinBudget(() => words.Describe(job, "Job"));
         }
         if (single is not null)
             return;
-        Measure(() => StudyColumns.RequireDefinitions(plan, dictionary));
-        Measure(() => words.DescribeData(patients: ""));
+        RunWithinBudget(() => StudyColumns.RequireDefinitions(plan, dictionary));
+        RunWithinBudget(() => words.DescribeData(patients: ""));
     }
 
-    private StudyDescription CreateWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, DataDictionary dictionary) =>
+    private StudyDescription CreateDescription(
+        StudyPlan plan, ImmutableArray<StudyJob> jobs, DataDictionary dictionary) =>
         new(plan, jobs, dictionary, analyses,
             new AccessLevelText(plan, jobs, StudyAccess.DefaultMinCount, colluders: 0));
 
-    private static void Measure(Action work)
+    private static void RunWithinBudget(Action work)
     {
         try
         {

@@ -117,7 +117,8 @@ public sealed class StudyDescription(
     public PageSection Describe(StudyJob job, string kind, params IEnumerable<string> paragraphs)
     {
         var settings = job.Context.Settings;
-        var describer = (Describer with { Declared = job.Context.Columns, Scope = [] }).WithVariables(settings.Variables);
+        var describer =
+            (Describer with { Declared = job.Context.Columns, Scope = [] }).WithVariables(settings.Variables);
         var work = job.Limits.Work.DefaultIfEmpty($"runs the analysis {settings.Analysis}");
         List<Fact> facts = [new("Task", string.Join(". ", work.Select(ResultText.Capitalize)))];
         if (settings.Population is { } population)
@@ -180,7 +181,7 @@ public sealed class StudyDescription(
     private Fact DescribeDropouts(Quorum quorum)
     {
         var invited = quorum.Participation.CountInvited(plan.Hospitals.Length);
-        return new("Dropouts tolerated", $"{quorum.CountMayBeMissing(invited)} of {invited} hospitals");
+        return new("Dropouts tolerated", $"{quorum.GetMaxDropouts(invited)} of {invited} hospitals");
     }
 
     private IEnumerable<Fact> DescribeWorkload(TrainingWorkload workload)

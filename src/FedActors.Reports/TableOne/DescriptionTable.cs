@@ -69,7 +69,7 @@ internal sealed class DescriptionTable
         var nonMissing = GroupSizes.Zip(Read(column, "missing"), (patients, missing) => patients - missing);
         // The difference of two rounded counts is not the denominator of the share.
         if (_result.MinimumCount > 1)
-            _rows.AddShares(title, ReadProportions(column, "yes"));
+            _rows.AddPercentages(title, ReadProportions(column, "yes"));
         else
             _rows.AddFractions(title, ReadProportions(column, "yes"), nonMissing);
         AddTest(column, FormatSmd(column), "Fisher", "chi-square");

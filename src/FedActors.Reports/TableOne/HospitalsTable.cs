@@ -23,7 +23,7 @@ public sealed class HospitalsTable
     public static TextTable Create(Cohort cohort, ModelDesign design, string target)
     {
         var groups = ListGroups(cohort, design);
-        var table = new HospitalsTable([.. groups.Select(group => cohort.Together(group.Parts))]);
+        var table = new HospitalsTable([.. groups.Select(group => cohort.Pool(group.Parts))]);
         var kind = design.Target.Kind == OutcomeKind.Class ? ColumnType.Category : ColumnType.Number;
         foreach (var column in design.Target.Columns)
         {
@@ -45,7 +45,7 @@ public sealed class HospitalsTable
             .Select(hospital => new Group(
                 $"{hospital.Hospital}", [hospital.Train.KeepUsable(design), hospital.Validation.KeepUsable(design),
                     hospital.Test.KeepUsable(design)]))
-            .Append(new Group("test only", [cohort.OfNoHospital.KeepUsable(design)]))
+            .Append(new Group("test only", [cohort.UnassignedRecords.KeepUsable(design)]))
             .Where(group => group.Parts.Any(records => records.Rows.Length > 0)).ToList();
         var allPatients = new Group("all", [.. hospitals.SelectMany(group => group.Parts)]);
         return hospitals.Count <= MaxHospitals + 1 ? [allPatients, .. hospitals] : [allPatients];
@@ -60,7 +60,7 @@ public sealed class HospitalsTable
         if (isCategory)
             AddCategory(name, column, nonMissingCounts);
         else if (Enumerable.Range(0, table.Rows).All(row => column.IsMissing(row) || column.Number(row) is 0 or 1))
-            _rows.AddShares(name, CountProportions(row => ReadNumber(row) == 1, nonMissingCounts));
+            _rows.AddPercentages(name, CountProportions(row => ReadNumber(row) == 1, nonMissingCounts));
         else
             _rows.AddMeans(TableOneRows.NameWithUnit(name, input.Unit), [.. _groups.Select(Summarise)]);
         double[] missing = [.. _groups.Zip(nonMissingCounts, (records, count) => (double)records.Count - count)];
@@ -82,7 +82,7 @@ public sealed class HospitalsTable
         if (values.Count == 2)
         {
             var rarer = values.Last();
-            _rows.AddShares(
+            _rows.AddPercentages(
                 $"{name}: {Name(rarer)}", CountProportions(row => ReadValue(row) == rarer, nonMissingCounts));
             return;
         }

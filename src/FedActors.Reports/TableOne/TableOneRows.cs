@@ -17,10 +17,10 @@ internal sealed class TableOneRows(Func<double, string> writeCount)
     public bool HasDash => _rows.Exists(row => row.Contains(ResultText.Dash));
 
     /// <summary>The title of a description.</summary>
-    public static string NameTable(JobResult result) => $"The patients{NameDivision(result)}";
+    public static string NameTable(JobResult result) => $"The patients{DescribeGrouping(result)}";
 
     /// <summary>Such as " by “Sex”"; empty without groups.</summary>
-    public static string NameDivision(JobResult result) =>
+    public static string DescribeGrouping(JobResult result) =>
         PatientsRow.Table.Read(result).SelectMany(row => row.Groups).FirstOrDefault() is { } group
             ? $" by “{result.Label(group.Column.Split('=').First())}”"
             : "";
@@ -32,20 +32,21 @@ internal sealed class TableOneRows(Func<double, string> writeCount)
     public static string NameWithUnit(string column, string unit) => unit.Length > 0 ? $"{column} ({unit})" : column;
 
     /// <summary>A column of yes or no, or one value that stands for its column.</summary>
-    public void AddShares(string name, IEnumerable<CountAndShare> figures) =>
-        Add($"{name}, n (%)", figures.Select(WriteShare));
+    public void AddPercentages(string name, IEnumerable<CountAndShare> figures) =>
+        Add($"{name}, n (%)", figures.Select(FormatCountAndPercent));
 
     /// <summary>A column of yes or no, as in "49/407 (12.0)".</summary>
     /// <param name="known">The patients with a value.</param>
     public void AddFractions(string name, IEnumerable<CountAndShare> figures, IEnumerable<double> known) =>
         Add($"{name}, n/N (%)",
-            figures.Zip(known, (figure, patients) => WriteShare(figure).Replace(" (", $"/{writeCount(patients)} (")));
+            figures.Zip(known, (figure, patients) =>
+                FormatCountAndPercent(figure).Replace(" (", $"/{writeCount(patients)} (")));
 
     /// <summary>A category. <see cref="AddValue"/> adds its values.</summary>
     public void AddCategory(string name) => Add($"{name}, n (%)", []);
 
     public void AddValue(string value, IEnumerable<CountAndShare> figures) =>
-        Add($"  {value}", figures.Select(WriteShare));
+        Add($"  {value}", figures.Select(FormatCountAndPercent));
 
     public void AddMeans(string name, IReadOnlyList<MeanAndDeviation> figures)
     {
@@ -89,7 +90,7 @@ internal sealed class TableOneRows(Func<double, string> writeCount)
     private static int ChooseDecimals(double deviation) =>
         deviation > 0 ? (int)Math.Ceiling(1.7 - Math.Log10(deviation)) : 1;
 
-    private string WriteShare(CountAndShare figure)
+    private string FormatCountAndPercent(CountAndShare figure)
     {
         var count = writeCount(figure.Count);
         return double.IsFinite(figure.Share) ? $"{count} ({ResultText.Fixed(100 * figure.Share, 1)})" : count;

@@ -23,9 +23,10 @@ public sealed record NoisyMetric(string Name, string Range, string Note)
         if (result.Privacy.Epsilon is null || result.Metrics is not { } metrics)
             return null;
         var name = MetricInfo.Of(metric).Name;
-        if (metrics.FindInterval(metric) is not var (low, high) || !double.IsFinite(high - low))
+        if (metrics.FindInterval(metric) is not { } interval || !double.IsFinite(interval.High - interval.Low))
             return new NoisyMetric(name, "uncertain", "no interval, with differential privacy");
-        return new NoisyMetric(name, WriteRange(metric, low, high), "95 % interval, with differential privacy");
+        return new NoisyMetric(
+            name, WriteRange(metric, interval.Low, interval.High), "95 % interval, with differential privacy");
     }
 
     public override string ToString() => $"{Name} {Range} ({Note})";

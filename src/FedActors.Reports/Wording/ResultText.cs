@@ -170,7 +170,7 @@ public static class ResultText
     {
         if (!double.IsFinite(bound))
             return "unbounded";
-        return bound <= 0 ? "0" : NumberText.Above(bound, 4);
+        return bound <= 0 ? "0" : NumberText.RoundUp(bound, 4);
     }
 
     /// <summary>Formats a size in decimal units: 1 kB is 1,000 bytes.</summary>

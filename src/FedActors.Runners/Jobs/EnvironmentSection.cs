@@ -46,7 +46,7 @@ public static class EnvironmentSection
             Variables = ReadVariables(reader.Section("variables")),
             RequiresSandbox = reader.OneOf("sandbox", ["required", "optional"], "required") == "required",
         };
-        reader.Done();
+        reader.ReportUnknownKeys();
         return environment;
     }
 

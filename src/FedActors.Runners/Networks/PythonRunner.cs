@@ -252,7 +252,7 @@ public sealed class PythonRunner : INetworkRunner
         {
             await EndProcessAsync();
             throw new FaultException(new Fault(NetworkFaults.NetworkRefused,
-                $"The runner refuses the network: {UntrustedText.Safe(reply.Error)}", "job.model.file",
+                $"The runner refuses the network: {UntrustedText.Sanitize(reply.Error)}", "job.model.file",
                 "Use a smaller network or smaller images, or export it with the hospitals' version of FedActors."));
         }
         _encodedLengths = reply.Encoded ?? [];
@@ -269,7 +269,9 @@ public sealed class PythonRunner : INetworkRunner
         try
         {
             var reply = await RunExclusivelyAsync(ExchangeAsync, cancellationToken);
-            return reply.Error is { } type ? throw new WorkerException($"raised {UntrustedText.Safe(type)}") : reply;
+            return reply.Error is { } type
+                ? throw new WorkerException($"raised {UntrustedText.Sanitize(type)}")
+                : reply;
         }
         catch (WorkerException e)
         {

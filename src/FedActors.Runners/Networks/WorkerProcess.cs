@@ -35,7 +35,7 @@ internal sealed class WorkerProcess : IAsyncDisposable
         string[] commandLine = [_environment.Python, "-m", $"fedactors.networks.{module}", .. files];
         string[] folders = ["--tmpfs", Sandbox.Scratch, .. files.SelectMany(file => new[] { "--ro-bind", file, file })];
         if (Sandbox.IsAvailable)
-            commandLine = ["setsid", .. Sandbox.Around(_environment, commandLine, folders, _filterFile)];
+            commandLine = ["setsid", .. Sandbox.WrapCommand(_environment, commandLine, folders, _filterFile)];
         var start = new ProcessStartInfo(commandLine[0], commandLine[1..])
         {
             WorkingDirectory = PythonEnvironment.Modules,

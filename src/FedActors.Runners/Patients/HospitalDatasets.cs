@@ -204,7 +204,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         try
         {
             var model = $"{weights.As(job.Metadata.Layout).ParametersHash}";
-            snapshots.SaveEvaluation(job.Context.Name, LocalEvaluation.Measure(model, predictions, isHeldOut));
+            snapshots.SaveEvaluation(job.Context.Name, LocalEvaluation.Compute(model, predictions, isHeldOut));
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -56,6 +56,6 @@ public static class JobColumns
     }
 
     private static FaultException Refuse(string column, string keys) => new(new Fault(JobFaults.DeclarationDiffers,
-        $"The job and the hospital declare '{UntrustedText.Safe(column)}' differently: {keys}.", "job.dictionary",
+        $"The job and the hospital declare '{UntrustedText.Sanitize(column)}' differently: {keys}.", "job.dictionary",
         "Use the same dictionary in the job and at every hospital."));
 }

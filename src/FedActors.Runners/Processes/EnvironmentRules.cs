@@ -7,7 +7,7 @@ namespace FedActors.Runners.Processes;
 /// <summary>What a Python environment needs, for scripts and for networks.</summary>
 public static class EnvironmentRules
 {
-    /// <summary>FA-4151 if the interpreter, the sandbox or a GPU is missing; else null. This starts no Python.
+    /// <summary>FA-4151 if the interpreter, the sandbox or a GPU is missing; otherwise null. This starts no Python.
     /// </summary>
     public static Fault? FindObstacle(PythonEnvironment environment) =>
         FindObstacle(environment, GpuPool.FindOnThisMachine());
@@ -29,6 +29,6 @@ public static class EnvironmentRules
         PythonEnvironment environment, string reason,
         string fix = "Install PyTorch 2, NumPy, Pillow, pydicom and nibabel there, or name another Python.") =>
         new(NetworkFaults.EnvironmentUnfit,
-            $"The Python environment '{environment.Name}' cannot run the job. {UntrustedText.Safe(reason)}",
+            $"The Python environment '{environment.Name}' cannot run the job. {UntrustedText.Sanitize(reason)}",
             environment.Where, fix);
 }

@@ -50,7 +50,7 @@ internal static class ProcessLimits
             + "prlimit and another user than root.";
     }
 
-    /// <summary>FA-4057 if these processes exceed a limit; else null.</summary>
+    /// <summary>FA-4057 if these processes exceed a limit; otherwise null.</summary>
     public static Fault? Check(PythonEnvironment program, List<ProcessStatus> processes)
     {
         if (processes.Sum(process => process.Threads) > program.Processes)

@@ -41,7 +41,7 @@ public sealed record PythonEnvironment(string Name, string Python, string Where)
     internal static string Modules { get; } = Path.Combine(AppContext.BaseDirectory, "python");
 
     /// <summary>The researcher's own Python: <c>FEDACTORS_PYTHON</c>, or else <c>python3</c>. It finds the packages
-    /// that her own programs find, and uses a GPU if there is one.</summary>
+    /// that their own programs find, and uses a GPU if there is one.</summary>
     public static PythonEnvironment FindLocal()
     {
         const string Variable = "FEDACTORS_PYTHON";

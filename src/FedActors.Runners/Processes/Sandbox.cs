@@ -56,7 +56,7 @@ internal static class Sandbox
     /// <summary>The command line that runs a command in a sandbox.</summary>
     /// <param name="folders">Options of bubblewrap that add what the command sees beside its environment.</param>
     /// <param name="filterFile">Is overwritten. The sandbox reads it at its start.</param>
-    public static string[] Around(
+    public static string[] WrapCommand(
         PythonEnvironment environment, IEnumerable<string> command, IEnumerable<string> folders, string filterFile)
     {
         List<string> commandLine = [.. ListBaseArguments()];

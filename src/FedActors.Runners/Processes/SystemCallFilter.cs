@@ -13,7 +13,7 @@ internal static class SystemCallFilter
     private const ushort Load = 0x20, JumpIfEqual = 0x15, JumpIfAtLeast = 0x35, JumpIfAnyBit = 0x45, Return = 0x06;
 
     // Offsets in struct seccomp_data. Both architectures store the low half of an argument first.
-    private const uint NumberAt = 0, ArchitectureAt = 4, FirstArgumentAt = 16;
+    private const uint NumberOffset = 0, ArchitectureOffset = 4, FirstArgumentOffset = 16;
 
     private const uint Allow = 0x7fff_0000, NotPermitted = 0x0005_0001, NotImplemented = 0x0005_0026;
     private const uint NewUserNamespace = 0x1000_0000;                          // CLONE_NEWUSER
@@ -46,17 +46,17 @@ internal static class SystemCallFilter
         var architecture = IsArm ? 0xc000_00b7 : 0xc000_003e;                   // AUDIT_ARCH_AARCH64, _X86_64
         List<Instruction> filter =
         [
-            new(Load, 0, 0, ArchitectureAt),
+            new(Load, 0, 0, ArchitectureOffset),
             new(JumpIfEqual, 1, 0, architecture),
             new(Return, 0, 0, NotImplemented),
-            new(Load, 0, 0, NumberAt),
+            new(Load, 0, 0, NumberOffset),
             new(JumpIfAtLeast, 0, 1, FirstOfX32),
             new(Return, 0, 0, NotImplemented),
             .. Absent.SelectMany(call => Answer(call, NotImplemented)),
             .. Refused.SelectMany(call => Answer(call, NotPermitted)),
             new(JumpIfEqual, 1, 0, Clone.Number),
             new(JumpIfEqual, 0, 3, Unshare.Number),
-            new(Load, 0, 0, FirstArgumentAt),
+            new(Load, 0, 0, FirstArgumentOffset),
             new(JumpIfAnyBit, 0, 1, NewUserNamespace),
             new(Return, 0, 0, NotPermitted),
             new(Return, 0, 0, Allow),

@@ -2,7 +2,7 @@
 //      A node may start a script anew between any two rounds, for example to make room for another job. So a simulation
 //      repeats one round in a new process, with the same seed and a copy of the job's lasting folder.
 //  Cause:    if the updates differ, a second new process runs. If the two new ones agree, the first process has
-//            remembered something. Else the script draws random numbers that the task's seed does not decide.
+//            remembered something. Otherwise the script draws random numbers that the task's seed does not decide.
 
 using System.Numerics.Tensors;
 using FedActors.Core.Quantization;

@@ -80,6 +80,6 @@ internal sealed class ScriptFaults(ScriptWorkspace workspace, bool mayQuote)
         // The beginning has the author's own lines, and the end has the error.
         if (text.Length > MaxQuoted)
             text = $"{text[..(MaxQuoted / 2)]} ... {text[^(MaxQuoted / 2)..]}";
-        return text.Length == 0 ? "It printed nothing." : $"Its output: {UntrustedText.Safe(text)}";
+        return text.Length == 0 ? "It printed nothing." : $"Its output: {UntrustedText.Sanitize(text)}";
     }
 }

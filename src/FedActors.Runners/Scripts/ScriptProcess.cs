@@ -68,7 +68,7 @@ internal sealed class ScriptProcess
         }
     }
 
-    /// <summary>FA-4057 if the node has ended the script because of a limit; else null.</summary>
+    /// <summary>FA-4057 if the node has ended the script because of a limit; otherwise null.</summary>
     public Fault? ExceededLimit { get; private set; }
 
     /// <summary>Starts a job's script in a new copy of its files, as soon as it has its GPUs.</summary>
@@ -254,6 +254,6 @@ internal sealed class ScriptProcess
             "--chdir", $"{FolderInSandbox}/{ScriptFolder}",
         ];
         string[] command = [environment.Python, job.Script.Run];
-        return Sandbox.Around(environment, command, mounts, Path.Combine(folder, FilterFile));
+        return Sandbox.WrapCommand(environment, command, mounts, Path.Combine(folder, FilterFile));
     }
 }

@@ -74,7 +74,7 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
         var pooled = models[firstLocalRun - 1];
         var alone =
             data.Hospitals.Zip(localModels, (hospital, evaluated) => Baselines.Label(hospital, evaluated.Metrics));
-        return new Baselines(pooled.Metrics, AloneSummary.Of([.. alone]), EvaluateEnsemble(localModels))
+        return new Baselines(pooled.Metrics, AloneSummary.Create([.. alone]), EvaluateEnsemble(localModels))
         {
             PooledParameters = _job.StandardizesInputs ? [] : pooled.Parameters,
             WithoutNoise = HasNoise ? models[0].Metrics : null,

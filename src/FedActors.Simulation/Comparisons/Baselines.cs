@@ -19,11 +19,11 @@ internal sealed record Baselines(ComparedMetrics Pooled, AloneSummary Alone, Com
     public LocalModels? Local { get; init; }
 
     /// <summary>For a run without a comparison.</summary>
-    public static Baselines LeftOut(FederatedData data)
+    public static Baselines CreateSkipped(FederatedData data)
     {
         var none = ComparedMetrics.CreateFailed(data.Test.Rows, RunSummary.NoComparisonReason);
         return new Baselines(
-            none, AloneSummary.Of([.. data.Hospitals.Select(hospital => Label(hospital, none))]), none);
+            none, AloneSummary.Create([.. data.Hospitals.Select(hospital => Label(hospital, none))]), none);
     }
 
     internal static ComparedMetrics Label(HospitalData own, ComparedMetrics metrics) =>

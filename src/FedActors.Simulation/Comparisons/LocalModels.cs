@@ -28,7 +28,7 @@ internal sealed class LocalModels(FederatedData data, ModelDesign design, double
             var model = Evaluate(hospital, fit => fit.Adapt(federated));
             adapted[hospital] = Baselines.Label(data.Hospitals[hospital], model.Metrics);
         });
-        return AloneSummary.Of([.. adapted]);
+        return AloneSummary.Create([.. adapted]);
     }
 
     private BaselineRuns.EvaluatedModel Evaluate(int hospital, Func<LocalRegression, double[]> findWeights)

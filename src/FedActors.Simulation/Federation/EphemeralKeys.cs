@@ -23,7 +23,7 @@ internal sealed class EphemeralKeys
 
     public HubIdentity Hub { get; }
 
-    public static EphemeralKeys Of(ImmutableArray<HospitalId> hospitals, params ImmutableArray<Person> people)
+    public static EphemeralKeys Create(ImmutableArray<HospitalId> hospitals, params ImmutableArray<Person> people)
     {
         var keys = hospitals.ToImmutableDictionary(hospital => hospital, _ => CreateKey());
         var hub = CreateKey();
@@ -32,7 +32,7 @@ internal sealed class EphemeralKeys
         return new EphemeralKeys(keys, new HubIdentity(hub, roster));
     }
 
-    public SecureAggregationOptions SecurityOf(HospitalId hospital) =>
+    public SecureAggregationOptions GetSecureAggregationOptions(HospitalId hospital) =>
         new(_keys[hospital], Hub.Roster, SecureRandomSource.Instance);
 
     private static SigningKey CreateKey() => SigningKey.Create(SecureRandomSource.Instance, isSimulated: true);

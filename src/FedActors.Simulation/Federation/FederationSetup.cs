@@ -27,7 +27,7 @@ internal sealed record FederationSetup
     public GlobalModel? Start { get; init; }
 
     /// <summary>Held-out patients on which the simulation tests the models of a training; null for no test.</summary>
-    public Func<ModelDesign, PatientTable>? Judged { get; init; }
+    public Func<ModelDesign, PatientTable>? GetTestSet { get; init; }
 
     /// <summary>The disconnections and crashes of hospitals.</summary>
     public ImmutableArray<Outage> Outages { get; init; } = [];

@@ -60,7 +60,7 @@ internal sealed class InProcessFederation : IAsyncDisposable
         ImmutableArray<HospitalId> roster = [.. hospitals.Keys.Order()];
         _reader = new StudyReader(_setup.Analyses);
         _study = new SimulatedStudy(WithLongDeadlines(context), roster, _reader);
-        _keys = EphemeralKeys.Of(roster, _study.Researcher);
+        _keys = EphemeralKeys.Create(roster, _study.Researcher);
         _usesMasks = setup.Masks ?? FederationSetup.UsesMasks(roster.Length);
         _sharedHistory =
             new SharedJobHistory(_study.JobName, setup.Storage.Hospitals, history => _jobFollower.Tell(history));
@@ -145,12 +145,12 @@ internal sealed class InProcessFederation : IAsyncDisposable
 
     private IActorRef StartHospital(HospitalId hospital, string actorName)
     {
-        var security = _keys.SecurityOf(hospital);
+        var security = _keys.GetSecureAggregationOptions(hospital);
         var site = new HospitalSite(hospital, _patients[hospital], security, CreateAnalysis)
         {
             Store = _setup.Storage.Hospitals,
             SharedHistory = _sharedHistory,
-            Privacy = _setup.Privacy.Of(hospital),
+            Privacy = _setup.Privacy.FindOptions(hospital),
             ReadFile = (_, _) => ImmutableCollectionsMarshal.AsArray(_setup.Start?.ToBytes() ?? default),
             // People simulate a job to try their code out. So its first failure ends the run.
             OnFailed = fault => _jobEnded.TrySetException(new FaultException(fault)),
@@ -196,7 +196,7 @@ internal sealed class InProcessFederation : IAsyncDisposable
     private IAnalysis CreateAnalysis(JobContext job)
     {
         var analysis = _setup.Analyses(job);
-        if (_setup.Judged is { } patients)
+        if (_setup.GetTestSet is { } patients)
             analysis = new HeldOutEvaluation(analysis, patients);
         return _usesMasks ? analysis : new UnmaskedAnalysis(analysis);
     }
@@ -254,7 +254,7 @@ internal sealed class InProcessFederation : IAsyncDisposable
         if (payload.IsInMemory)
             return payload;
         var blob = await AskAsync<BlobProtocol.Found>(new SchedulerProtocol.BlobRequested(payload.FileHash!.Value));
-        return Payload.Of(ByteString.Own(blob.Bytes.AsMemory()));
+        return Payload.Of(ByteString.Wrap(blob.Bytes.AsMemory()));
     }
 
     // A scheduler that has stopped never answers.

@@ -24,7 +24,7 @@ internal sealed class JobFollower : ReceiveActor
     private readonly List<CommittedSum> _committed = [];
     private ImmutableList<RoundRecord> _folded = [];
     private int? _committedBefore;
-    private int? _told;                                                         // null before the first news
+    private int? _reported;                                                         // null before the first news
 
     /// <param name="watch">Receives the news, one at a time.</param>
     /// <param name="end">Fails if the job cannot go on.</param>
@@ -46,14 +46,14 @@ internal sealed class JobFollower : ReceiveActor
         Receive<JobHistory>(history =>
         {
             _folded = history.Rounds;
-            TellRounds();
+            ReportRounds();
         });
         Receive<SchedulerEvent.JobEnded>(ended => end.TrySetResult(ended));
 
         // A hub waits for its database. A person who simulates wants to hear of the trouble.
-        Receive<SchedulerProtocol.Stalled>(stalled => LoseJournal(stalled.Reason));
+        Receive<SchedulerProtocol.Stalled>(stalled => FailWithLostJournal(stalled.Reason));
         Receive<Terminated>(stopped =>
-            LoseJournal($"The {stopped.ActorRef.Path.Name} stopped: its journal cannot be read or written."));
+            FailWithLostJournal($"The {stopped.ActorRef.Path.Name} stopped: its journal cannot be read or written."));
     }
 
     // Without this, an error in the caller's code would leave the run waiting forever.
@@ -76,27 +76,27 @@ internal sealed class JobFollower : ReceiveActor
                 _watch(new FederationProgress.AttemptLost(attempt.Id, attempt.Number, attempt.Reason));
                 break;
             case JobProtocol.JobFailed failed when failed.Fault.Number == FileFaults.JournalFailed:
-                LoseJournal(failed.Fault.What);
+                FailWithLostJournal(failed.Fault.What);
                 break;
         }
-        TellRounds();
+        ReportRounds();
     }
 
-    private void TellRounds()
+    private void ReportRounds()
     {
         var known = Math.Min(_committed.Count, _folded.Count);
-        if (_told is null && known >= _committedBefore)
+        if (_reported is null && known >= _committedBefore)
         {
-            _told = _committedBefore;
-            _watch(new FederationProgress.Started([.. Enumerable.Range(0, _told.Value).Select(Describe)]));
+            _reported = _committedBefore;
+            _watch(new FederationProgress.Started([.. Enumerable.Range(0, _reported.Value).Select(Describe)]));
         }
-        for (; _told < known; _told++)
-            _watch(new FederationProgress.RoundEnded(Describe(_told.Value)));
+        for (; _reported < known; _reported++)
+            _watch(new FederationProgress.RoundEnded(Describe(_reported.Value)));
     }
 
     private RoundRecord Describe(int index) => _folded[index].Complete(_committed[index]);
 
-    private void LoseJournal(string what) => _end.TrySetException(new FaultException(new Fault(
+    private void FailWithLostJournal(string what) => _end.TrySetException(new FaultException(new Fault(
         FileFaults.JournalFailed, what, "",
         "See that the folder is writable, has room, and that no other program holds state.db; then run the same "
             + "command again.")));

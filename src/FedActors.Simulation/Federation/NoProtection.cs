@@ -22,7 +22,7 @@ internal sealed class NoProtection : ISumProtection
     // A thousand hospitals cannot each keep copies of a model.
     public bool RepeatsAnswers => false;
 
-    public void Exchange(IRoundMessage message, int lastRound, AggregationContext context)
+    public void HandleKeyMessage(IRoundMessage message, int lastRound, AggregationContext context)
     {
         var wanted = (KeyProtocol.AnnouncementRequested)message;
         var announcement = new KeyAnnouncement(
@@ -37,7 +37,7 @@ internal sealed class NoProtection : ISumProtection
         ? Key
         : throw new RoundRefusedException(DropReason.NeedsKeys, SumFaults.SecaggSecretsLost, "The run has restarted.");
 
-    public void Check(RoundOffer offer, RoundTask round, LastRelease last, AggregationContext context) { }
+    public void RequireValidOffer(RoundOffer offer, RoundTask round, LastRelease last, AggregationContext context) { }
 
     public ReadOnlyMemory<byte>? Open(SealedSum sum, SumShape shape, AggregationContext context, out bool isWellFormed)
     {

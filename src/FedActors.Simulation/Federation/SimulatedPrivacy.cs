@@ -65,8 +65,8 @@ internal sealed class SimulatedPrivacy : IDisposable
                 Directory.CreateDirectory(folder);
             return new SimulatedPrivacy(patients.ToImmutableSortedDictionary(pair => pair.Key, pair =>
             {
-                var policy = PolicyOf(pair.Key, pair.Value);
-                return SiteOf(folder, pair.Key, change?.Invoke(pair.Key, policy) ?? policy, clock) with
+                var policy = CreatePolicy(pair.Key, pair.Value);
+                return CreateOptions(folder, pair.Key, change?.Invoke(pair.Key, policy) ?? policy, clock) with
                 {
                     PatientId = patientId,
                 };
@@ -82,7 +82,7 @@ internal sealed class SimulatedPrivacy : IDisposable
 
     /// <summary>A simulated hospital's rules.</summary>
     /// <param name="nominalPatients">At least 1.</param>
-    public static HospitalPolicy PolicyOf(HospitalId hospital, long nominalPatients) => new(
+    public static HospitalPolicy CreatePolicy(HospitalId hospital, long nominalPatients) => new(
         hospital.ToString(),
         [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed],
         new PrivacyBudget(EpsilonLifetime, DeltaLifetime), new PrivacyBudget(EpsilonPerJob, DeltaPerJob),
@@ -92,7 +92,7 @@ internal sealed class SimulatedPrivacy : IDisposable
         AssumedColluders: 1);
 
     /// <summary>The hospital's rules and ledger; null in a job without differential privacy.</summary>
-    public HospitalPrivacyOptions? Of(HospitalId hospital) => _sites.GetValueOrDefault(hospital);
+    public HospitalPrivacyOptions? FindOptions(HospitalId hospital) => _sites.GetValueOrDefault(hospital);
 
     /// <summary>The spent budget of each hospital over all jobs, and its limit.</summary>
     public IEnumerable<(HospitalId Hospital, PrivacyBudget Spent, PrivacyBudget Limit)> Spent => _sites.Select(pair =>
@@ -118,7 +118,7 @@ internal sealed class SimulatedPrivacy : IDisposable
             site.Ledger?.Dispose();
     }
 
-    private static HospitalPrivacyOptions SiteOf(
+    private static HospitalPrivacyOptions CreateOptions(
         string? folder, HospitalId hospital, HospitalPolicy policy, TimeProvider clock)
     {
         PrivacyRefusal? refusal = null;

@@ -32,7 +32,7 @@ internal sealed class SimulatedStudy
     {
         if (job.Settings.Dataset.Length == 0)
             job = job with { Settings = job.Settings with { Dataset = DefaultDataset } };
-        var compiled = WarmStartModel.BringWeights(job).Compile().Within(Name);
+        var compiled = WarmStartModel.AttachWeights(job).Compile().WithStudy(Name);
         // The purpose names the job. So a journal that holds another job refuses this study.
         var plan = new StudyPlan(Name, $"A simulation of the job {job.Compile().Hash}.", Ethics: "", DateOnly.MaxValue,
             [Author], hospitals, job.Settings.Dataset, Columns: ["*", StudyPlan.HospitalColumn], Jobs: [],
@@ -63,7 +63,7 @@ internal sealed class SimulatedStudy
     public string JobName => SignedJob.Terms.FullName;
 
     /// <summary>The private key that opens the researcher's results.</summary>
-    public static HybridKey CreateReaderKey() => HybridKey.Draw(new FixedBytes());
+    public static HybridKey CreateReaderKey() => HybridKey.Generate(new FixedBytes());
 
     /// <summary>Whether this is the hash of the study or of its job.</summary>
     public bool ContainsHash(Digest request) => request == Study.Hash || request == SignedJob.Hash;

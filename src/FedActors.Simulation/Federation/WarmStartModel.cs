@@ -13,7 +13,7 @@ internal sealed class WarmStartModel(IAnalysis inner, string earlier) : Forwardi
 {
     /// <summary>The job as it is submitted.</summary>
     /// <param name="job">With the start that a hospital would add.</param>
-    public static JobContext BringWeights(JobContext job)
+    public static JobContext AttachWeights(JobContext job)
     {
         if (job.Start.Weights is not { } weights)
             return job;
@@ -23,7 +23,7 @@ internal sealed class WarmStartModel(IAnalysis inner, string earlier) : Forwardi
     }
 
     /// <summary>Builds the analysis of the submitted job.</summary>
-    /// <inheritdoc cref="BringWeights" path="/param"/>
+    /// <inheritdoc cref="AttachWeights" path="/param"/>
     public static AnalysisFactory Continue(JobContext job, AnalysisFactory analyses)
     {
         if (job.Start.Weights is null)

@@ -44,7 +44,7 @@ public static class ImagePage
         if (gallery.IsEmpty)
             throw new FaultException(new Fault(InputFaults.DataFileMissing, "No image can be shown.", "--report",
                 "Name the folder of the images with a second --data. The model must predict yes and no, or classes."));
-        var metrics = ComparedMetrics.Evaluate(patients.Pair(given), threshold)!;
+        var metrics = ComparedMetrics.Evaluate(patients.ToPredictions(given), threshold)!;
         return PageRenderer.Render(new LocalImageEvaluation(model.Job, known.Target.Name, metrics, gallery));
     }
 }

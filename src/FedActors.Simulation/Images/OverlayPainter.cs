@@ -71,7 +71,8 @@ internal sealed class OverlayPainter(SimulatedTraining job, GlobalModel model)
         var records = patient.Records.Where(patient.Rows.Contains);
         var area = Network.Mask!.Shape[^1] * Network.Mask.Shape[^2];
         var depth = Network.Mask.Length / Network.Mask.Shape[0] / area;
-        var predictions = new NetworkModel(Runner, job.Model.Metadata).PredictAsync(_weights, records, cancellationToken);
+        var predictions =
+            new NetworkModel(Runner, job.Model.Metadata).PredictAsync(_weights, records, cancellationToken);
         Slice? largest = null;
         await foreach (var (record, probabilities) in predictions.Index().WithCancellation(cancellationToken))
         {

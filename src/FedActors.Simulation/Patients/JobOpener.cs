@@ -115,7 +115,7 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
     // The holdout stays if the table defines it, if cross-validation or repeats need it, or if the job cannot be
     // evaluated with differential privacy.
     private bool MustKeepHoldout(TrainingRequest training, Table table) =>
-        HasHeldOut(table) || options.Fold is not null || options.IsRepeated || !training.MayBeTestedWithNoise;
+        HasHeldOut(table) || options.Fold is not null || options.IsRepeated || !training.MayEvaluateWithNoise;
 
     private void NoteTarget(TargetPlan target, Table table, PatientSource source)
     {
@@ -141,9 +141,10 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
 
     private Cohort SplitCohort(Table table, JobContext job, double heldOutProportion, PatientSource source)
     {
-        var key = KeyedHoldout.PublicKey(job.Terms.Seed);
-        if (options.Fold is not var (parts, part))
+        var key = KeyedHoldout.DeriveSimulationKey(job.Terms.Seed);
+        if (options.Fold is not { } fold)
             return Cohort.Of(table, only: null, new KeyedHoldout(key) { Share = heldOutProportion }, source.Where);
+        var (parts, part) = fold;
         var columns = table.Columns.RemoveAll(
             column => string.Equals(column.Name, PatientRoles.HeldOut, StringComparison.OrdinalIgnoreCase));
         return Cohort.Of(
@@ -175,7 +176,7 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         var isHoldoutRandom = !HasHeldOut(table);
         if (options.Fold is not null || options.IsRepeated && isHoldoutRandom)
             throw CreateWarmStartFault(LeakageMessage, "Leave out start-from, or --folds and --repeat.");
-        var folder = OutputFolder.Beside(options.FolderOf(job.ShortName), name);
+        var folder = OutputFolder.GetSiblingPath(options.FolderOf(job.ShortName), name);
         var sourceModel = TrainedModel.Read(folder);
         if (sourceModel.ContainsPatientData)
             throw new FaultException(PatientDataMark.CreateFault($"{file.Path}: job.start-from"));
@@ -188,11 +189,12 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
 
     private AnalysisRun WithWarmStart(AnalysisRun run, WarmStart warmStart)
     {
-        var folder = OutputFolder.Beside(options.FolderOf(run.Context.ShortName), run.Context.Terms.StartFrom!);
+        var folder = OutputFolder.GetSiblingPath(options.FolderOf(run.Context.ShortName), run.Context.Terms.StartFrom!);
         var path = Path.Combine(folder, "result.json");
         var result = File.Exists(path) ? JobResult.Parse(File.ReadAllBytes(path)) : null;
         var start =
-            file.WithFileInFaults(() => TrainingRequest.Inherit(run.Context, warmStart.Model, warmStart.Weights, result));
+            file.WithFileInFaults(() =>
+                TrainingRequest.Inherit(run.Context, warmStart.Model, warmStart.Weights, result));
         return file.Check(run.Context with { Start = start });
     }
 

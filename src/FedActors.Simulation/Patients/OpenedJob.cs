@@ -78,7 +78,7 @@ public sealed record OpenedJob(
         if (runner is null || Run.Model is not ITableModel { Metadata: var model })
             return this;
         await runner.StartAsync(cancellationToken);
-        int[] rows = [.. Cohort.OfHospitals.Append(Cohort.OfNoHospital).SelectMany(records => records.Rows)];
+        int[] rows = [.. Cohort.AssignedRecords.Append(Cohort.UnassignedRecords).SelectMany(records => records.Rows)];
         var table = await new NetworkModel(runner, model).ReadFilesAsync(Cohort.Table, rows, cancellationToken);
         foreach (var image in model.Network!.Files)
             RequireUsableFile(image.Column, new PatientRecords(table, rows, rows));
@@ -86,7 +86,7 @@ public sealed record OpenedJob(
         var cohort = Cohort with
         {
             Hospitals = [.. Cohort.Hospitals.Select(hospital => hospital.MoveTo(table))],
-            OfNoHospital = Cohort.OfNoHospital with { Table = table },
+            UnassignedRecords = Cohort.UnassignedRecords with { Table = table },
             Table = table,
         };
         return this with { Cohort = cohort, Runner = runner };
@@ -136,9 +136,10 @@ public sealed record OpenedJob(
         const string Same = "So this simulation leaves out masks and signatures. Its sums are the same integers.";
         if (hospitals > FederationSetup.MaxMasked)
             return this with { Notes = Notes.Add(Invariant($"Masks for {hospitals:#,0} hospitals take long. {Same}")) };
-        if (Context.Participation.CountMin() > Thresholds.MinHospitals)
+        if (Context.Participation.GetMinHospitals() > Thresholds.MinHospitals)
             return this;
-        var terms = Context.Terms with { Participation = Context.Participation with { Minimum = Math.Max(1, hospitals) } };
+        var terms =
+            Context.Terms with { Participation = Context.Participation with { Minimum = Math.Max(1, hospitals) } };
         var note = $"Real nodes need {Thresholds.MinHospitals} hospitals for a secure sum, but the column hospital "
             + $"names only {hospitals}. {Same}";
         return this with { Run = File.Check(Context with { Terms = terms }), Notes = Notes.Add(note) };

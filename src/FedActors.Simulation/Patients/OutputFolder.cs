@@ -36,7 +36,7 @@ public sealed class OutputFolder : IDisposable
         {
             ProtectForeignFiles(path);
             Directory.CreateDirectory(path);
-            var held = FolderLock.Hold(path) ?? throw new FaultException(new Fault(
+            var held = FolderLock.TryAcquire(path) ?? throw new FaultException(new Fault(
                 DataFaults.OutputInUse, "Another run is writing to this folder.",
                 path, "Wait for it, stop it, or give another folder with --out."));
             var folder = new OutputFolder(path, held);
@@ -57,13 +57,14 @@ public sealed class OutputFolder : IDisposable
     /// The folder of the simulated hospitals' privacy ledgers. It lies next to the run's folder, because the privacy
     /// budget stays spent if the results are deleted. Only <c>--fresh</c> starts new ledgers.
     /// </summary>
-    public string Ledgers => System.IO.Path.TrimEndingDirectorySeparator(System.IO.Path.GetFullPath(Path)) + ".ledgers";
+    public string LedgerFolder =>
+        System.IO.Path.TrimEndingDirectorySeparator(System.IO.Path.GetFullPath(Path)) + ".ledgers";
 
     /// <summary>Where the scripts work.</summary>
-    public string Trainers => System.IO.Path.Combine(System.IO.Path.GetFullPath(Path), "trainers");
+    public string TrainerFolder => System.IO.Path.Combine(System.IO.Path.GetFullPath(Path), "trainers");
 
     /// <summary>The folder of another job's run, next to this one.</summary>
-    public static string Beside(string path, string job) =>
+    public static string GetSiblingPath(string path, string job) =>
         System.IO.Path.Combine(System.IO.Path.GetDirectoryName(System.IO.Path.TrimEndingDirectorySeparator(
             System.IO.Path.GetFullPath(path))) ?? path, job);
 
@@ -84,7 +85,7 @@ public sealed class OutputFolder : IDisposable
     private void StartAnew()
     {
         Empty();
-        foreach (var ledger in Directory.Exists(Ledgers) ? Directory.GetFiles(Ledgers, "*.ledger") : [])
+        foreach (var ledger in Directory.Exists(LedgerFolder) ? Directory.GetFiles(LedgerFolder, "*.ledger") : [])
             File.Delete(ledger);
     }
 

@@ -238,7 +238,7 @@ internal sealed class SimulatedColumns
         var trained = cohort.Hospitals.Select(records => records.Train).ToList();
         var hasSingleRows = cohort.Patients == Table.Rows;
         var rows = trained.SelectMany(records => records.Rows).Order().ToArray();
-        var firstRows = hasSingleRows ? rows : cohort.Together(trained).FirstRows;
+        var firstRows = hasSingleRows ? rows : cohort.Pool(trained).FirstRows;
         var rowsByHospital = trained.ConvertAll(records => records.Rows);
         var firstRowsByHospital = trained.ConvertAll(records => records.FirstRows);
         var reasons = columns.AsParallel().AsOrdered().Select(column => KeyValuePair.Create(column, Explain(column)!));

@@ -59,7 +59,8 @@ internal sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Not
     /// trainer treats unexpected values differently, so it prepares its own tables.</remarks>
     public Dictionary<HospitalId, ITrainer> CreateTrainers()
     {
-        if (Run.Context.HasNoise || Run.Limits.Validation > 0 || Training?.Data.Hospitals.Length != Cohort.Hospitals.Length)
+        if (Run.Context.HasNoise
+            || Run.Limits.Validation > 0 || Training?.Data.Hospitals.Length != Cohort.Hospitals.Length)
             return Cohort.Hospitals.ToDictionary(
                 records => records.Hospital, ITrainer (records) => new TabularTrainer(records));
         return Training.Data.Hospitals.ToDictionary(
@@ -109,9 +110,10 @@ internal sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Not
             return new SimulatedJob(training.Opened, [.. notes]) { Training = training };
         }
         opened.RequireHospitals(opened.Run);
-        if (opened.Cohort.OfNoHospital.Count > 0)
+        if (opened.Cohort.UnassignedRecords.Count > 0)
             notes.Add(
-                Invariant($"Patients of no hospital: {opened.Cohort.OfNoHospital.Count:#,0}. They are not counted."));
+                Invariant(
+                    $"Patients of no hospital: {opened.Cohort.UnassignedRecords.Count:#,0}. They are not counted."));
         return new SimulatedJob(opened, [.. notes]);
     }
 }

@@ -42,14 +42,18 @@ internal sealed record SimulatedTraining(OpenedJob Opened, AnalysisRun Run, Trai
 
     /// <summary>The training whose missing values are filled as in this form. It is the same instance if that changes
     /// no row. A linear probe becomes the regression on its features, so no comparison needs its runner.</summary>
-    public SimulatedTraining Refill(ModelDesign design)
+    public SimulatedTraining WithImputation(ModelDesign design)
     {
         if (Model.WithEstimatedImputation(design, Cohort.Table) is not { } model)
             return this;
         return Refilled.GetValue(design, _ => this with
         {
             Model = model,
-            Data = FederatedData.Of(Cohort, model.Metadata.Design, Opened.Source.Where) with { LeftOut = Data.LeftOut },
+            Data = FederatedData.FromCohort(Cohort, model.Metadata.Design, Opened.Source.Where) with
+            {
+                LeftOut =
+                Data.LeftOut
+            },
         });
     }
 }

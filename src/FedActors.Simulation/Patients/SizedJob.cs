@@ -22,7 +22,7 @@ public sealed record SizedJob(AnalysisRun Run)
     public IJobModel? Decided { get; init; }
 
     /// <summary>Null unless the job is an analysis with differential privacy.</summary>
-    public RequiredSampleSize? Need { get; init; }
+    public RequiredSampleSize? RequiredSampleSize { get; init; }
 
     /// <summary>Reads the job of the file that the options name.</summary>
     /// <exception cref="FaultException">The job or its data have faults.</exception>
@@ -54,8 +54,8 @@ public sealed record SizedJob(AnalysisRun Run)
     // The fewest hospitals have the most noise.
     private static SizedJob Guess(AnalysisRun run)
     {
-        var hospitals = Math.Max(run.Context.Participation.CountMin(), run.Context.Privacy.MinimumSurvivors);
-        return new SizedJob(run) { Need = run.MeasureNeed(hospitals, []) };
+        var hospitals = Math.Max(run.Context.Participation.GetMinHospitals(), run.Context.Privacy.MinimumSurvivors);
+        return new SizedJob(run) { RequiredSampleSize = run.ComputeRequiredSampleSize(hospitals, []) };
     }
 
     private static SizedJob Measure(OpenedJob job)
@@ -65,7 +65,12 @@ public sealed record SizedJob(AnalysisRun Run)
             .. job.Cohort.Hospitals.Select(own =>
                 new ModelPatients(own.Train, own.Test, new TabularTrainer(own.Train, own.Test))),
         ];
-        return new SizedJob(job.Run) { Hospitals = data.Length, Need = job.Run.MeasureNeed(data.Length, data) };
+        return new SizedJob(job.Run)
+        {
+            Hospitals =
+            data.Length,
+            RequiredSampleSize = job.Run.ComputeRequiredSampleSize(data.Length, data)
+        };
     }
 
     private static bool IsAboutMissingData(Fault fault) =>

@@ -70,13 +70,14 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
 
     private FederatedData PrepareData(ModelDesign design)
     {
-        var data = FederatedData.Of(Cohort, design, opened.Source.Where);
-        if (data.TestsOnTraining && options.Fold is not null)
+        var data = FederatedData.FromCohort(Cohort, design, opened.Source.Where);
+        if (data.EvaluatesOnTrainingSet && options.Fold is not null)
             throw new FaultException(new Fault(AnalysisFaults.EmptyHospital,
                 "No patient is held out, so nothing can test the models.", opened.Source.Where, "Choose fewer folds."));
-        if (data.TestsOnTraining)
+        if (data.EvaluatesOnTrainingSet)
             notes.Add("No patient is held out. All models are tested on training patients, so they look too good.");
-        if (options.Fold is not null && Cohort.Patients - Cohort.PatientsOf(Cohort.OfHospitals) is > 0 and var others)
+        if (options.Fold is not null
+            && Cohort.Patients - Cohort.CountPatients(Cohort.AssignedRecords) is > 0 and var others)
             return data with { LeftOut = data.LeftOut.Add(new("", others, "no hospital trains on them")) };
         return data;
     }
@@ -143,8 +144,8 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
     {
         if (Cohort.Patients >= Cohort.Table.Rows || Cohort.Table.Files is not null)
             return 0;
-        var totalRows = Cohort.OfHospitals.Append(Cohort.OfNoHospital).Sum(records => records.Rows.Length);
-        var testRows = data.TestsOnTraining ? 0 : data.Test.Rows;
+        var totalRows = Cohort.AssignedRecords.Append(Cohort.UnassignedRecords).Sum(records => records.Rows.Length);
+        var testRows = data.EvaluatesOnTrainingSet ? 0 : data.Test.Rows;
         var validationRows = data.Hospitals.Sum(hospital => hospital.ValidationRecords!.Rows.Length);
         return totalRows - data.Hospitals.Sum(hospital => hospital.Train.Rows) - validationRows - testRows;
     }
@@ -173,8 +174,9 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         if (data.LeftOut.IsEmpty)
             return "";
         // A patient of several hospitals counts once.
-        var usable = Cohort.OfHospitals.Append(Cohort.OfNoHospital).Select(records => records.KeepUsable(design));
-        var leftOut = Cohort.Patients - Cohort.PatientsOf(usable);
+        var usable =
+            Cohort.AssignedRecords.Append(Cohort.UnassignedRecords).Select(records => records.KeepUsable(design));
+        var leftOut = Cohort.Patients - Cohort.CountPatients(usable);
         if (leftOut == 0)
             return "";
         var reasons =

@@ -17,10 +17,10 @@ public sealed record NodeLaunch(string Name, string NodeFile)
     public ImmutableArray<string> Overrides { get; init; } = [];
 
     /// <summary>The program and all its arguments.</summary>
-    public string[] ListWords() =>
+    public string[] ListArguments() =>
         [.. Command, "--config", NodeFile, .. Overrides.SelectMany(assignment => new[] { "--set", assignment })];
 
     /// <summary>The command, as a person types it.</summary>
     public string WriteCommand() =>
-        string.Join(' ', ListWords().Select(word => word.Contains(' ') ? $"\"{word}\"" : word));
+        string.Join(' ', ListArguments().Select(word => word.Contains(' ') ? $"\"{word}\"" : word));
 }

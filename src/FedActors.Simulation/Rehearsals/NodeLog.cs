@@ -29,18 +29,18 @@ internal static partial class NodeLog
     public static string ReadEvent(string line) => TimeAndLevel().Match(line).Groups["event"].Value;
 
     /// <summary>Whether Akka reports on connections or cluster members in this line.</summary>
-    public static bool IsOfAkka(string line) =>
+    public static bool IsFromAkka(string line) =>
         TimeAndLevel().Match(line).Groups["component"].Value == LogRecord.AkkaComponent;
 
     /// <summary>Whether a node has stopped itself, for example because its cluster has removed it.</summary>
     public static bool AsksForRestart(IEnumerable<string> lines) =>
-        lines.Any(line => line.StartsWith(RuntimeFaults.NodeEnded.Code(), StringComparison.Ordinal));
+        lines.Any(line => line.StartsWith(InfrastructureFaults.NodeEnded.Code(), StringComparison.Ordinal));
 
     /// <summary>Whether SIGTERM or SIGKILL has ended a node, and not a fault of its own.</summary>
     public static bool WasEndedFromOutside(int exitCode) => exitCode is 0 or Signalled + 9 or Signalled + 15;
 
     /// <summary>Whether the node did not start because another process has its folder.</summary>
-    public static bool RunsAlready(IEnumerable<string> lines) =>
+    public static bool IsAlreadyRunning(IEnumerable<string> lines) =>
         lines.Any(line => line.Contains(HospitalFaults.NodeFolderInUse.Code(), StringComparison.Ordinal));
 
     /// <summary>FA-8001 for a node that has ended.</summary>
@@ -52,14 +52,14 @@ internal static partial class NodeLog
             Signalled + 9 => "was killed (SIGKILL). The system does this if memory runs out.",
             _ => $"ended with exit code {exitCode}. {LastProblems(lines)}",
         };
-        return Failure($"Node {node} {how}", logFile);
+        return CreateFault($"Node {node} {how}", logFile);
     }
 
     /// <summary>FA-8001 for a node that has logged an error.</summary>
     public static Fault ExplainError(string node, IEnumerable<string> lines, string logFile) =>
-        Failure($"Node {node} failed. {LastProblems(lines)}", logFile);
+        CreateFault($"Node {node} failed. {LastProblems(lines)}", logFile);
 
-    private static Fault Failure(string what, string logFile) => new(SimulationFaults.RehearsalNodeFailed,
+    private static Fault CreateFault(string what, string logFile) => new(SimulationFaults.RehearsalNodeFailed,
         what.TrimEnd(), logFile, "Read the node's log, correct the cause, and rehearse again.");
 
     private static string LastProblems(IEnumerable<string> lines)

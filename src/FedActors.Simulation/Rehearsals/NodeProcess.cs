@@ -13,7 +13,7 @@ public sealed class NodeProcess : LocalNode
     private NodeProcess(NodeLaunch launch, string folder, Action<LocalNode, string> logged)
         : base(launch.Name, folder, logged)
     {
-        string[] arguments = [.. launch.ListWords()[1..], "--stop-with-input"];
+        string[] arguments = [.. launch.ListArguments()[1..], "--stop-with-input"];
         var start = new ProcessStartInfo(launch.Command[0], arguments)
         {
             RedirectStandardInput = true,

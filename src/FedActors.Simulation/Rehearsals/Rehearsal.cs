@@ -58,7 +58,7 @@ public sealed class Rehearsal : IAsyncDisposable
         _study = study;
         _folder = folder;
         _progress = progress;
-        _warnings = new NodeWarnings(Say);
+        _warnings = new NodeWarnings(Log);
         _deadline = new StartDeadline(progress.Clock);
         if (port == 0)
             port = FreePorts.Reserve();
@@ -96,7 +96,7 @@ public sealed class Rehearsal : IAsyncDisposable
     public async Task<RehearsalResult> RunAsync(CancellationToken cancellationToken)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var work = ConductAsync(stop.Token);
+        var work = RunCoreAsync(stop.Token);
         await Task.WhenAny(work, _failure.Task);
         StopRestarting();
         if (!_failure.Task.IsCompleted)
@@ -110,7 +110,7 @@ public sealed class Rehearsal : IAsyncDisposable
     /// <exception cref="FaultException">FA-8001: a node failed.</exception>
     public async Task LeaveApprovalAsync(string site, CancellationToken cancellationToken)
     {
-        // The visitor finds the nodes' warnings in her console and in the report.
+        // The visitor finds the nodes' warnings in their console and in the report.
         _showsWarnings = false;
         await SuperviseAsync(SubmitAsync());
         // The consoles tell the visitor what waits.
@@ -123,7 +123,7 @@ public sealed class Rehearsal : IAsyncDisposable
             var researcher = new Researcher(hub, _progress);
             await ProposeAsync(hub, researcher, cancellationToken);
             await Task.WhenAll(Sites.Except([site]).Select(other => ApproveAsync(other, cancellationToken)));
-            await RepeatIfHubIsAwayAsync(() => SubmitJobsAsync(researcher, cancellationToken), cancellationToken);
+            await RetryWhileHubIsOfflineAsync(() => SubmitJobsAsync(researcher, cancellationToken), cancellationToken);
         }
     }
 
@@ -148,7 +148,7 @@ public sealed class Rehearsal : IAsyncDisposable
     }
 
     /// <summary>Connects to the hub as the rehearsal's researcher.</summary>
-    public Task<HubEndpoint> ConnectAsync(CancellationToken cancellationToken) => RepeatIfHubIsAwayAsync(
+    public Task<HubEndpoint> ConnectAsync(CancellationToken cancellationToken) => RetryWhileHubIsOfflineAsync(
         () => HubEndpoint.ConnectAsync(
             _federation.IdentityOf(LocalFederation.Researcher), _progress, cancellationToken), cancellationToken);
 
@@ -164,7 +164,7 @@ public sealed class Rehearsal : IAsyncDisposable
     public async Task KeepAsync(CancellationToken cancellationToken)
     {
         _federation.Logged -= OnLogged;
-        Say($"""
+        Log($"""
 
             The nodes run until you press Ctrl+C. In another terminal, try:
               fedactors job list --node {Endpoint}
@@ -190,7 +190,7 @@ public sealed class Rehearsal : IAsyncDisposable
             await _cluster.DisposeAsync();
     }
 
-    private async Task<RehearsalResult> ConductAsync(CancellationToken cancellationToken)
+    private async Task<RehearsalResult> RunCoreAsync(CancellationToken cancellationToken)
     {
         var began = _progress.Clock.GetTimestamp();
         using var hub = await StartHubAsync(cancellationToken);
@@ -202,13 +202,14 @@ public sealed class Rehearsal : IAsyncDisposable
 
         lock (_starting)
             _restartsNodes = IsCluster || IsExact || !_study.Jobs.Any(job => job.Opened.Trains);
-        Say("All hospitals have approved the study. "
+        Log("All hospitals have approved the study. "
             + $"Submitting {string.Join(", ", _study.Jobs.Select(NameForProgress))}.");
         var submitted = _progress.Clock.GetTimestamp();
         var results =
-            await RepeatIfHubIsAwayAsync(() => RunJobsAsync(hub, researcher, cancellationToken), cancellationToken);
+            await RetryWhileHubIsOfflineAsync(() =>
+                RunJobsAsync(hub, researcher, cancellationToken), cancellationToken);
         if (_study.IsFromFile)
-            Say($"The jobs took {ResultText.Duration(_progress.Clock.GetElapsedTime(submitted))}.");
+            Log($"The jobs took {ResultText.Duration(_progress.Clock.GetElapsedTime(submitted))}.");
 
         var warnings = results.SelectMany(result => result.Warnings.Select(
             warning => _study.IsFromFile ? $"{result.Job}: {warning}" : $"{warning}"));
@@ -262,10 +263,10 @@ public sealed class Rehearsal : IAsyncDisposable
         if (IsCluster)
         {
             _cluster = new LocalCluster(_federation);
-            Say($"PostgreSQL runs in {await _cluster.Database.WaitUntilReadyAsync(cancellationToken)}.");
+            Log($"PostgreSQL runs in {await _cluster.Database.WaitUntilReadyAsync(cancellationToken)}.");
             _restartsNodes = true;
         }
-        Say($"Starting a hub and {Sites.Count()} hospitals. "
+        Log($"Starting a hub and {Sites.Count()} hospitals. "
             + $"Their policies allow the level {EnumText.Of(_study.MaximumAccess)}.");
         _federation.Enrol([Hub, .. Sites]);
         _federation.Enrol(Role.Researcher, LocalFederation.Researcher);
@@ -302,7 +303,7 @@ public sealed class Rehearsal : IAsyncDisposable
             var sites = Array.ConvertAll(hospitals, hospital => hospital.Site);
             await WaitForAsync(
                 async () => [.. sites.Except(await ListConnectedAsync(hub, cancellationToken))], cancellationToken);
-            Say($"Connected: {string.Join(", ", sites)}.");
+            Log($"Connected: {string.Join(", ", sites)}.");
         }
     }
 
@@ -313,7 +314,7 @@ public sealed class Rehearsal : IAsyncDisposable
             await File.WriteAllTextAsync(LocateJobFile(job), job.Text, cancellationToken);
         await File.WriteAllTextAsync(file, _study.Write(_progress.Clock.GetUtcNow()), cancellationToken);
         var proposal = researcher.SignStudy(file);
-        await RepeatIfHubIsAwayAsync(
+        await RetryWhileHubIsOfflineAsync(
             () => OperatorClient.AskAsync<StudyDetails>(hub, proposal, cancellationToken), cancellationToken);
     }
 
@@ -335,9 +336,9 @@ public sealed class Rehearsal : IAsyncDisposable
         LocalNode node, NodeLaunch launch, int restarts, CancellationToken cancellationToken)
     {
         var wasKilled = NodeLog.WasEndedFromOutside(await node.Ended);
-        if (restarts > 0 && NodeLog.RunsAlready(node.Lines))
+        if (restarts > 0 && NodeLog.IsAlreadyRunning(node.Lines))
         {
-            Say($"  Somebody else has started node {node.Name}. The rehearsal will not stop that process.");
+            Log($"  Somebody else has started node {node.Name}. The rehearsal will not stop that process.");
             return;
         }
         var fault = await ExplainEndAsync(node);
@@ -362,7 +363,7 @@ public sealed class Rehearsal : IAsyncDisposable
             }
             else
             {
-                Say(wasKilled
+                Log(wasKilled
                     ? $"  {fault.What} The job waits for it, so it is started again."
                     : $"  Node {node.Name} has lost the cluster, and is started again. Its log says why.");
                 _ = WatchNodeAsync(_federation.Start(launch, StartNode), launch, restarts + 1, cancellationToken);
@@ -374,7 +375,7 @@ public sealed class Rehearsal : IAsyncDisposable
     {
         // Ctrl+C ends the nodes too.
         cancellationToken.ThrowIfCancellationRequested();
-        Say(Invariant($"{launch.Name} is down. The demo restarts it in {downtime.TotalSeconds} seconds."));
+        Log(Invariant($"{launch.Name} is down. The demo restarts it in {downtime.TotalSeconds} seconds."));
         await Task.Delay(downtime, _progress.Clock, cancellationToken);
         lock (_starting)
         {
@@ -384,7 +385,7 @@ public sealed class Rehearsal : IAsyncDisposable
     }
 
     private void OfferRestart(NodeLaunch launch, Fault end) =>
-        Say($"{end.What} Its log is {end.Where}. To start it again, run:\n  {launch.WriteCommand()}");
+        Log($"{end.What} Its log is {end.Where}. To start it again, run:\n  {launch.WriteCommand()}");
 
     private void StopRestarting()
     {
@@ -393,7 +394,7 @@ public sealed class Rehearsal : IAsyncDisposable
     }
 
     // If the hub does not return, its supervisor reports the failure, and RunAsync cancels this loop.
-    private async Task<T> RepeatIfHubIsAwayAsync<T>(Func<Task<T>> commands, CancellationToken cancellationToken)
+    private async Task<T> RetryWhileHubIsOfflineAsync<T>(Func<Task<T>> commands, CancellationToken cancellationToken)
     {
         for (var pauses = 0; ; pauses++)
         {
@@ -401,14 +402,14 @@ public sealed class Rehearsal : IAsyncDisposable
             {
                 return await commands();
             }
-            catch (FaultException e) when (IsHubAway(e) && pauses * PollInterval < StartDeadline.MaxSilence)
+            catch (FaultException e) when (IsHubOffline(e) && pauses * PollInterval < StartDeadline.MaxSilence)
             {
                 await Task.Delay(PollInterval, _progress.Clock, cancellationToken);
             }
         }
     }
 
-    private static bool IsHubAway(FaultException e) => e.ExitCode is ExitCode.CannotConnect or ExitCode.NotReady;
+    private static bool IsHubOffline(FaultException e) => e.ExitCode is ExitCode.CannotConnect or ExitCode.NotReady;
 
     private static async Task<Fault> ExplainEndAsync(LocalNode node) =>
         NodeLog.ExplainEnd(node.Name, await node.Ended, node.Lines, node.LogFile);
@@ -436,7 +437,7 @@ public sealed class Rehearsal : IAsyncDisposable
             var listing = await OperatorClient.AskAsync<HospitalListing>(hub, request, cancellationToken);
             return listing.Hospitals.Where(hospital => hospital.Attached).Select(hospital => hospital.Name);
         }
-        catch (FaultException e) when (IsHubAway(e))
+        catch (FaultException e) when (IsHubOffline(e))
         {
             return [];
         }
@@ -467,7 +468,7 @@ public sealed class Rehearsal : IAsyncDisposable
         if (!_shownRounds.Add($"{job} {text}"))
             return;
         if (!_study.IsFromFile)
-            Say($"  {text}");
+            Log($"  {text}");
         // An exact job repeats the round with the missing hospital.
         if (IsExact)
             return;
@@ -475,7 +476,7 @@ public sealed class Rehearsal : IAsyncDisposable
         {
             var warning = $"{hospital} dropped out of {job}, first in aggregation {round} ({reason}). {detail}";
             if (_dropouts.TryAdd(hospital, warning.TrimEnd()))
-                Say($"  {warning}");
+                Log($"  {warning}");
         }
     }
 
@@ -484,9 +485,9 @@ public sealed class Rehearsal : IAsyncDisposable
     {
         _deadline.Observe(line);
         if (NodeLog.IsStarting(line) && node.Lines.Count(NodeLog.IsStarting) == ReportsOfSlowStart)
-            Say($"  Node {node.Name} is still starting. The machine may be busy.");
+            Log($"  Node {node.Name} is still starting. The machine may be busy.");
         // Each node of a cluster reports a lost peer many times. That is no failure of the rehearsal.
-        if (NodeLog.IsOfAkka(line))
+        if (NodeLog.IsFromAkka(line))
             return;
         var (level, message) = NodeLog.Split(line);
         if (level == "error" && Sites.Contains(node.Name))
@@ -497,7 +498,7 @@ public sealed class Rehearsal : IAsyncDisposable
         else if (level == "warning")
             _warnings.Add(node.Name, message);
         else if (NodeLog.ReadEvent(line) == LogEvents.Transfer)
-            Say($"  [{node.Name}] {message}");
+            Log($"  [{node.Name}] {message}");
     }
 
     private void ShowLeader(LocalNode node, string line)
@@ -505,8 +506,8 @@ public sealed class Rehearsal : IAsyncDisposable
         if (NodeLog.ReadEvent(line) != LogEvents.Leading)
             return;
         Leader = node;
-        Say($"Node {node.Name} leads the hub. Its process is {node.Id}.");
+        Log($"Node {node.Name} leads the hub. Its process is {node.Id}.");
     }
 
-    private void Say(string text) => _progress.Say(text);
+    private void Log(string text) => _progress.WriteLine(text);
 }

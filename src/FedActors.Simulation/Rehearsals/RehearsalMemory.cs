@@ -31,7 +31,7 @@ public sealed record RehearsalMemory(int Hospitals, long Cells, long UpdateLengt
         return Math.Max(0, memory.TotalAvailableMemoryBytes - memory.MemoryLoadBytes);
     }
 
-    /// <summary>FA-8002 if the rehearsal does not fit into so many bytes; else null.</summary>
+    /// <summary>FA-8002 if the rehearsal does not fit into so many bytes; otherwise null.</summary>
     /// <param name="where">The job's query.</param>
     public Fault? Check(long freeBytes, string where)
     {

@@ -100,9 +100,10 @@ public sealed class RehearsedJob
         if (renamed.Count > 0)
             _notes.Add($"Nodes need plain names: {TruncatedList.Of(renamed)}. A hospital's random choices follow "
                 + "from its name, so the model can differ from the simulation's.");
-        if (cohort.OfNoHospital.Count > 0)
+        if (cohort.UnassignedRecords.Count > 0)
             _notes.Add(
-                Invariant($"Patients of no hospital that trains: {cohort.OfNoHospital.Count:#,0}. No node gets them."));
+                Invariant(
+                    $"Patients of no hospital that trains: {cohort.UnassignedRecords.Count:#,0}. No node gets them."));
         return [.. cohort.Hospitals.Where(hospitalRecords => sites.ContainsKey(hospitalRecords.Hospital))
             .Select(CreateHospital)];
 
@@ -111,7 +112,7 @@ public sealed class RehearsedJob
             // A node refuses a nominal patient count far below the true count, even if the job uses only a few
             // patients.
             double totalPatients = records.Train.Count + records.Test.Count;
-            var minNominal = (int)Math.Ceiling(totalPatients / HospitalPolicy.MostPatientsPerNominal);
+            var minNominal = (int)Math.Ceiling(totalPatients / HospitalPolicy.MaxPatientsPerNominal);
             return new(
                 sites[records.Hospital], records, Math.Max(patients.GetValueOrDefault(records.Hospital), minNominal));
         }

@@ -77,14 +77,14 @@ internal sealed class Comparison : IDisposable
         // Built-in models train their baselines concurrently. A script's baselines would compete with it for resources
         // such as a GPU.
         if (IsComparisonRequested && IsBuiltIn)
-            _baselines = BaselineRuns.StartAsync(_job, _threshold, Folder.Trainers, cancellationToken);
+            _baselines = BaselineRuns.StartAsync(_job, _threshold, Folder.TrainerFolder, cancellationToken);
     }
 
     /// <summary>Adds the journal's storage, and the held-out patients on whom each round is evaluated.</summary>
     public FederationSetup Configure(FederationSetup setup) => setup with
     {
         Storage = SimulationStorage.In(Folder.Path),
-        Judged = IsBuiltIn || Model.Metadata.IsProbe ? design => _job.Refill(design).Data.Test : null,
+        GetTestSet = IsBuiltIn || Model.Metadata.IsProbe ? design => _job.WithImputation(design).Data.Test : null,
     };
 
     public void Follow(FederationProgress progress) => _roundLog.Follow(progress);
@@ -94,7 +94,7 @@ internal sealed class Comparison : IDisposable
     /// <summary>Makes all baseline models use the imputed values of the federated model.</summary>
     public void AdoptImputedValues(JobResult result)
     {
-        var refilled = _job.Refill(result.ModelMetadata!.Design);
+        var refilled = _job.WithImputation(result.ModelMetadata!.Design);
         if (ReferenceEquals(refilled, _job))
             return;
         _job = refilled;
@@ -104,8 +104,9 @@ internal sealed class Comparison : IDisposable
     /// <summary>Null unless the folder has all results that this run would write.</summary>
     public ComparedRun? FindStored(FinishedJob finished)
     {
-        if (!WasFinished(finished) || _results.Read() is not { Summary: var stored })
+        if (!WasFinished(finished) || _results.Read() is not { } saved)
             return null;
+        var stored = saved.Summary;
         if (stored.WeightsSha256 != $"{finished.Weights.Hash}" || IsComparisonRequested && !stored.IsCompared)
             return null;
         if (_options.LeavesHospitalsOut && stored.Unseen is null)
@@ -132,7 +133,8 @@ internal sealed class Comparison : IDisposable
         if (_baselines is { IsCompleted: false })
             _observer.Note("The model is saved. The models for the comparison are not ready yet.");
 
-        var testPredictions = await TestPredictions.RunAsync(_job, model.Weights, Folder.Trainers, cancellationToken);
+        var testPredictions =
+            await TestPredictions.RunAsync(_job, model.Weights, Folder.TrainerFolder, cancellationToken);
 
         // A script may send neither predictions nor metrics. Then there is nothing to compare.
         var isMeasured = testPredictions.All.Truth.Rows > 0
@@ -140,7 +142,7 @@ internal sealed class Comparison : IDisposable
         var compares = IsComparisonRequested && isMeasured;
         var baselines = compares
             ? await TrainBaselinesAsync(cancellationToken).WaitAsync(cancellationToken)
-            : Baselines.LeftOut(_job.Data);
+            : Baselines.CreateSkipped(_job.Data);
 
         var summary = RunMetrics.CreateSummary(_job, model, testPredictions, _threshold, finished, baselines, privacy);
         result = WarnOfGap(result, summary);
@@ -173,7 +175,8 @@ internal sealed class Comparison : IDisposable
 
     public ComparedRun CreateComparedRun(RunSummary summary, FinishedJob finished)
     {
-        var nouns = CaseNouns.Choose(_job.Opened.Source.Story, Model.Metadata, new Labels(_job.Opened.Context.Columns).Name);
+        var nouns =
+            CaseNouns.Choose(_job.Opened.Source.Story, Model.Metadata, new Labels(_job.Opened.Context.Columns).Name);
         return new ComparedRun(summary, [.. _roundLog.Lines], nouns, WasFinished(finished), _roundLog.CommittedBefore)
         {
             Warning = Model.FindWarning(finished.Rounds),
@@ -209,7 +212,7 @@ internal sealed class Comparison : IDisposable
         if (_baselines is not null)
             return _baselines;
         _observer.Note("The model is saved. For the comparison, the simulation now trains the other models.");
-        return BaselineRuns.StartAsync(_job, _threshold, Folder.Trainers, cancellationToken);
+        return BaselineRuns.StartAsync(_job, _threshold, Folder.TrainerFolder, cancellationToken);
     }
 
     private IEnumerable<string> ListRemarks(RunSummary summary, JobResult result, TestPredictions testPredictions)
@@ -231,7 +234,7 @@ internal sealed class Comparison : IDisposable
             yield return Invariant($"The job keeps the model of round {keptRound:#,0} of {summary.Rounds:#,0}.");
         if (!testPredictions.All.UndeclaredMetrics.IsEmpty)
             yield return "The job does not declare these metrics of the script, so they stay at the hospitals: "
-                + $"{UntrustedText.Safe(string.Join(", ", testPredictions.All.UndeclaredMetrics))}. "
+                + $"{UntrustedText.Sanitize(string.Join(", ", testPredictions.All.UndeclaredMetrics))}. "
                 + "Declare them in evaluation.metrics.";
     }
 
@@ -248,7 +251,7 @@ internal sealed class Comparison : IDisposable
         if (testPredictions.All.Truth.Rows == 0)
             return view;
         var needsLocalEvaluation = result.Metrics is null or { Outcome: OutcomeKind.Nothing }
-            || _job.Cohort.OfNoHospital.Count > 0;
+            || _job.Cohort.UnassignedRecords.Count > 0;
         if (needsLocalEvaluation && summary.Patients.HeldOut > 0)
             view = view with { Test = Model.Evaluate(testPredictions.All, _threshold) };
         return view;

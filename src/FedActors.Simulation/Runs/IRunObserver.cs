@@ -27,13 +27,13 @@ public interface IRunObserver
 public sealed record RunHeader(
     string Job, string Algorithm, int Hospitals, int Rounds, int CommittedRounds, string OutDirectory)
 {
-    /// <summary>The length of the job in words, if <see cref="Rounds"/> is only a limit; else null.</summary>
+    /// <summary>The length of the job in words, if <see cref="Rounds"/> is only a limit; otherwise null.</summary>
     public string? OpenEnd { get; init; }
 }
 
 /// <summary>A simulated job that is done. Its folder has its result and its report.</summary>
-/// <param name="Story">The job's own words.</param>
-public sealed record RunOutcome(JobResult Result, DataDescription Story, string OutDirectory)
+/// <param name="DataDescription">The job's own words.</param>
+public sealed record RunOutcome(JobResult Result, DataDescription DataDescription, string OutDirectory)
 {
     /// <summary>Null unless the job has trained a model.</summary>
     public ComparedRun? Comparison { get; init; }
@@ -49,16 +49,16 @@ public sealed record RunOutcome(JobResult Result, DataDescription Story, string 
 
 /// <summary>A simulated training, with the models that it is compared with.</summary>
 /// <param name="Rounds">All committed rounds, including those of an earlier run.</param>
-/// <param name="Words">The words that the job uses for its cases.</param>
+/// <param name="Nouns">The words that the job uses for its cases.</param>
 /// <param name="AlreadyFinished">Whether the folder already held the finished run, so nothing was trained.</param>
 /// <param name="ResumedAfterRound">The last round that an earlier run committed; 0 for a new run.</param>
 public sealed record ComparedRun(
     RunSummary Summary,
     ImmutableArray<RoundLine> Rounds,
-    CaseNouns Words,
+    CaseNouns Nouns,
     bool AlreadyFinished,
     int ResumedAfterRound)
 {
-    /// <summary>A warning if training did not go well, with what to check; else null.</summary>
+    /// <summary>A warning if training did not go well, with what to check; otherwise null.</summary>
     public Fault? Warning { get; init; }
 }

@@ -130,7 +130,8 @@ internal static class RunMetrics
     {
         var cohort = job.Cohort;
         var design = result.ModelMetadata!.Design;
-        var testPatients = cohort.PatientsOf([.. cohort.Hospitals.Select(records => records.Test.KeepUsable(design))]);
+        var testPatients =
+            cohort.CountPatients([.. cohort.Hospitals.Select(records => records.Test.KeepUsable(design))]);
         if (!result.AllHaveTrained || testPatients == 0)
             return patients;
         return patients with { Trained = patients.Trained + testPatients, HeldOut = 0 };
@@ -141,8 +142,8 @@ internal static class RunMetrics
         var cohort = job.Cohort;
         return new PatientsSummary(
             cohort.Patients, cohort.Table.Rows,
-            cohort.PatientsOf([.. cohort.Hospitals.Select(records => records.Train.KeepUsable(design))]),
-            cohort.PatientsOf([cohort.OfNoHospital.KeepUsable(design),
+            cohort.CountPatients([.. cohort.Hospitals.Select(records => records.Train.KeepUsable(design))]),
+            cohort.CountPatients([cohort.UnassignedRecords.KeepUsable(design),
                 .. cohort.Hospitals.Select(records => records.Test.KeepUsable(design))]),
             [.. job.Data.LeftOut.GroupBy(patientsLeftOut => (patientsLeftOut.Hospital, patientsLeftOut.Reason))
                 .Select(group =>
@@ -150,13 +151,13 @@ internal static class RunMetrics
                     group.Key.Hospital, group.Sum(patientsLeftOut => patientsLeftOut.Patients), group.Key.Reason))])
         {
             Validation =
-                cohort.PatientsOf([.. cohort.Hospitals.Select(records => records.Validation.KeepUsable(design))]),
+                cohort.CountPatients([.. cohort.Hospitals.Select(records => records.Validation.KeepUsable(design))]),
         };
     }
 
     private static SensitivityAt ComputeSensitivity(Predictions predictions, double specificity)
     {
-        var point = RocCurve.Of(predictions.Values.Span, predictions.Truth.Labels).At(specificity);
+        var point = RocCurve.Compute(predictions.Values.Span, predictions.Truth.Labels).FindAtSpecificity(specificity);
         return new SensitivityAt(point.Specificity, point.Sensitivity, point.Threshold);
     }
 

@@ -92,7 +92,7 @@ public sealed class SimulationRun
             return outcome with { Result = _comparison.WarnOfGap(result, stored.Summary), Comparison = stored };
 
         var notes = _job.Notes.Except(result.Warnings.Select(warning => warning.Text));
-        var view = new ReportView(result, outcome.Story)
+        var view = new ReportView(result, outcome.DataDescription)
         {
             IsSimulation = true,
             Access = $"{_job.Opened.Access}",
@@ -109,7 +109,7 @@ public sealed class SimulationRun
         {
             view = await _comparison.CompareAsync(view, finished, _findings.List(), privacy, cancellationToken);
             if (_leaveOneOut is not null)
-                view = await _leaveOneOut.AddToAsync(view, _comparison.Folder.Trainers, cancellationToken);
+                view = await _leaveOneOut.AddToAsync(view, _comparison.Folder.TrainerFolder, cancellationToken);
             var compared = _comparison.CreateComparedRun(view.Comparison!.Summary, finished);
             outcome = outcome with { Result = view.Result, Comparison = compared };
         }
@@ -123,7 +123,7 @@ public sealed class SimulationRun
             return SimulatedPrivacy.None;
         var patientId = _job.Cohort.HasPatientIds ? PatientSource.PatientColumn : null;
         return SimulatedPrivacy.Open(
-            _comparison?.Folder.Ledgers, _job.CountPatients(), TimeProvider.System, patientId: patientId);
+            _comparison?.Folder.LedgerFolder, _job.CountPatients(), TimeProvider.System, patientId: patientId);
     }
 
     private async Task<FinishedJob> RunFederationAsync(
@@ -142,7 +142,7 @@ public sealed class SimulationRun
         {
             var trainers = _comparison is null
                 ? _job.CreateTrainers(scratch.FullName, Log, warn: null)
-                : _job.CreateTrainers(_comparison.Folder.Trainers, Log, _scriptWarnings.Enqueue);
+                : _job.CreateTrainers(_comparison.Folder.TrainerFolder, Log, _scriptWarnings.Enqueue);
             var hospitals = _job.Cohort.Hospitals.ToDictionary(
                 records => records.Hospital, IHospitalData (records) =>
                     _findings.Watch(records, trainers[records.Hospital]));

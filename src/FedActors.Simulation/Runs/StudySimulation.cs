@@ -31,7 +31,7 @@ public static class StudySimulation
                 var file = own.OpenFile();
                 name = file.Read().ShortName;
                 var folder = Path.Combine(options.FolderOf(study.Name), name);
-                progress.Say($"Simulating job {name}.");
+                progress.WriteLine($"Simulating job {name}.");
                 var done = await simulate(file, own with { OutDirectory = folder });
                 foreach (var note in done.Notes.Where(told.Add))
                     progress.Note(note);

@@ -121,7 +121,7 @@ public sealed class UnseenHospitals
             SimulatedJob.Prepare(await opened.ReadFilesAsync(_fullTraining.Opened.Runner, cancellationToken), options);
         var finished = await _train(fold, options, cancellationToken);
 
-        var training = fold.Training!.Refill(finished.Result.ModelMetadata!.Design);
+        var training = fold.Training!.WithImputation(finished.Result.ModelMetadata!.Design);
         var threshold = training.Model.ChooseThreshold(training.Data);
         var model = TrainedModel.Read(finished.Result, finished.Weights.As(training.Model.Metadata.Layout));
         var test = training.IsBuiltIn
@@ -137,7 +137,7 @@ public sealed class UnseenHospitals
 
         var baselines = _options.Compares
             ? await BaselineRuns.StartAsync(test, threshold, folder, cancellationToken)
-            : Baselines.LeftOut(test.Data);
+            : Baselines.CreateSkipped(test.Data);
         return new UnseenHospital($"{hospital}", federated, baselines.Alone.Mean, baselines.Pooled);
     }
 
@@ -149,7 +149,7 @@ public sealed class UnseenHospitals
         var leftOutPatients = leftOutHospital.Train.Rows.Concat(leftOutHospital.Test.Rows).Select(GetPatientKey)
             .ToHashSet();
         var rows = SelectsHospitals
-            ? Cohort.OfHospitals.SelectMany(records => records.Rows).Order()
+            ? Cohort.AssignedRecords.SelectMany(records => records.Rows).Order()
             : Enumerable.Range(0, dataset.Table.Rows);
         return [.. rows.Where(row => !leftOutPatients.Contains(GetPatientKey(row)))];
 

@@ -14,7 +14,8 @@ public sealed record SweepResult(Sweep Sweep, ImmutableArray<SweepRow> Rows)
 
     /// <summary>The metrics that any run has.</summary>
     public List<Metric> ListMetrics() =>
-        [.. Rows.SelectMany(row => row.Runs).SelectMany(run => ComparisonColumns.MetricsOf(run.Federated)).Distinct()];
+        [.. Rows.SelectMany(row => row.Runs).SelectMany(run => ComparisonColumns.ListMetrics(run.Federated))
+            .Distinct()];
 
     /// <summary>Returns the mean over the runs with its Student's t interval, clipped to the metric's range.</summary>
     /// <remarks>The runs of a cross-validation share patients. Source of the correction: Nadeau, Bengio, Machine

@@ -13,7 +13,7 @@ public sealed record ColumnHistogram(
     /// <summary>The column with its quantiles.</summary>
     public ColumnDescription Describe() => Column with
     {
-        Quantiles = [.. Histogram.Shares.Select(share => Bins.FindQuantile(All, share))],
+        Quantiles = [.. Histogram.QuantileLevels.Select(share => Bins.FindQuantile(All, share))],
         MediansByTarget = [.. ByGroup.Select(counts => Bins.FindQuantile(counts, 0.5))],
     };
 

@@ -17,7 +17,7 @@ public sealed record DescribedColumns(JobContext Context, ImmutableArray<Declare
     public ImmutableArray<string> Names => [.. Inputs.Select(input => input.Name).Union(Target.Columns)];
 
     /// <inheritdoc cref="AccessedColumns.DescribeLimits"/>
-    public AnalysisLimits Reached => AccessedColumns.DescribeLimits(Context, Names);
+    public AnalysisLimits Limits => AccessedColumns.DescribeLimits(Context, Names);
 
     /// <summary>The rows that have a group. Held-out patients count like all others.</summary>
     public Selection SelectRows() => Target.SelectRows(new Selection { UsesHeldOut = true }, Context.Columns);

@@ -21,13 +21,13 @@ internal sealed class DescriptionStage(DescribedColumns inputs) : IAnalysis
     internal const string Work = "describes the patients in a table";
 
     /// <summary>The first sum of the job. It must come before this part.</summary>
-    public CohortCountStage Cohort { get; } = new(inputs.Context, SelectRows(inputs), inputs.Reached.Columns)
+    public CohortCountStage Cohort { get; } = new(inputs.Context, SelectRows(inputs), inputs.Limits.Columns)
     {
         ImputesValues = true,
         AdditionalColumns = inputs.Names,
     };
 
-    public AnalysisLimits Limits => field ??= inputs.Reached with
+    public AnalysisLimits Limits => field ??= inputs.Limits with
     {
         MaxRounds = 3,
         Work = [Work],
@@ -37,22 +37,22 @@ internal sealed class DescriptionStage(DescribedColumns inputs) : IAnalysis
     };
 
     public MaxVectorLengths MaxVectorLengths =>
-        new(Math.Max(MeasureMaxLengths(divides: false), MeasureMaxLengths(MayDivide(inputs.Target))));
+        new(Math.Max(MeasureMaxLengths(divides: false), MeasureMaxLengths(CanGroupBy(inputs.Target))));
 
     public Step? NextStep(AnalysisState state)
     {
         if (state.Sums == 0)
         {
             var table = PlanTable(state);
-            return Ask("summarise", table.Length, table.Count);
+            return CreateSumStep("summarise", table.Length, table.Count);
         }
         var quantiles = PlanQuantiles(state);
         if (state.Sums == 1)
-            return Ask("count", quantiles.HistogramsLength, quantiles.CountHistograms);
+            return CreateSumStep("count", quantiles.HistogramsLength, quantiles.CountHistograms);
         if (state.Sums > 2)
             return null;
         var histograms = quantiles.ReadHistograms(ReadTotals(state, sum: 1));
-        return Ask("quartiles", TableQuantiles.MeasureQuartiles(histograms),
+        return CreateSumStep("quartiles", TableQuantiles.MeasureQuartiles(histograms),
             records => quantiles.CountQuartiles(histograms, records));
     }
 
@@ -105,7 +105,7 @@ internal sealed class DescriptionStage(DescribedColumns inputs) : IAnalysis
             : new TableCounts([target, .. inputs.Inputs], by: null);
     }
 
-    private static bool MayDivide(TargetPlan target) => target.AsInput().Type != ColumnType.Category
+    private static bool CanGroupBy(TargetPlan target) => target.AsInput().Type != ColumnType.Category
         || target.Classes.Length >= 2 && target.Classes.Length <= PatientStatistics.FindMaxClasses(target.Column);
 
     // Empty for a sum that had nothing to ask.
@@ -113,7 +113,7 @@ internal sealed class DescriptionStage(DescribedColumns inputs) : IAnalysis
         state.Find<Sums>()!.Totals.Skip(sum).FirstOrDefault([]);
 
     private TableCounts PlanTable(AnalysisState state) =>
-        PlanTable(divides: Cohort.Read(state).AdditionalCounts is [0] && MayDivide(inputs.Target));
+        PlanTable(divides: Cohort.Read(state).AdditionalCounts is [0] && CanGroupBy(inputs.Target));
 
     private long MeasureMaxLengths(bool divides)
     {
@@ -127,7 +127,7 @@ internal sealed class DescriptionStage(DescribedColumns inputs) : IAnalysis
         return new TableQuantiles(table, table.Read(ReadTotals(state, sum: 0).AsSpan()));
     }
 
-    private SumStep? Ask(string name, int length, Func<PatientRecords, double[]> count)
+    private SumStep? CreateSumStep(string name, int length, Func<PatientRecords, double[]> count)
     {
         if (length == 0)
             return null;

@@ -12,7 +12,7 @@ namespace FedActors.Statistics.Describe;
 internal static class GroupTests
 {
     /// <summary>Welch's test of equal means. For two groups, F is the square of his t.</summary>
-    public static ResultTest TestMeans(string name, NumberSummary[] groups)
+    public static ResultTest WelchAnova(string name, NumberSummary[] groups)
     {
         var weights = Array.ConvertAll(groups, group => group.Known / (group.Deviation * group.Deviation));
         var total = weights.Sum();
@@ -26,9 +26,9 @@ internal static class GroupTests
 
     /// <summary>The test of Kruskal and Wallis. Values in one bin count as tied.</summary>
     /// <param name="groups">The counts of each group in ascending bins.</param>
-    public static ResultTest TestRanks(string name, double[][] groups)
+    public static ResultTest KruskalWallis(string name, double[][] groups)
     {
-        var bins = AddUp(groups);
+        var bins = SumOverGroups(groups);
         var all = bins.Sum();
         var ranks = new double[bins.Length];
         var below = 0.0;
@@ -44,7 +44,7 @@ internal static class GroupTests
 
     /// <summary>Pearson's chi-square. As in R, a table of two by two has Yates's correction.</summary>
     /// <param name="groups">The counts of each group by value. Every value occurs.</param>
-    public static ResultTest TestCounts(string name, double[][] groups)
+    public static ResultTest PearsonChiSquare(string name, double[][] groups)
     {
         var degreesOfFreedom = (groups.Length - 1) * (groups[0].Length - 1);
         var correction = degreesOfFreedom == 1 ? 0.5 : 0;
@@ -54,7 +54,7 @@ internal static class GroupTests
     }
 
     /// <summary>Fisher's exact test of a table of two by two. It has no statistic.</summary>
-    public static ResultTest TestExactly(string name, double[][] groups)
+    public static ResultTest FisherExact(string name, double[][] groups)
     {
         var first = groups[0].Sum();
         var second = groups[1].Sum();
@@ -77,16 +77,16 @@ internal static class GroupTests
     /// <summary>The counts that equal groups would have, group after group.</summary>
     public static IEnumerable<double> ListExpected(double[][] groups)
     {
-        var totals = AddUp(groups);
+        var totals = SumOverGroups(groups);
         return groups.SelectMany(group => totals.Select(total => total * group.Sum() / totals.Sum()));
     }
 
     /// <summary>The standardised difference of the means; for more groups, the mean over all pairs.</summary>
-    public static double CompareMeans(NumberSummary[] groups) => AverageOverPairs(groups, (summary, other) =>
+    public static double ComputeSmdOfMeans(NumberSummary[] groups) => AverageOverPairs(groups, (summary, other) =>
         Math.Abs(summary.Mean - other.Mean) / Math.Sqrt((Square(summary.Deviation) + Square(other.Deviation)) / 2));
 
     /// <summary>The standardised difference of the shares; for more groups, the mean over all pairs.</summary>
-    public static double CompareShares(double[][] groups)
+    public static double ComputeSmdOfProportions(double[][] groups)
     {
         var shares = Array.ConvertAll(groups, group => Array.ConvertAll(group, count => count / group.Sum()));
         return AverageOverPairs(shares, (item, other) =>
@@ -106,7 +106,8 @@ internal static class GroupTests
     private static double AverageOverPairs<T>(T[] groups, Func<T, T, double> distance) =>
         groups.SelectMany((item, k) => groups.Skip(k + 1).Select(other => distance(item, other))).Average();
 
-    private static double[] AddUp(double[][] groups) => [.. groups[0].Select((_, k) => groups.Sum(group => group[k]))];
+    private static double[] SumOverGroups(double[][] groups) =>
+        [.. groups[0].Select((_, k) => groups.Sum(group => group[k]))];
 
     private static double Square(double value) => value * value;
 }

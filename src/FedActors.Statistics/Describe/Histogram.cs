@@ -19,7 +19,7 @@ public sealed record Histogram(ImmutableArray<double> Edges)
     private const double TailGrowth = 1.15;                                     // of bins far from the mean
 
     /// <summary>Of <see cref="ColumnDescription.Quantiles"/>.</summary>
-    public static ImmutableArray<double> Shares { get; } = [.05, .25, .5, .75, .95];
+    public static ImmutableArray<double> QuantileLevels { get; } = [.05, .25, .5, .75, .95];
 
     public int Length => Edges.Length + 1;
 
@@ -28,7 +28,7 @@ public sealed record Histogram(ImmutableArray<double> Edges)
     {
         var middle = column.Mean;
         var deviation = column.Deviation * Math.Sqrt((column.Known - 1.0) / column.Known);
-        var width = MeasureBin(Math.Max(deviation, 1e-12));
+        var width = GetBinWidth(Math.Max(deviation, 1e-12));
         var edges = Enumerable.Range(0, Bins + 1).Select(k => middle + (k - Bins / 2) * width);
         if (Math.Abs(middle) <= Bins / 2 * width)
         {
@@ -87,7 +87,7 @@ public sealed record Histogram(ImmutableArray<double> Edges)
     }
 
     // The width of the equal bins around the mean.
-    private static double MeasureBin(double deviation) => deviation * 2 * HalfWidth / Bins;
+    private static double GetBinWidth(double deviation) => deviation * 2 * HalfWidth / Bins;
 
     // Distances from the mean, in standard deviations. By Chebyshev's inequality, no value lies beyond the last one.
     private static IEnumerable<double> ListTail(long known) =>

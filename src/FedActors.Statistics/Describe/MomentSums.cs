@@ -14,7 +14,7 @@ public static class MomentSums
     private static readonly double RoundingError = Math.ScaleB(1, -MultiWordEncoding.FractionBits);
 
     /// <summary>Each of the two sums has a high and a low part.</summary>
-    public static int Length { get; } = MultiWordEncoding.Measure(4);
+    public static int Length { get; } = MultiWordEncoding.GetLength(4);
 
     public static void Write(DoubleDoubleSum sum, DoubleDoubleSum squares, Span<double> into) =>
         MultiWordEncoding.Write([sum.High, sum.Low, squares.High, squares.Low], into);

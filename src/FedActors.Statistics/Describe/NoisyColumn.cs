@@ -1,7 +1,7 @@
 //  One column of Table 1, from noisy sums
 //      A category counts each value. A number has the place u in its declared range, and a patient adds (1 - u)^2,
-//      2 u (1 - u) and u^2. These add up to 1, so they count her. They also give the mean and the variance without any
-//      rounding. The last cell counts the patients without a value.
+//      2 u (1 - u) and u^2. These add up to 1, so they count the patient. They also give the mean and the variance
+//      without any rounding. The last cell counts the patients without a value.
 //  Error:    the delta method. Negative totals stay, so the noise has the mean 0.
 
 using System.Collections.Immutable;
@@ -14,7 +14,7 @@ namespace FedActors.Statistics.Describe;
 internal sealed record NoisyColumn(Expression Value, ValueRange? Range)
 {
     // A standard deviation is shown if the variance is this many times as large as its noise.
-    private const double Clear = 4;
+    private const double MinSignalToNoise = 4;
 
     // The place that each cell of a number stands for.
     private static readonly double[] Places = [0, 0.5, 1];
@@ -30,20 +30,20 @@ internal sealed record NoisyColumn(Expression Value, ValueRange? Range)
 
     /// <param name="known">The cells without the last one. Their sum must be clearly above its noise.</param>
     /// <param name="noise">The standard deviation of each cell.</param>
-    public NoisyEstimate MeasureMean(double[] known, double noise)
+    public NoisyEstimate EstimateMean(double[] known, double noise)
     {
         var (low, _) = Range!.Value;
         var width = Range.Value.Width;
         var patients = known.Sum();
         var mean = FindPlace(known);
-        var ofSampling = Math.Max(0, known[2] / patients - mean * mean) / patients;
-        var ofNoise = Places.Sum(place => Math.Pow(noise * (place - mean) / patients, 2));
-        return new NoisyEstimate(low + width * mean, width * width * ofSampling, width * width * ofNoise);
+        var samplingVariance = Math.Max(0, known[2] / patients - mean * mean) / patients;
+        var noiseVariance = Places.Sum(place => Math.Pow(noise * (place - mean) / patients, 2));
+        return new NoisyEstimate(low + width * mean, width * width * samplingVariance, width * width * noiseVariance);
     }
 
     /// <summary>NaN if the noise makes it unreliable.</summary>
-    /// <inheritdoc cref="MeasureMean"/>
-    public double MeasureDeviation(double[] known, double noise)
+    /// <inheritdoc cref="EstimateMean"/>
+    public double EstimateStandardDeviation(double[] known, double noise)
     {
         var patients = known.Sum();
         var mean = FindPlace(known);
@@ -51,7 +51,7 @@ internal sealed record NoisyColumn(Expression Value, ValueRange? Range)
         var slopes = Places.Select(place => (place == 1 ? 1 : 0) - square - 2 * mean * (place - mean));
         var error = noise * Math.Sqrt(slopes.Sum(slope => slope * slope)) / patients;
         var variance = square - mean * mean;
-        return variance > Clear * error ? Range!.Value.Width * Math.Sqrt(variance) : double.NaN;
+        return variance > MinSignalToNoise * error ? Range!.Value.Width * Math.Sqrt(variance) : double.NaN;
     }
 
     private static double FindPlace(double[] known) => (known[1] / 2 + known[2]) / known.Sum();

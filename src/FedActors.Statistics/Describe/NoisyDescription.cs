@@ -13,7 +13,7 @@ using FedActors.Tables.PrivateQueries;
 namespace FedActors.Statistics.Describe;
 
 /// <summary>The analysis <c>describe</c> with differential privacy. Each patient adds to the cells of each
-/// <see cref="NoisyColumn"/> in her group. The columns share the budget equally.</summary>
+/// <see cref="NoisyColumn"/> in their group. The columns share the budget equally.</summary>
 internal sealed class NoisyDescription
 {
     // A mean or a proportion is published only if its patient count is this many standard deviations of the noise.
@@ -36,7 +36,7 @@ internal sealed class NoisyDescription
         _columns = [.. listed.Select(input => Bind(dictionary, input.Name))];
         if (_columns.IsEmpty)
             throw SettingFault.Refuse(InputFaults.MissingKey, "inputs", "The job describes no column.", "List one.");
-        _variables = inputs.Reached.Variables;
+        _variables = inputs.Limits.Variables;
         var selection = inputs.SelectRows();
         selection.Event = null;
         if (target.Column.Length > 0)
@@ -45,7 +45,7 @@ internal sealed class NoisyDescription
             selection.Require("by", _by.Value);
         }
         var budget = RepeatedSum.PlanBudget(inputs.Context);
-        _cohort = new NoisyCohort(inputs.Context, selection, budget, GetRequiredSampleSize, inputs.Reached.Columns)
+        _cohort = new NoisyCohort(inputs.Context, selection, budget, GetRequiredSampleSize, inputs.Limits.Columns)
         {
             Columns = new(inputs.Context)
             {
@@ -118,7 +118,7 @@ internal sealed class NoisyDescription
                 $"The noise hides figures of {TruncatedList.Quote(table.Hidden)}. "
                 + "Describe fewer columns, declare narrower ranges, include more patients, or raise privacy.epsilon.",
                 table.Hidden);
-        return NoisyEstimate.AddShares(result, table.Shown);
+        return NoisyEstimate.AddNoiseTable(result, table.Shown);
     }
 
     // All patients, and then each group.
@@ -173,9 +173,9 @@ internal sealed class NoisyDescription
             var firstRow = Rows.Count;
             if (column.Range is { } range)
             {
-                AddEstimate(column.Name, "", "mean", range, group => EstimateIfReliable(group, column.MeasureMean));
+                AddEstimate(column.Name, "", "mean", range, group => EstimateIfReliable(group, column.EstimateMean));
                 AddRow(column.Name, "", "deviation", group =>
-                    EstimateIfReliable(group, column.MeasureDeviation) ?? double.NaN);
+                    EstimateIfReliable(group, column.EstimateStandardDeviation) ?? double.NaN);
             }
             foreach (var (cell, level) in column.Levels.Index().Skip(column.Value.Kind == ValueKind.Boolean ? 1 : 0))
                 AddEstimate(column.Name, level, "share", ValueRange.YesOrNo,
@@ -189,7 +189,8 @@ internal sealed class NoisyDescription
             {
                 var observedCells = group.Columns[index][..^1];
                 var min =
-                    Math.Max(cohort.Context.MinimumCount, MinSignalToNoise * group.Noise * Math.Sqrt(observedCells.Length));
+                    Math.Max(
+                        cohort.Context.MinimumCount, MinSignalToNoise * group.Noise * Math.Sqrt(observedCells.Length));
                 return observedCells.Sum() < min ? null : estimator(observedCells, group.Noise);
             }
         }

@@ -4,7 +4,7 @@ using FedActors.Core.Results;
 namespace FedActors.Statistics.Describe;
 
 /// <summary>One statistic of Table 1. The first row counts the patients, and has no column.</summary>
-/// <param name="Value">The value of a category that the row counts; else empty.</param>
+/// <param name="Value">The value of a category that the row counts; otherwise empty.</param>
 /// <param name="Groups">Such as <c>arm=A</c>.</param>
 public sealed record PatientsRow(
     string Column, string Value, string Statistic, double All, ImmutableArray<NamedValue> Groups)

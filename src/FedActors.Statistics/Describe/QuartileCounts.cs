@@ -22,20 +22,20 @@ public sealed record QuartileCounts(Histogram Bins, double Centre)
 {
     private const int MaxParts = 100;
 
-    private static readonly double[] Shares = [0.25, 0.5, 0.75];
+    private static readonly double[] QuantileLevels = [0.25, 0.5, 0.75];
 
     /// <summary>Each quartile lies between two ranks, and each rank's bin is divided.</summary>
-    public static int MaxLength => CountsAt + 2 * Shares.Length * (2 * (MaxParts + 2) + 2) + 3;
+    public static int MaxLength => CountsOffset + 2 * QuantileLevels.Length * (2 * (MaxParts + 2) + 2) + 3;
 
-    public int Length => CountsAt + Bins.Length;
+    public int Length => CountsOffset + Bins.Length;
 
-    private static int CountsAt => MomentSums.Length;
+    private static int CountsOffset => MomentSums.Length;
 
     /// <summary>Divides the bins of the quartiles further.</summary>
     /// <param name="counts">The group's patients in each bin.</param>
     public static QuartileCounts Refine(Histogram coarse, ImmutableArray<long> counts, double centre)
     {
-        var ranks = Shares.Select(share => share * (counts.Sum() - 1)).SelectMany(ListNeighbours);
+        var ranks = QuantileLevels.Select(share => share * (counts.Sum() - 1)).SelectMany(ListNeighbours);
         var bins = ranks.Select(rank => FindBin([.. counts.Select(count => (double)count)], rank).Bin).Distinct();
         var edges = bins.Where(bin => bin > 0 && bin < coarse.Edges.Length)
             .SelectMany(bin => Divide(coarse.Edges[bin - 1], coarse.Edges[bin]));
@@ -46,11 +46,11 @@ public sealed record QuartileCounts(Histogram Bins, double Centre)
 
     public NumberSummary Read(ReadOnlySpan<double> sums)
     {
-        var counts = sums[CountsAt..Length].ToArray();
+        var counts = sums[CountsOffset..Length].ToArray();
         var known = counts.Sum();
         var (distance, variance) = MomentSums.Read((long)known, sums);
         var deviation = Math.Sqrt(variance * known / (known - 1));
-        var quartiles = Array.ConvertAll(Shares, share => Interpolate(counts, share * (known - 1)));
+        var quartiles = Array.ConvertAll(QuantileLevels, share => Interpolate(counts, share * (known - 1)));
         return new NumberSummary(known, Centre + distance, deviation,
             [.. quartiles.Select(quartile => quartile.Value)], quartiles.Max(quartile => quartile.Error));
     }

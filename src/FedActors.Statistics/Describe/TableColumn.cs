@@ -6,7 +6,7 @@ using FedActors.Tables.Patients;
 namespace FedActors.Statistics.Describe;
 
 /// <summary>One column of a Table 1, or the column that divides its patients. Each patient counts once: for each level
-/// that she has, and with the mean of her numbers.</summary>
+/// that they have, and with the mean of their numbers.</summary>
 public sealed record TableColumn(DeclaredColumn Input)
 {
     /// <summary>The levels of a number.</summary>
@@ -38,7 +38,7 @@ public sealed record TableColumn(DeclaredColumn Input)
     }
 
     /// <summary>The records of each level.</summary>
-    public IEnumerable<PatientRecords> Divide(PatientRecords records)
+    public IEnumerable<PatientRecords> SplitByLevel(PatientRecords records)
     {
         var levels = ListLevels(records);
         return Levels.Select((_, level) => records.Keep(Array.ConvertAll(levels, own => own == level)));
@@ -62,18 +62,18 @@ public sealed record TableColumn(DeclaredColumn Input)
     {
         var column = records.Table.Find(Input.Name)!;
         if (IsCategory)
-            return Array.ConvertAll(column.ReadLevels(Input.Values).Read(records), PlaceWord);
-        return Array.ConvertAll(ValueReader.ReadNumbers(column).Read(records), PlaceNumber);
+            return Array.ConvertAll(column.ReadLevels(Input.Values).Read(records), GetCategoryLevel);
+        return Array.ConvertAll(ValueReader.ReadNumbers(column).Read(records), GetNumberLevel);
     }
 
-    private static int PlaceNumber(double number) => number switch
+    private static int GetNumberLevel(double number) => number switch
     {
         0 => 0,
         1 => Yes,
         _ => double.IsFinite(number) ? Other : -1,
     };
 
-    private int PlaceWord(double level) => level switch
+    private int GetCategoryLevel(double level) => level switch
     {
         double.NaN => -1,
         InputValues.NoLevel => Input.Values.Length,

@@ -10,7 +10,7 @@ namespace FedActors.Statistics.Describe;
 public sealed class TableCounts(IEnumerable<DeclaredColumn> inputs, DeclaredColumn? by)
 {
     // The hospitals with patients, the records, and then the patients of each line.
-    private const int RecordsAt = 1, LinesAt = 2;
+    private const int RecordsOffset = 1, LinesOffset = 2;
 
     private readonly TableColumn? _by = by is null ? null : new TableColumn(by);
 
@@ -19,7 +19,7 @@ public sealed class TableCounts(IEnumerable<DeclaredColumn> inputs, DeclaredColu
     /// <summary>One for each group, and the last one for all patients.</summary>
     public int Lines => Groups.Length + 1;
 
-    public int Length => LinesAt + Lines + Columns.Sum(GetLength);
+    public int Length => LinesOffset + Lines + Columns.Sum(GetLength);
 
     // A number divides the patients only if it has no other values than 0 and 1.
     private ImmutableArray<string> Groups => _by switch
@@ -31,7 +31,7 @@ public sealed class TableCounts(IEnumerable<DeclaredColumn> inputs, DeclaredColu
 
     /// <summary>The records of each line.</summary>
     public List<PatientRecords> ListLines(PatientRecords records) =>
-        [.. _by?.Divide(records).Take(Groups.Length) ?? [], records];
+        [.. _by?.SplitByLevel(records).Take(Groups.Length) ?? [], records];
 
     /// <summary>One hospital's numbers.</summary>
     public double[] Count(PatientRecords records)
@@ -49,18 +49,19 @@ public sealed class TableCounts(IEnumerable<DeclaredColumn> inputs, DeclaredColu
     /// <summary>The true statistics. Every quantile is NaN.</summary>
     public PatientStatistics Read(ReadOnlySpan<double> totals)
     {
-        var patients = ToCounts(totals.Slice(LinesAt, Lines));
+        var patients = ToCounts(totals.Slice(LinesOffset, Lines));
         List<TargetGroup> groups = [.. Groups.Zip(patients, (name, size) => new TargetGroup(name, size))];
         if (_by is { IsCategory: true } && groups[^1].Patients == 0)
             groups.RemoveAt(groups.Count - 1);
         var columns = new List<ColumnDescription>();
-        var index = LinesAt + Lines;
+        var index = LinesOffset + Lines;
         foreach (var column in Columns)
         {
             columns.Add(Describe(column, totals.Slice(index, GetLength(column)), patients[^1], groups.Count));
             index += GetLength(column);
         }
-        return new PatientStatistics((int)totals[0], patients[^1], (long)totals[RecordsAt], [.. groups], [.. columns])
+        return new PatientStatistics(
+            (int)totals[0], patients[^1], (long)totals[RecordsOffset], [.. groups], [.. columns])
         {
             Target = by?.Name ?? "",
             GroupsOverlap = groups.Sum(group => group.Patients) > patients[^1],
@@ -77,7 +78,7 @@ public sealed class TableCounts(IEnumerable<DeclaredColumn> inputs, DeclaredColu
         MomentSums.Sum(column.ListMeans(records), centre: 0);
 
     // The deviation of a sample divides by n - 1.
-    private static double FindDeviation(double variance, long count) =>
+    private static double ToSampleStandardDeviation(double variance, long count) =>
         Math.Sqrt(variance) * Math.Sqrt(count / Math.Max(1.0, count - 1));
 
     private int GetLength(TableColumn column) =>
@@ -108,7 +109,7 @@ public sealed class TableCounts(IEnumerable<DeclaredColumn> inputs, DeclaredColu
             {
                 IsBinary = true,
                 Mean = share,
-                Deviation = FindDeviation(share * (1 - share), known),
+                Deviation = ToSampleStandardDeviation(share * (1 - share), known),
                 MediansByTarget = [.. byGroup.Select(line => line.Levels[TableColumn.Yes] / (double)line.Known)],
             };
         }
@@ -116,8 +117,8 @@ public sealed class TableCounts(IEnumerable<DeclaredColumn> inputs, DeclaredColu
         return described with
         {
             Mean = mean,
-            Deviation = FindDeviation(variance, known),
-            Quantiles = [.. Histogram.Shares.Select(_ => double.NaN)],
+            Deviation = ToSampleStandardDeviation(variance, known),
+            Quantiles = [.. Histogram.QuantileLevels.Select(_ => double.NaN)],
             MediansByTarget = [.. byGroup.Select(_ => double.NaN)],
         };
     }

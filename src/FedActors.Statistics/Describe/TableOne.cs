@@ -174,10 +174,10 @@ public sealed class TableOne(
             return;
         var bins = Array.ConvertAll(
             compared, groupIndex => column.Histogram.ByGroup[groupIndex].Select(count => (double)count).ToArray());
-        var rankTest = GroupTests.TestRanks($"{name}: Kruskal-Wallis", bins);
+        var rankTest = GroupTests.KruskalWallis($"{name}: Kruskal-Wallis", bins);
         var groups = Array.ConvertAll(compared, groupIndex => column.ByGroup[groupIndex]!);
-        var meanTest = GroupTests.TestMeans($"{name}: Welch", groups);
-        _comparisons.Add(new Comparison([meanTest, rankTest], new(name, GroupTests.CompareMeans(groups))));
+        var meanTest = GroupTests.WelchAnova($"{name}: Welch", groups);
+        _comparisons.Add(new Comparison([meanTest, rankTest], new(name, GroupTests.ComputeSmdOfMeans(groups))));
     }
 
     private void CompareCounts(string name, ColumnCounts counts, int levels)
@@ -189,11 +189,11 @@ public sealed class TableOne(
             .Select(groupIndex => occupied.Select(level => counts.Count(groupIndex, level)).ToArray())];
         if (groups.Length < 2 || occupied.Count < 2)
             return;
-        List<ResultTest> tests = [GroupTests.TestCounts($"{name}: chi-square", groups)];
+        List<ResultTest> tests = [GroupTests.PearsonChiSquare($"{name}: chi-square", groups)];
         var isTwoByTwo = groups is [[_, _], _];
         if (isTwoByTwo)
-            tests.Add(GroupTests.TestExactly($"{name}: Fisher", groups));
-        _comparisons.Add(new Comparison(tests, new(name, GroupTests.CompareShares(groups)))
+            tests.Add(GroupTests.FisherExact($"{name}: Fisher", groups));
+        _comparisons.Add(new Comparison(tests, new(name, GroupTests.ComputeSmdOfProportions(groups)))
         {
             IsSparse = !isTwoByTwo && GroupTests.ListExpected(groups).Min() < MinExpected,
         });

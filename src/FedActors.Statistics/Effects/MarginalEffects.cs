@@ -33,7 +33,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
     };
 
     public MaxVectorLengths MaxVectorLengths =>
-        MaxVectorLengths.OfReals(
+        MaxVectorLengths.ForReals(
             new VectorLayout(treatment.Arms.Value.Levels.Length, main.Model.WidestMethod.Columns).Length);
 
     public Step? NextStep(AnalysisState state)
@@ -68,7 +68,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         var estimableEffects = effects.Where((_, k) => terms[k].Estimate is not null).ToList();
         var rows = estimableEffects.Select(effect => new MarginalRow(
             effect.Name,
-            isSample ? sums.MeasureUnconditional(effect.Slopes, estimates) : double.NaN,
+            isSample ? sums.ComputeUnconditionalStandardError(effect.Slopes, estimates) : double.NaN,
             GetNumberNeededToTreat(effect)));
         foreach (var term in terms)
             result = result.AddEffect(term);
@@ -109,7 +109,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         if (!double.IsFinite(effect.Value) || !estimates.IsEstimable(Array.ConvertAll(slopes, slope => slope / size)))
             return JobResult.Term.Hide(effect.Name);
         var term = Significance.Describe(
-            effect.Name, effect.Value, Math.Sqrt(sums.MeasureVariance(effect.Slopes, estimates)),
+            effect.Name, effect.Value, Math.Sqrt(sums.ComputeDeltaMethodVariance(effect.Slopes, estimates)),
             estimates.DegreesOfFreedom);
         if (!effect.Name.StartsWith("mean", StringComparison.Ordinal))
             return term;
@@ -149,7 +149,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         var likelihood = (GlmLikelihood)method.Likelihood;
         var point = fit.Search!.Point;
         var records = main.Cohort.Selection.Apply(patients);
-        var weights = main.Weigh(state, records);
+        var weights = main.ComputeWeights(state, records);
         var observed = main.Model.Tabulate(design, records, weights);
         var layout = CreateLayout(state);
         var sum = new LocalSum(layout, likelihood, point, method.Prepare(observed, fit, point));
@@ -183,15 +183,15 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
     {
         /// <summary>The length of one patient's contribution: a prediction for each arm, the weight, the score vector,
         /// and the patient's influence on each prediction through the hospital's intercept.</summary>
-        public int Part => MovesAt + Arms;
+        public int ContributionLength => InfluenceOffset + Arms;
 
-        public int MovesAt => Arms + 1 + Columns;
+        public int InfluenceOffset => Arms + 1 + Columns;
 
-        public int InterceptsAt => Arms + 1 + Arms * Columns;
+        public int InterceptsOffset => Arms + 1 + Arms * Columns;
 
-        public int ProductsAt => InterceptsAt + PackedSymmetricMatrix.Length(Arms);
+        public int ProductsOffset => InterceptsOffset + PackedSymmetricMatrix.Length(Arms);
 
-        public int Length => ProductsAt + PackedSymmetricMatrix.Length(Part);
+        public int Length => ProductsOffset + PackedSymmetricMatrix.Length(ContributionLength);
     }
 
     /// <summary>Builds one hospital's numbers.</summary>
@@ -239,7 +239,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
                 var linearPredictor = rows.ComputeLinearPredictor(row, point.AsSpan(0, layout.Columns));
                 var step = -rows.GetWeight(row) * Distribution.Evaluate(rows.Labels[row], linearPredictor)
                     .Gradient / information;
-                var moves = _contributions[rows.GetUnit(row)].AsSpan(layout.MovesAt);
+                var moves = _contributions[rows.GetUnit(row)].AsSpan(layout.InfluenceOffset);
                 TensorPrimitives.MultiplyAdd(_byIntercept, step, moves, moves);
             }
         }
@@ -249,7 +249,8 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
             for (var row = 0; row < observed.Rows; row++)
                 _contributions[observed.GetUnit(row)][layout.Arms] += observed.GetWeight(row);
             var totals = Enumerable.Range(0, layout.Arms + 1).Select(k => _contributions.Sum(part => part[k]));
-            return [.. totals, .. _slopes, .. _ofIntercept, .. OuterProducts.Sum(_contributions, layout.Part)];
+            return [.. totals, .. _slopes, .. _ofIntercept,
+                .. OuterProducts.Sum(_contributions, layout.ContributionLength)];
         }
     }
 
@@ -267,7 +268,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         ];
 
         /// <summary>The delta method, with the patients' inputs as fixed.</summary>
-        public double MeasureVariance(double[] meanGradient, Estimates estimates)
+        public double ComputeDeltaMethodVariance(double[] meanGradient, Estimates estimates)
         {
             var coefficientVariance = estimates.GetVariance(Differentiate(meanGradient));
             if (estimates.Method.Likelihood.Intercept != InterceptKind.EachHospital)
@@ -275,12 +276,13 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
             if (estimates.Method.ChooseErrors(estimates.Fit) != StandardErrors.Model)
                 return ComputeSandwichVariance(new double[layout.Arms + 1], meanGradient, estimates);
             var interceptVariance =
-                QuadraticForm(numbers[layout.InterceptsAt..layout.ProductsAt], meanGradient) / (Weight * Weight);
+                QuadraticForm(
+                    numbers[layout.InterceptsOffset..layout.ProductsOffset], meanGradient) / (Weight * Weight);
             return coefficientVariance + estimates.Dispersion * interceptVariance;
         }
 
         /// <summary>The sandwich error that also counts the sampling of the inputs.</summary>
-        public double MeasureUnconditional(double[] meanGradient, Estimates estimates)
+        public double ComputeUnconditionalStandardError(double[] meanGradient, Estimates estimates)
         {
             double[] samplingGradient =
                 [.. meanGradient.Select(slope => slope / Weight), -DeterministicSum.Dot(meanGradient, Means) / Weight];
@@ -292,7 +294,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
 
         private double ComputeSandwichVariance(double[] samplingGradient, double[] meanGradient, Estimates estimates) =>
             QuadraticForm(
-            numbers[layout.ProductsAt..],
+            numbers[layout.ProductsOffset..],
             [
                 .. samplingGradient,
                 .. estimates.SolveInformation(Differentiate(meanGradient)).Select(step => -step),

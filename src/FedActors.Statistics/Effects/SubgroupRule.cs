@@ -27,12 +27,12 @@ internal sealed class SubgroupRule(
     {
         foreach (var subgroup in subgroups)
         {
-            selection.Partial.Add(subgroup.RequestedVariable.Value);
+            selection.OptionalValues.Add(subgroup.RequestedVariable.Value);
             var crossedVariables = subgroup.Covariates.Select(term => term.Variables).Append([arms]).Append([Outcome]);
             foreach (var variables in crossedVariables)
                 selection.Count(new Grouping(Key, [subgroup.HasValue, .. variables]) { Role = GroupRole.Counted });
         }
-        selection.Revisions.Add(Revise);
+        selection.ReplanningRules.Add(Revise);
     }
 
     // The patients of each group, among those for whom the condition is false or true.

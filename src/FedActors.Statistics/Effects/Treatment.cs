@@ -24,7 +24,7 @@ internal sealed class Treatment
         var formula = model.Formula;
         Variable = formula.Variables.FirstOrDefault(variable => IsNamed(variable, name) && variable.Spline is null)
             ?? throw SettingFault.Refuse(
-                InputFaults.UnknownName, Key, UntrustedText.Safe($"'{name}' is no term of the formula."),
+                InputFaults.UnknownName, Key, UntrustedText.Sanitize($"'{name}' is no term of the formula."),
                 $"Write one of: {string.Join(", ", formula.Variables.Select(variable => variable.Name))}.");
         var others = formula.Inputs.Where(input => !ReferenceEquals(input, Variable.Value));
         if (others.FirstOrDefault(input => input.Columns.Intersect(Variable.Value.Columns).Any()) is { } other)
@@ -65,7 +65,7 @@ internal sealed class Treatment
         result = result.Add(ArmRow.Table.Write(arms.Select(CreateArmRow)));
         if (arms.Length != 2)
             return result.Explain("The crude risks have exact intervals (Clopper-Pearson).");
-        var test = GroupTests.TestExactly(ArmRow.Fisher, Array.ConvertAll(arms, arm => table[arm]));
+        var test = GroupTests.FisherExact(ArmRow.Fisher, Array.ConvertAll(arms, arm => table[arm]));
         return result.Add(test).Explain(
             "The crude risks have exact intervals (Clopper-Pearson), and were compared by Fisher's exact test.");
 

@@ -41,7 +41,7 @@ public sealed record EvaluationGoal(TargetPlan Target)
     {
         var classes = Enumerable.Range(0, truth.Classes).Select(number => $"{number}");
         var target = new TargetPlan { Kind = truth.Kind, Classes = [.. classes], Scale = truth.Unit };
-        return new EvaluationGoal(target) { Outcome = MeanAndSd.Measure(truth) };
+        return new EvaluationGoal(target) { Outcome = MeanAndSd.FromOutcomes(truth) };
     }
 }
 
@@ -50,7 +50,7 @@ public sealed record MeanAndSd(double Mean, double Deviation)
 {
     /// <summary>Of the labels, or of the times of survival.</summary>
     /// <param name="truth">At least one row.</param>
-    public static MeanAndSd Measure(Outcomes truth)
+    public static MeanAndSd FromOutcomes(Outcomes truth)
     {
         var values = (truth.Kind == OutcomeKind.Survival ? truth.Times : truth.Labels).ToArray();
         var mean = values.Average();

@@ -27,8 +27,9 @@ internal static class Predictors
 /// <param name="Histogram">The first sum; null if this question requests it.</param>
 public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, double[]? Histogram) : ITableQuestion
 {
-    private const int PatientsAt = 0, FailuresAt = 1, OtherOutcomesAt = 2, ContradictionsAt = 3, CheckedAt = 4;
-    private const int SumVectorAt = 5;
+    private const int PatientsOffset =
+        0, FailuresOffset = 1, OtherOutcomesOffset = 2, ContradictionsOffset = 3, CheckedContradictionsOffset = 4;
+    private const int SumVectorOffset = 5;
 
     /// <inheritdoc cref="EvaluationGoal.Threshold"/>
     public double Threshold { get; init; } = 0.5;
@@ -36,9 +37,9 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
     /// <summary>The name of the target; empty if the prediction has none.</summary>
     public string Outcome { get; init; } = "";
 
-    public int Length => ByOutputAt + (Histogram is null ? 0 : CreateOutputSumVector(Evaluator).Length);
+    public int Length => ByOutputOffset + (Histogram is null ? 0 : CreateOutputSumVector(Evaluator).Length);
 
-    private int ByOutputAt => SumVectorAt + CreateSumVector().Length;
+    private int ByOutputOffset => SumVectorOffset + CreateSumVector().Length;
 
     /// <summary>The lengths of both sums. Sums can decide whether a target is a number, or yes or no.</summary>
     /// <param name="decisions">As in <see cref="EvaluationGoal.Decisions"/>.</param>
@@ -51,7 +52,7 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
         var evaluator = Evaluator.Create(new EvaluationGoal(evaluated) { Decisions = decisions, Baseline = longest });
         var histogram = SumVector.Create(evaluator.HistogramLength, 0);
         var measures = evaluator.CreateSumVector().Length + CreateOutputSumVector(evaluator).Length;
-        return new MaxVectorLengths(SumVectorAt + Math.Max(histogram.Length, measures));
+        return new MaxVectorLengths(SumVectorOffset + Math.Max(histogram.Length, measures));
     }
 
     public SumVector CreateSumVector() =>
@@ -60,18 +61,18 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
     /// <summary>The totals of this sum, and of the one before it.</summary>
     public EvaluationSums Read(DecryptedSum sum)
     {
-        var vector = CreateSumVector().Read(sum.Totals.AsSpan()[SumVectorAt..]);
+        var vector = CreateSumVector().Read(sum.Totals.AsSpan()[SumVectorOffset..]);
         var sums = new EvaluationSums(
-            sum.Totals[PatientsAt], sum.Totals[FailuresAt], sum.Totals[OtherOutcomesAt], vector.Counts);
+            sum.Totals[PatientsOffset], sum.Totals[FailuresOffset], sum.Totals[OtherOutcomesOffset], vector.Counts);
         if (Histogram is null)
             return sums;
         return sums with
         {
             Histogram = Histogram,
             Measures = vector,
-            ByOutput = CreateOutputSumVector(Evaluator).Read(sum.Totals.AsSpan()[ByOutputAt..]),
-            Contradictions = sum.Totals[ContradictionsAt],
-            CheckedContradictions = sum.Totals[CheckedAt],
+            ByOutput = CreateOutputSumVector(Evaluator).Read(sum.Totals.AsSpan()[ByOutputOffset..]),
+            Contradictions = sum.Totals[ContradictionsOffset],
+            CheckedContradictions = sum.Totals[CheckedContradictionsOffset],
         };
     }
 
@@ -79,7 +80,7 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
     {
         if (await Predict(patients, cancellationToken) is not { } rows)
         {
-            answer.Span[FailuresAt] = 1;
+            answer.Span[FailuresOffset] = 1;
             return;
         }
         if (rows.Truth.Rows == 0)
@@ -89,13 +90,13 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
             Evaluator.CountScores(rows, vector.Counts);
         else
             Evaluator.Accumulate(rows, Histogram, vector);
-        answer.Span[PatientsAt] = rows.CountPatients(rows.Truth.Rows);
-        answer.Span[OtherOutcomesAt] = rows.Match == OutcomeMatch.OtherValues ? 1 : 0;
+        answer.Span[PatientsOffset] = rows.CountPatients(rows.Truth.Rows);
+        answer.Span[OtherOutcomesOffset] = rows.Match == OutcomeMatch.OtherValues ? 1 : 0;
         if (Histogram is not null && InvertedScoreCheck.Run(rows, patients, Outcome) is { } finding)
-            answer.Span[patients.IsChecked(finding) ? CheckedAt : ContradictionsAt] = 1;
-        vector.Write(answer.Span[SumVectorAt..]);
+            answer.Span[patients.IsChecked(finding) ? CheckedContradictionsOffset : ContradictionsOffset] = 1;
+        vector.Write(answer.Span[SumVectorOffset..]);
         if (Histogram is not null)
-            ComputeOutputSums(rows, Histogram).Write(answer.Span[ByOutputAt..]);
+            ComputeOutputSums(rows, Histogram).Write(answer.Span[ByOutputOffset..]);
     }
 
     /// <summary>The pairs within hospitals, from both sums.</summary>

@@ -21,7 +21,7 @@ public static class EvaluationResults
 
         /// <summary>The result with one more declared metric.</summary>
         /// <param name="sums">Those that <paramref name="metric"/> comes from.</param>
-        public JobResult AddOwnMetric(CustomMetric metric, MetricSums sums)
+        public JobResult AddCustomMetric(CustomMetric metric, MetricSums sums)
         {
             var metrics = result.Metrics ?? new EvaluatedMetrics { N = result.RoundTotal(sums.Tested) };
             var rounded = metric with { Patients = result.RoundTotal(metric.Patients) };

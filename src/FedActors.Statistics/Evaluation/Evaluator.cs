@@ -52,7 +52,7 @@ public abstract class Evaluator
 
     /// <summary>Minus the log partial likelihood of predicted log hazards, per row, in nats.</summary>
     public static double ComputePartialLogLoss(Predictions rows) =>
-        SurvivalEvaluator.MeasureLoss(rows) / rows.Truth.Rows;
+        SurvivalEvaluator.ComputeNegativeLogPartialLikelihood(rows) / rows.Truth.Rows;
 
     /// <summary>The metrics of <see cref="Estimate"/>, without their intervals.</summary>
     /// <inheritdoc cref="Estimate"/>
@@ -167,13 +167,13 @@ public abstract class Evaluator
     }
 
     /// <summary>The group of each bin. The groups have about the same number of rows.</summary>
-    private protected static int[] Divide(double[] counts, int groups) =>
+    private protected static int[] AssignQuantileGroups(double[] counts, int groups) =>
         Array.ConvertAll(Ranks.ListMidranks(counts), rank => Math.Clamp((int)(rank * groups), 0, groups - 1));
 
     /// <summary>The group of each bin, for a calibration curve.</summary>
     /// <param name="counts">The rows of all hospitals in each bin.</param>
     private protected static int[] GroupBinsForCalibration(double[] counts) =>
-        Divide(counts, Math.Clamp((int)(counts.Sum() / RowsInGroup), 2, MaxGroups));
+        AssignQuantileGroups(counts, Math.Clamp((int)(counts.Sum() / RowsInGroup), 2, MaxGroups));
 
     /// <summary>Adds two ratios for each group of scores: the mean prediction and the mean label.</summary>
     /// <param name="bins">The bin of each row.</param>

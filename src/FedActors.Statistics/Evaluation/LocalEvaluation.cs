@@ -17,7 +17,7 @@ public sealed record LocalEvaluation(
     /// <param name="Interval">With 95 % confidence; null if it is not known.</param>
     public sealed record MetricValue(string Metric, double Value, Interval? Interval);
 
-    public static LocalEvaluation Measure(string weightsSha256, Predictions rows, bool isHeldOut)
+    public static LocalEvaluation Compute(string weightsSha256, Predictions rows, bool isHeldOut)
     {
         var hasOutcomes = rows.Truth.Kind != OutcomeKind.Nothing && rows.Truth.Rows > 0;
         // No leading metric depends on the threshold.

@@ -49,10 +49,10 @@ public sealed class PredictionEvaluationStage(
     {
         if (state.Sums >= Limits.MaxRounds || findObstacle(state, state.Find<EvaluationSums>()) is not null)
             return null;
-        return new SumStep("evaluate", job, Ask(state)) { Patients = CountPatients(state) };
+        return new SumStep("evaluate", job, CreateQuestion(state)) { Patients = CountPatients(state) };
     }
 
-    public AnalysisState Update(AnalysisState state, DecryptedSum sum) => state.With(Ask(state).Read(sum));
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum) => state.With(CreateQuestion(state).Read(sum));
 
     public JobResult Finish(AnalysisState state, JobResult result)
     {
@@ -69,7 +69,7 @@ public sealed class PredictionEvaluationStage(
         result = result.WithMetrics(metrics with { N = result.RoundTotal(metrics.N) })
             .WithEvaluation(new EvaluatedPatients(model.IsHeldOut, result.RoundTotal(sums.Patients)));
         if (evaluator.RankedOutputs > 0)
-            result = AddPairs(result, Ask(state).ReadPairs(sums));
+            result = AddPairs(result, CreateQuestion(state).ReadPairs(sums));
         if (!model.IsHeldOut)
             result = result.Warn(AnalysisFaults.MetricsTooGood, "No hospital holds patients out. "
                 + "The hospitals' own test uses training patients, so it looks too good.");
@@ -98,7 +98,7 @@ public sealed class PredictionEvaluationStage(
             + "at one of them. Report the AUROC within hospitals, and test the model at a hospital that took no part.");
     }
 
-    private EvaluationQuestion Ask(AnalysisState state)
+    private EvaluationQuestion CreateQuestion(AnalysisState state)
     {
         var model = modelIn(state);
         var histogram = state.Find<EvaluationSums>()?.Histogram;

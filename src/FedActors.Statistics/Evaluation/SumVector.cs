@@ -8,14 +8,14 @@ namespace FedActors.Statistics.Evaluation;
 /// <param name="Reals">Any finite numbers. Each takes several digits of the answer.</param>
 public sealed record SumVector(double[] Counts, double[] Reals)
 {
-    public int Length => Counts.Length + MultiWordEncoding.Measure(Reals.Length);
+    public int Length => Counts.Length + MultiWordEncoding.GetLength(Reals.Length);
 
     public static SumVector Create(int counts, int reals) => new(new double[counts], new double[reals]);
 
     public void Write(Span<double> answer)
     {
         Counts.CopyTo(answer);
-        MultiWordEncoding.Write(Array.ConvertAll(Reals, Limit), answer[Counts.Length..]);
+        MultiWordEncoding.Write(Array.ConvertAll(Reals, Clamp), answer[Counts.Length..]);
     }
 
     /// <summary>Reads the sum of tallies that have the shape of this one.</summary>
@@ -26,6 +26,6 @@ public sealed record SumVector(double[] Counts, double[] Reals)
     }
 
     // The errors of a diverged model can overflow. The job must still end with its result.
-    private static double Limit(double sum) =>
-        double.IsNaN(sum) ? 0 : Math.Clamp(sum, -MultiWordEncoding.Largest, MultiWordEncoding.Largest);
+    private static double Clamp(double sum) =>
+        double.IsNaN(sum) ? 0 : Math.Clamp(sum, -MultiWordEncoding.MaxMagnitude, MultiWordEncoding.MaxMagnitude);
 }

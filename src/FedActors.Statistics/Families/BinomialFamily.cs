@@ -13,7 +13,7 @@ public sealed class BinomialFamily : GlmFamily, IProvenWithNoise
     public override string Name => "binomial";
     public override string Title => "a logistic regression";
     public override Distribution Distribution { get; } = new BinomialDistribution();
-    public override OutcomeRule Outcomes => OutcomeRule.YesOrNo;
+    public override OutcomeRule Outcomes => OutcomeRule.Binary;
     public override string Ratio => "odds ratio";
     public override string InverseLink => "plogis";
 
@@ -40,7 +40,7 @@ public sealed class BinomialFamily : GlmFamily, IProvenWithNoise
 
     private sealed class Spec(GlmFamily family, Formula formula) : GlmSpec(family, formula)
     {
-        protected override ModelOptions OwnOptions =>
+        protected override ModelOptions FamilyOptions =>
             ModelOptions.Means | ModelOptions.LeaveOneHospitalOut | ModelOptions.Firth;
     }
 
@@ -48,8 +48,8 @@ public sealed class BinomialFamily : GlmFamily, IProvenWithNoise
     {
         public override string Criterion => "Firth's penalised likelihood";
 
-        protected override ModelOptions OwnOptions => ModelOptions.Firth;
-        protected override bool KnowsMaximum => false;
+        protected override ModelOptions FamilyOptions => ModelOptions.Firth;
+        protected override bool HasMaxLogLikelihood => false;
 
         public override Likelihood CreateLikelihood(Design design) =>
             new FirthLikelihood(design.Columns.Length, Intercept);

@@ -1,7 +1,7 @@
 //  Regression for the cumulative incidence of one cause
-//      A patient with a competing event stays at risk. Her weight is the probability that she would still be followed.
-//      Each hospital estimates that probability alone, and is a stratum. This equals R's finegray() within each
-//      hospital, and then coxph with errors clustered by patient. It is not cmprsk's crr.
+//      A patient with a competing event stays at risk. Their weight is the probability that they would still be
+//      followed. Each hospital estimates that probability alone, and is a stratum. This equals R's finegray() within
+//      each hospital, and then coxph with errors clustered by patient. It is not cmprsk's crr.
 //  Source:   Fine, Gray, JASA 1999;94:496; Geskus, Biometrics 2011;67:39.
 //  Size:     one row for each competing event and each later stretch between two censored times that has an event.
 
@@ -67,7 +67,7 @@ internal sealed class Subdistribution(
     {
         base.AddTo(selection);
         selection.Require("formula", status);
-        selection.Causes = DefineEndings();
+        selection.Causes = DefineEventTypes();
         selection.Count(new Grouping("formula", selection.Causes) { Role = GroupRole.Counted });
     }
 
@@ -116,7 +116,7 @@ internal sealed class Subdistribution(
     }
 
     // The three endings as one category, for the checks of the hospitals' data.
-    private Variable DefineEndings()
+    private Variable DefineEventTypes()
     {
         var endings = Expression.Combine(ValueKind.Category, level => FindEnding(level[0]), status);
         var name = $"(ending in {status.Name})";

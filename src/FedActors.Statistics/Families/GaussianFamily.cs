@@ -34,9 +34,9 @@ public sealed class GaussianFamily : GlmFamily, IProvenWithNoise
     {
         public override string Criterion => "least squares";
 
-        protected override ModelOptions OwnOptions => ModelOptions.Means | ModelOptions.LeaveOneHospitalOut;
-        protected override bool KnowsMaximum => true;
-        protected override int FurtherParameters => 1;
+        protected override ModelOptions FamilyOptions => ModelOptions.Means | ModelOptions.LeaveOneHospitalOut;
+        protected override bool HasMaxLogLikelihood => true;
+        protected override int NuisanceParameters => 1;
 
         public override Likelihood CreateLikelihood(Design design) =>
             new LeastSquares(design.Columns.Length, Intercept);

@@ -9,7 +9,7 @@ namespace FedActors.Statistics.Families;
 public sealed record OutcomeRule(Func<double, bool> Allows, string Complaint, string Fix)
 {
     /// <summary>0 and 1, a condition, or a category of two values. The mean is a risk.</summary>
-    public static OutcomeRule YesOrNo { get; } = new(value => value is 0 or 1, "has other values than 0 and 1",
+    public static OutcomeRule Binary { get; } = new(value => value is 0 or 1, "has other values than 0 and 1",
         "Say which values count, as in I(stage >= 3), or choose another family.");
 
     public static OutcomeRule Counts { get; } = new(value => value >= 0 && double.IsInteger(value),

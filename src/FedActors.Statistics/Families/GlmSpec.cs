@@ -9,11 +9,11 @@ namespace FedActors.Statistics.Families;
 internal class GlmSpec(GlmFamily family, Formula formula) : ModelSpec(formula)
 {
     public override Expression Outcome { get; } = BindOutcome(formula, family);
-    public override Expression? Event => IsYesOrNo ? Outcome : base.Event;
+    public override Expression? Event => IsBinary ? Outcome : base.Event;
 
     public override string Title => family.Title;
     public override string? InverseLink => Formula.HasHospitalStrata ? null : family.InverseLink;
-    public override bool PredictsRisks => IsYesOrNo || (Outcome.IsYesOrNo && Formula.Offsets.IsEmpty);
+    public override bool PredictsRisks => IsBinary || (Outcome.IsLogical && Formula.Offsets.IsEmpty);
 
     public override string? Ratio
     {
@@ -30,27 +30,27 @@ internal class GlmSpec(GlmFamily family, Formula formula) : ModelSpec(formula)
         get
         {
             var options = ModelOptions.Usual | ModelOptions.HospitalStrata | ModelOptions.Imputation
-                | ModelOptions.ByHospital | ModelOptions.Penalty | OwnOptions;
+                | ModelOptions.ByHospital | ModelOptions.Penalty | FamilyOptions;
             if (Formula.HasHospitalStrata)
                 options &= ~(ModelOptions.LeaveOneHospitalOut | ModelOptions.Firth);
-            if (!KnowsMaximum)
+            if (!HasMaxLogLikelihood)
                 options &= ~ModelOptions.LikelihoodRatios;
             return options;
         }
     }
 
     /// <summary>Those that not every generalised linear model has.</summary>
-    protected virtual ModelOptions OwnOptions => ModelOptions.Means;
+    protected virtual ModelOptions FamilyOptions => ModelOptions.Means;
 
     /// <summary>Whether the fit gives the maximum of the likelihood.</summary>
-    protected virtual bool KnowsMaximum => !Distribution.HasDispersion;
+    protected virtual bool HasMaxLogLikelihood => !Distribution.HasDispersion;
 
     /// <summary>The parameters of the likelihood that are no coefficients.</summary>
-    protected virtual int FurtherParameters => 0;
+    protected virtual int NuisanceParameters => 0;
 
     protected Distribution Distribution => family.Distribution;
 
-    private bool IsYesOrNo => family.Outcomes == OutcomeRule.YesOrNo;
+    private bool IsBinary => family.Outcomes == OutcomeRule.Binary;
 
     public override Likelihood CreateLikelihood(Design design) =>
         new GlmLikelihood(Distribution, design.Columns.Length, Intercept);
@@ -66,7 +66,7 @@ internal class GlmSpec(GlmFamily family, Formula formula) : ModelSpec(formula)
     public override void DeclareOutcome(Selection selection)
     {
         base.DeclareOutcome(selection);
-        if (IsYesOrNo)
+        if (IsBinary)
             selection.Event = Outcome;
     }
 
@@ -78,7 +78,7 @@ internal class GlmSpec(GlmFamily family, Formula formula) : ModelSpec(formula)
 
     protected override IEnumerable<StatisticRow> ListStatistics(FinishedFit finished)
     {
-        var ofLikelihood = KnowsMaximum ? ListLikelihood(finished, FurtherParameters) : [];
+        var ofLikelihood = HasMaxLogLikelihood ? ListLikelihood(finished, NuisanceParameters) : [];
         return ListDeviances(finished).Concat(ofLikelihood);
     }
 
@@ -103,7 +103,7 @@ internal class GlmSpec(GlmFamily family, Formula formula) : ModelSpec(formula)
         var outcome = formula.Binder.Bind(formula.Response);
         if (outcome.Columns.IsEmpty)
             throw formula.Refuse("The outcome reads no column.", "Write a column before the ~.");
-        if (family.Outcomes == OutcomeRule.YesOrNo && outcome.Levels.Length == 2)
+        if (family.Outcomes == OutcomeRule.Binary && outcome.Levels.Length == 2)
             return outcome;
         return formula.Binder.BindNumber(formula.Response);
     }

@@ -34,7 +34,7 @@ internal sealed class NegativeBinomialFamily : GlmFamily
     {
         public override ModelOptions Options => base.Options & ~(ModelOptions.LikelihoodRatios | ModelOptions.Penalty);
 
-        protected override int FurtherParameters => 1;
+        protected override int NuisanceParameters => 1;
 
         public override Likelihood CreateLikelihood(Design design) =>
             new NegativeBinomialLikelihood(design.Columns.Length, Intercept);
@@ -65,7 +65,7 @@ internal sealed record NegativeBinomialLikelihood(int Columns, InterceptKind Int
     public const double MaxTheta = 1e10;
 
     // The diagnostics end with the sum of (outcome - mean)² - outcome, and with that of mean².
-    private const int ExcessAt = GlmTotals.Length, SquaredMeansAt = ExcessAt + 1;
+    private const int ExcessOffset = GlmTotals.Length, SquaredMeansOffset = ExcessOffset + 1;
 
     /// <summary>Null for a point of the Poisson fit. Math.Exp can differ between platforms, so call this only locally
     /// or for the final report.</summary>
@@ -81,7 +81,7 @@ internal sealed record NegativeBinomialLikelihood(int Columns, InterceptKind Int
     {
         var search = finished.Search!;
         var totals = finished.Final!.Diagnostics;
-        var theta = totals[SquaredMeansAt] / totals[ExcessAt];
+        var theta = totals[SquaredMeansOffset] / totals[ExcessOffset];
         if (HasTheta(search.Point) || theta is not (> 0 and < MaxTheta))
             return finished;
         var start = search.Status == FitStatus.Converged ? search.Point : CreateInitialParameters(finished.Moments!);
@@ -94,7 +94,7 @@ internal sealed record NegativeBinomialLikelihood(int Columns, InterceptKind Int
     public override int GetSearchVectorLength() =>
         Math.Max(base.GetSearchVectorLength(), ThetaStep.GetVectorLength(Columns));
 
-    public override int GetDiagnosticsLength() => SquaredMeansAt + 1;
+    public override int GetDiagnosticsLength() => SquaredMeansOffset + 1;
 
     public override double[] SumDiagnostics(PatientTable rows, PatientTable prepared, Fit fit)
     {

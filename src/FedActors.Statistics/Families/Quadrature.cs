@@ -16,11 +16,11 @@ namespace FedActors.Statistics.Families;
 
 /// <summary>The likelihood of a binomial or Poisson model with a random intercept. The rows of one call are those of
 /// one hospital. The last parameter is the deviation of the intercepts, and its sign means nothing.</summary>
-/// <param name="Plain">The model without a random intercept. Its link is canonical.</param>
+/// <param name="FixedEffectsModel">The model without a random intercept. Its link is canonical.</param>
 /// <param name="VarianceSlope">The derivative of the variance by the mean.</param>
 /// <param name="Points">Of the quadrature. One point gives Laplace's approximation.</param>
-internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> VarianceSlope, int Points)
-    : Likelihood(Plain.Columns, Plain.Intercept)
+internal sealed record Quadrature(GlmLikelihood FixedEffectsModel, Func<double, double> VarianceSlope, int Points)
+    : Likelihood(FixedEffectsModel.Columns, FixedEffectsModel.Intercept)
 {
     private const double InitialDeviation = 0.5;
 
@@ -31,14 +31,14 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
 
     public override int Parameters => Columns + 1;
 
-    public override NullModelTerm ShareNullModel(double outcome, double offset) =>
-        Plain.ShareNullModel(outcome, offset);
+    public override NullModelTerm GetNullModelTerm(double outcome, double offset) =>
+        FixedEffectsModel.GetNullModelTerm(outcome, offset);
 
-    public override bool CanFit(double outcomeMean) => Plain.CanFit(outcomeMean);
+    public override bool CanFit(double outcomeMean) => FixedEffectsModel.CanFit(outcomeMean);
 
-    public override Likelihood Stratify() => Plain.Stratify();
+    public override Likelihood Stratify() => FixedEffectsModel.Stratify();
 
-    public override int GetDiagnosticsLength() => Plain.GetDiagnosticsLength();
+    public override int GetDiagnosticsLength() => FixedEffectsModel.GetDiagnosticsLength();
 
     // Pearson's chi-square within hospitals shows overdispersion, which no intercept explains.
     public override double[] SumDiagnostics(PatientTable rows, PatientTable prepared, Fit fit)
@@ -48,7 +48,7 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
     }
 
     public override double[] CreateInitialParameters(ColumnMoments moments) =>
-        [.. Plain.CreateInitialParameters(moments), InitialDeviation];
+        [.. FixedEffectsModel.CreateInitialParameters(moments), InitialDeviation];
 
     public override Derivatives Differentiate(PatientTable rows, double[] point)
     {
@@ -70,7 +70,7 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
                     value / (j == k ? 2 * Perturbation : 4 * Perturbation);
         }
         var (loss, slopes) = Integrate(Columns, 0);
-        var saturated = outcomes.Sum(Plain.Distribution.GetSaturatedLogLikelihood);
+        var saturated = outcomes.Sum(FixedEffectsModel.Distribution.GetSaturatedLogLikelihood);
         return new Derivatives(rows.Rows, loss - saturated, ToParameterGradient(rows, slopes), hessian);
 
         Integral Integrate(int parameter, double change)
@@ -198,7 +198,8 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
             for (var row = 0; row < linearPredictors.Length; row++)
             {
                 var linearPredictor = linearPredictors[row] + deviation * intercept;
-                var (loss, residual, curvature) = model.Plain.Distribution.Evaluate(outcomes[row], linearPredictor);
+                var (loss, residual, curvature) =
+                    model.FixedEffectsModel.Distribution.Evaluate(outcomes[row], linearPredictor);
                 value += loss;
                 slice.Residuals[row] = residual;
                 slice.Curvatures[row] = curvature;

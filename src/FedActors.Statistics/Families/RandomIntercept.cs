@@ -27,7 +27,7 @@ internal abstract class RandomIntercept : GlmSpec
     public override bool NeedsSingleRows => true;
 
     public override ModelOptions Options =>
-        ModelOptions.RandomIntercept | ModelOptions.Offsets | ModelOptions.ModelErrors | OwnOptions;
+        ModelOptions.RandomIntercept | ModelOptions.Offsets | ModelOptions.ModelErrors | FamilyOptions;
 
     public override IEnumerable<IAnalysis> ListStagesBeforeFit(FormulaFit main)
     {
@@ -47,7 +47,7 @@ internal abstract class RandomIntercept : GlmSpec
         if (!finished.Estimates.IsConverged)
             return result;
         result = base.AddStatistics(result, finished);
-        if (MeasureDeviation(finished) >= Boundary * Math.Sqrt(finished.Estimates.Dispersion))
+        if (EstimateInterceptSd(finished) >= Boundary * Math.Sqrt(finished.Estimates.Dispersion))
             return result;
         return result.Warn(AnalysisFaults.AssumptionDoubtful,
             "The variance between hospitals is estimated as 0, so the result is that of a model without a random "
@@ -55,7 +55,7 @@ internal abstract class RandomIntercept : GlmSpec
     }
 
     /// <summary>The standard deviation of the intercepts.</summary>
-    protected abstract double MeasureDeviation(FinishedFit finished);
+    protected abstract double EstimateInterceptSd(FinishedFit finished);
 }
 
 /// <summary>A linear model with a random intercept. <see cref="VarianceSearch"/> follows its plain fit.</summary>
@@ -65,7 +65,7 @@ internal sealed class LinearMixedSpec(GlmFamily family, Formula formula, bool is
 {
     public override string Criterion => "generalised least squares";
 
-    protected override ModelOptions OwnOptions => ModelOptions.Reml;
+    protected override ModelOptions FamilyOptions => ModelOptions.Reml;
 
     public override Likelihood CreateLikelihood(Design design) => new LeastSquares(design.Columns.Length, Intercept);
 
@@ -79,14 +79,14 @@ internal sealed class LinearMixedSpec(GlmFamily family, Formula formula, bool is
             + "freedom count hospitals for a term that varies within none, and else patients (between-within).",
     ];
 
-    protected override double MeasureDeviation(FinishedFit finished) =>
+    protected override double EstimateInterceptSd(FinishedFit finished) =>
         Math.Sqrt(finished.Estimates.Dispersion * VarianceSearch.Read(finished.State)!.Ratio);
 
     protected override IEnumerable<StatisticRow> ListStatistics(FinishedFit finished)
     {
         const int Variances = 2;
         var likelihood = VarianceSearch.Read(finished.State)!.LogLikelihood;
-        yield return new StatisticRow(StatisticRow.HospitalSd, MeasureDeviation(finished));
+        yield return new StatisticRow(StatisticRow.HospitalSd, EstimateInterceptSd(finished));
         yield return new StatisticRow("residualSd", Math.Sqrt(finished.Estimates.Dispersion));
         yield return new StatisticRow("logLikelihood", likelihood);
         yield return new StatisticRow("aic", 2 * (finished.Estimates.Rank + Variances - likelihood));
@@ -103,7 +103,7 @@ internal sealed class QuadratureSpec(
     /// <summary>The family's own check of a fit. It gives a sentence, or null.</summary>
     public Func<FinishedFit, string?> Concern { get; init; } = _ => null;
 
-    protected override ModelOptions OwnOptions => ModelOptions.Quadrature;
+    protected override ModelOptions FamilyOptions => ModelOptions.Quadrature;
 
     private int Points => keys.Nagq;
 
@@ -120,8 +120,10 @@ internal sealed class QuadratureSpec(
             + "patients of the same hospital.",
     ];
 
-    protected override double MeasureDeviation(FinishedFit finished) => Math.Abs(finished.Estimates.Search.Point[^1]);
+    protected override double EstimateInterceptSd(FinishedFit finished) =>
+        Math.Abs(finished.Estimates.Search.Point[^1]);
 
     protected override IEnumerable<StatisticRow> ListStatistics(FinishedFit finished) =>
-        [new(StatisticRow.HospitalSd, MeasureDeviation(finished)), .. ListLikelihood(finished, furtherParameters: 0)];
+        [new(StatisticRow.HospitalSd, EstimateInterceptSd(finished)),
+            .. ListLikelihood(finished, furtherParameters: 0)];
 }

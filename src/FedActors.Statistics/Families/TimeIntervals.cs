@@ -57,7 +57,7 @@ internal sealed class TimeIntervals
             selection.Keep(
                 $"'{start.Name}' is not before the last time", start.ToCondition(entry => entry < Grid.Times[^1]));
         selection.Count(new Grouping(Key, Variable) { Role = GroupRole.Counted });
-        selection.Revisions.Add(Revise);
+        selection.ReplanningRules.Add(Revise);
         var events = new Variable(Event with { Name = "(event until the last time)" });
         selection.Count(new Grouping(Key, events) { Role = GroupRole.Outcome });
         selection.Event = Event;
@@ -92,7 +92,7 @@ internal sealed class TimeIntervals
             perRecord is null ? null : [.. episodes.Select(item => perRecord[item.Record])];
     }
 
-    // The coefficient of an interval describes all who reach it. Nobody is left out for the length of her follow-up.
+    // The coefficient of an interval describes all who reach it. Nobody is left out for the length of their follow-up.
     private ModelChanges Revise(CohortCounts counts, ModelChanges before, int minimum)
     {
         if (counts.Read(Variable).Last(patients => patients > 0) >= minimum)

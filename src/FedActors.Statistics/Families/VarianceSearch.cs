@@ -27,7 +27,7 @@ internal sealed class VarianceSearch(FormulaFit main, bool isReml) : IAnalysis
     public AnalysisLimits Limits { get; } = new(Refinements + 1) { Sums = [FitQuestion.Sums] };
 
     public MaxVectorLengths MaxVectorLengths =>
-        MaxVectorLengths.OfReals((long)GridPoints * Profile.GetLength(main.Model.WidestMethod.Columns));
+        MaxVectorLengths.ForReals((long)GridPoints * Profile.GetLength(main.Model.WidestMethod.Columns));
 
     /// <summary>Returns the ratio of intercept variance to error variance, and the log-likelihood; null until the
     /// search ends.</summary>
@@ -59,7 +59,7 @@ internal sealed class VarianceSearch(FormulaFit main, bool isReml) : IAnalysis
             .ToList();
         if (profiles is not [var last])
             return state.With(NarrowBracket(logRatios, profiles, isLast: state.Sums + 1 >= Refinements));
-        return main.Fitting.Keep(state, last.ToGlsFit()).With(new Found(ToRatio(logRatios[0]), -last.Deviance / 2));
+        return main.Fitting.WithFit(state, last.ToGlsFit()).With(new Found(ToRatio(logRatios[0]), -last.Deviance / 2));
     }
 
     public JobResult Finish(AnalysisState state, JobResult result) => result;

@@ -12,10 +12,10 @@ public sealed record Coefficients(
 {
     /// <summary>One coefficient with its interval.</summary>
     public JobResult.Term Publish(int index, string name) =>
-        Publish(Pick(index, Values.Length), name);
+        Publish(CreateUnitContrast(index, Values.Length), name);
 
     /// <summary>The factors of a sum that has only the coefficient at this place.</summary>
-    public static double[] Pick(int index, int count) =>
+    public static double[] CreateUnitContrast(int index, int count) =>
         [.. Enumerable.Range(0, count).Select(k => k == index ? 1.0 : 0)];
 
     /// <summary>A sum of coefficients with its interval.</summary>

@@ -17,17 +17,17 @@ internal sealed class Covariance(Objective objective, FinalSums sums, int[] alia
 
     /// <summary>The covariance of each parameter with a term. <see cref="Contrast.Apply"/> then gives the covariance
     /// of two terms.</summary>
-    public double[] Relate(Contrast term)
+    public double[] ComputeCovariances(Contrast term)
     {
         if (sums.ScoreProducts.Length == 0)
-            return RelateByModel(term);
+            return ComputeModelBasedCovariances(term);
         var influence = Hessian.Solve(term.ToVector(objective.Parameters));
         var spread = OuterProducts.Multiply(sums.ScoreProducts, influence);
         var ofPenalty = objective.Penalty.Multiply(influence);
         return Hessian.Solve([.. spread.Zip(ofPenalty, (ofScores, prior) => ofScores + dispersion * prior)]);
     }
 
-    /// <summary>As <see cref="Relate"/>, if the model is right.</summary>
-    public double[] RelateByModel(Contrast term) =>
+    /// <summary>As <see cref="ComputeCovariances"/>, if the model is right.</summary>
+    public double[] ComputeModelBasedCovariances(Contrast term) =>
         Array.ConvertAll(Hessian.Solve(term.ToVector(objective.Parameters)), value => dispersion * value);
 }

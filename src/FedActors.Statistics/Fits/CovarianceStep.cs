@@ -13,11 +13,11 @@ public sealed record FinalSums(Derivatives Derivatives, double[] ScoreProducts, 
 /// <summary>The last sum of a fit.</summary>
 internal sealed class CovarianceStep(FitMethod method, Fit fit) : IFitStep
 {
-    public int Length => DiagnosticsAt + (IsGiven ? 0 : Likelihood.GetDiagnosticsLength());
+    public int Length => DiagnosticsOffset + (IsGiven ? 0 : Likelihood.GetDiagnosticsLength());
 
     private Likelihood Likelihood => method.Likelihood;
-    private int ProductsAt => RowCounts.Length + Derivatives.GetLength(method.Parameters);
-    private int DiagnosticsAt => ProductsAt + (IsRobust ? PackedSymmetricMatrix.Length(method.Parameters) : 0);
+    private int ProductsOffset => RowCounts.Length + Derivatives.GetLength(method.Parameters);
+    private int DiagnosticsOffset => ProductsOffset + (IsRobust ? PackedSymmetricMatrix.Length(method.Parameters) : 0);
     private StandardErrors Errors { get; } = method.ChooseErrors(fit);
     private bool IsRobust => Errors != StandardErrors.Model;
     private double[] Point => fit.Search!.Point;
@@ -50,7 +50,7 @@ internal sealed class CovarianceStep(FitMethod method, Fit fit) : IFitStep
         if (method.ChooseErrors(next) != Errors)
             return next with { Stage = FitStage.Errors };
         var derivatives = Derivatives.Read(totals.AsSpan(RowCounts.Length), method.Parameters);
-        var final = new FinalSums(derivatives, totals[ProductsAt..DiagnosticsAt], totals[DiagnosticsAt..]);
+        var final = new FinalSums(derivatives, totals[ProductsOffset..DiagnosticsOffset], totals[DiagnosticsOffset..]);
         next = next with { Final = final };
         if (IsGiven)
             return next with { Search = fit.Search! with { Aliased = method.Objective.FindAliased(derivatives) } };

@@ -38,6 +38,6 @@ public abstract class Distribution
     /// dispersion needs none, because its result has no log-likelihood.</summary>
     public virtual double GetSaturatedLogLikelihood(double outcome) => 0;
 
-    /// <inheritdoc cref="Likelihood.ShareNullModel"/>
+    /// <inheritdoc cref="Likelihood.GetNullModelTerm"/>
     public virtual NullModelTerm GetNullModelTerm(double outcome, double offset) => new(outcome, Exposure: 1);
 }

@@ -155,7 +155,8 @@ public sealed class Estimates
 
     /// <summary>Whether the coefficient is estimable, so that aliasing does not change its meaning. If the reference
     /// level of a category is absent, for example, the other levels are compared with the last level instead.</summary>
-    public bool IsCoefficientEstimable(int column) => IsEstimable(Coefficients.Pick(column, _terms.Length));
+    public bool IsCoefficientEstimable(int column) =>
+        IsEstimable(Coefficients.CreateUnitContrast(column, _terms.Length));
 
     /// <summary>Whether a sum of the parameters is the same, whichever of the aliased columns the fit leaves out.
     /// </summary>
@@ -174,7 +175,7 @@ public sealed class Estimates
     public double GetVariance(double[] contrast)
     {
         var sum = new Contrast([.. contrast.Select((factor, k) => new Contrast.Part(k, factor))]);
-        return sum.Apply(_covariance!.Relate(sum));
+        return sum.Apply(_covariance!.ComputeCovariances(sum));
     }
 
     /// <summary>The coefficients with their covariance.</summary>
@@ -187,7 +188,7 @@ public sealed class Estimates
     public double GetCoefficient(int column) => _terms[column].Apply(Search.Point);
 
     public double GetCovariance(int first, int second) =>
-        _terms[first].Apply(_covarianceColumns[second] ??= _covariance!.Relate(_terms[second]));
+        _terms[first].Apply(_covarianceColumns[second] ??= _covariance!.ComputeCovariances(_terms[second]));
 
     public JobResult.Term ToResultTerm(int column, string name)
     {
@@ -245,7 +246,8 @@ public sealed class Estimates
             return distances.Append(0).Max();
         }
         var step = _covariance.Hessian.Solve(gradient);
-        return _terms.Max(term => ToStandardErrorUnits(term.Apply(step), term.Apply(_covariance.RelateByModel(term))));
+        return _terms.Max(term =>
+            ToStandardErrorUnits(term.Apply(step), term.Apply(_covariance.ComputeModelBasedCovariances(term))));
     }
 
     private static double ToStandardErrorUnits(double change, double variance) =>

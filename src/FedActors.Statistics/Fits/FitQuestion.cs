@@ -10,7 +10,7 @@ public sealed record FitQuestion(FitInput Input, IFitStep Step) : ITableQuestion
     /// <inheritdoc cref="AnalysisLimits.Sums"/>
     public const string Sums = "weighted sums of the inputs, and of their products with each other and the outcome";
 
-    public int Length => MultiWordEncoding.Measure(Step.Length);
+    public int Length => MultiWordEncoding.GetLength(Step.Length);
 
     public Readiness Check(JobPatients patients) => Input.Check(patients);
 

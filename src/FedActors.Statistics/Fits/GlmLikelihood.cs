@@ -28,7 +28,7 @@ internal sealed record GlmTotals(double Hospitals, double NullLoss, double Satur
 public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKind Intercept)
     : RowLikelihood(Columns, Intercept)
 {
-    private const int RowsAtOnce = 32;
+    private const int RowsPerBlock = 32;
 
     public override bool HasDispersion => Distribution.HasDispersion;
 
@@ -42,10 +42,10 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
         var gradient = new double[Parameters];
         var hessian = new double[Derivatives.GetHessianLength(Parameters)];
         var loss = 0.0;
-        Span<double> buffer = stackalloc double[RowsAtOnce];
-        for (var first = 0; first < rows.Rows; first += RowsAtOnce)
+        Span<double> buffer = stackalloc double[RowsPerBlock];
+        for (var first = 0; first < rows.Rows; first += RowsPerBlock)
         {
-            var curvatures = buffer[..Math.Min(RowsAtOnce, rows.Rows - first)];
+            var curvatures = buffer[..Math.Min(RowsPerBlock, rows.Rows - first)];
             loss = AccumulateGradient(rows, first, point, loss, gradient, curvatures);
             var values = rows.Values.Slice(first * rows.Features, curvatures.Length * rows.Features);
             OuterProducts.AddRows(values, curvatures, hessian);
@@ -68,7 +68,7 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
     public override double CountProfiled(FinalSums final) =>
         Intercept == InterceptKind.EachHospital ? GlmTotals.Read(final).Hospitals : 0;
 
-    public override NullModelTerm ShareNullModel(double outcome, double offset) =>
+    public override NullModelTerm GetNullModelTerm(double outcome, double offset) =>
         Distribution.GetNullModelTerm(outcome, offset);
 
     public override bool CanFit(double outcomeMean) => double.IsFinite(Distribution.Link(outcomeMean));

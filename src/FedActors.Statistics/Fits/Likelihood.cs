@@ -72,7 +72,7 @@ public abstract record Likelihood(int Columns, InterceptKind Intercept)
     public virtual double CountProfiled(FinalSums final) => 0;
 
     /// <summary>Runs at a hospital, for the first sum.</summary>
-    public virtual NullModelTerm ShareNullModel(double outcome, double offset) => new(outcome, Exposure: 1);
+    public virtual NullModelTerm GetNullModelTerm(double outcome, double offset) => new(outcome, Exposure: 1);
 
     /// <summary>Whether outcomes with this mean can have a finite fit.</summary>
     public virtual bool CanFit(double outcomeMean) => outcomeMean != 0;

@@ -29,7 +29,7 @@ public sealed class ModelFitStage(JobContext job, string name, int maxSums, Func
     /// </summary>
     public FitMethod? Widest { get; init; }
 
-    public MaxVectorLengths MaxVectorLengths => MaxVectorLengths.OfReals(Widest?.GetMaxVectorLength() ?? 0);
+    public MaxVectorLengths MaxVectorLengths => MaxVectorLengths.ForReals(Widest?.GetMaxVectorLength() ?? 0);
 
     public Fit Read(AnalysisState state) =>
         state.Find<Fits>()?.ByName.GetValueOrDefault(name) ?? new Fit(FitStage.Moments);
@@ -38,7 +38,7 @@ public sealed class ModelFitStage(JobContext job, string name, int maxSums, Func
     public FitInput? ReadInput(AnalysisState state) => inputIn(state);
 
     /// <summary>The state in which <see cref="Read"/> finds this fit.</summary>
-    public AnalysisState Keep(AnalysisState state, Fit fit)
+    public AnalysisState WithFit(AnalysisState state, Fit fit)
     {
         var others = state.Find<Fits>()?.ByName
             ?? ImmutableSortedDictionary.Create<string, Fit>(StringComparer.Ordinal);
@@ -46,7 +46,7 @@ public sealed class ModelFitStage(JobContext job, string name, int maxSums, Func
     }
 
     /// <summary>The question of the next sum; null if the fit needs none.</summary>
-    public FitQuestion? Ask(AnalysisState state)
+    public FitQuestion? CreateQuestion(AnalysisState state)
     {
         if (inputIn(state) is not { } input || input.Method.PlanStep(Read(state)) is not { } step)
             return null;
@@ -54,10 +54,10 @@ public sealed class ModelFitStage(JobContext job, string name, int maxSums, Func
     }
 
     public Step? NextStep(AnalysisState state) =>
-        Ask(state) is { } question ? new SumStep(name.Split(' ')[0], job, question) : null;
+        CreateQuestion(state) is { } question ? new SumStep(name.Split(' ')[0], job, question) : null;
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum) =>
-        Keep(state, Ask(state)!.Step.Update(MultiWordEncoding.Read(sum.Totals.AsSpan())));
+        WithFit(state, CreateQuestion(state)!.Step.Update(MultiWordEncoding.Read(sum.Totals.AsSpan())));
 
     public JobResult Finish(AnalysisState state, JobResult result) => result;
 

@@ -29,12 +29,13 @@ public sealed record ColumnMoments(double[] Centres, double[] Scales, double Mea
 /// errors would make year² look like a multiple of year.</summary>
 internal sealed class MomentsStep(FitMethod method) : IFitStep
 {
-    private const int RowsAt = 0, WeightAt = 1, OffsetsAt = 2, ObservedAt = 3, ExposureAt = 4, OffsetSumAt = 5;
+    private const int RowsIndex =
+        0, WeightIndex = 1, OffsetsIndex = 2, ObservedIndex = 3, ExposureIndex = 4, OffsetSumIndex = 5;
 
-    private const int HospitalsAt = 6;
+    private const int HospitalsIndex = 6;
 
     // Each column, and then the outcome, has a sum and a sum of squares.
-    private const int ColumnsAt = 7;
+    private const int ColumnsIndex = 7;
 
     // A variance below this fraction of the mean square is a rounding error.
     private const double MinVariance = 1e-15;
@@ -42,13 +43,13 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
     // The same for a column that has one value at each hospital.
     private const double MinDifference = 1e-10;
 
-    public int Length => NonBinaryAt + (KeepsIndicators ? method.Columns : 0);
+    public int Length => NonBinaryIndex + (KeepsIndicators ? method.Columns : 0);
 
     // For each column: the hospitals within which it varies.
-    private int VaryingAt => ColumnsAt + 2 * (method.Columns + 1);
+    private int VaryingIndex => ColumnsIndex + 2 * (method.Columns + 1);
 
     // For each column: the rows with another value than 0 and 1.
-    private int NonBinaryAt => VaryingAt + method.Columns;
+    private int NonBinaryIndex => VaryingIndex + method.Columns;
 
     // A penalty depends on the scales. It takes standardised numbers, and columns of 0 and 1 as they are.
     private bool KeepsIndicators => method is { L2: > 0, Scaled: null };
@@ -56,24 +57,24 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
     public double[] Sum(PatientTable rows)
     {
         var sums = new double[Length];
-        sums[HospitalsAt] = Math.Min(1, rows.Rows);
+        sums[HospitalsIndex] = Math.Min(1, rows.Rows);
         for (var row = 0; row < rows.Rows; row++)
         {
             var weight = rows.GetWeight(row);
             var offset = rows.Offsets?[row] ?? 0;
             var outcome = rows.Labels[row];
-            sums[RowsAt]++;
-            sums[WeightAt] += weight;
-            sums[OffsetsAt] += offset == 0 ? 0 : 1;
-            sums[OffsetSumAt] += offset;
-            var nullModelTerm = method.Likelihood.ShareNullModel(outcome, offset);
-            sums[ObservedAt] += weight * nullModelTerm.Observed;
-            sums[ExposureAt] += weight * nullModelTerm.Exposure;
-            AddValuesAndSquares(rows.Row(row)[..method.Columns], sums.AsSpan(ColumnsAt));
-            AddValuesAndSquares([outcome], sums.AsSpan(ColumnsAt + 2 * method.Columns));
-            MarkVarying(rows.Row(0), rows.Row(row), sums.AsSpan(VaryingAt));
+            sums[RowsIndex]++;
+            sums[WeightIndex] += weight;
+            sums[OffsetsIndex] += offset == 0 ? 0 : 1;
+            sums[OffsetSumIndex] += offset;
+            var nullModelTerm = method.Likelihood.GetNullModelTerm(outcome, offset);
+            sums[ObservedIndex] += weight * nullModelTerm.Observed;
+            sums[ExposureIndex] += weight * nullModelTerm.Exposure;
+            AddValuesAndSquares(rows.Row(row)[..method.Columns], sums.AsSpan(ColumnsIndex));
+            AddValuesAndSquares([outcome], sums.AsSpan(ColumnsIndex + 2 * method.Columns));
+            MarkVarying(rows.Row(0), rows.Row(row), sums.AsSpan(VaryingIndex));
             if (KeepsIndicators)
-                CountNonBinary(rows.Row(row), sums.AsSpan(NonBinaryAt));
+                CountNonBinary(rows.Row(row), sums.AsSpan(NonBinaryIndex));
         }
         return sums;
     }
@@ -82,30 +83,31 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
     {
         if (totals is null)
             throw Minimiser.CreateScaleFault("large");
-        if (!(totals[ExposureAt] > MultiWordEncoding.MinExact))
+        if (!(totals[ExposureIndex] > MultiWordEncoding.MinExact))
             throw Minimiser.CreateScaleFault("small");
-        var rows = totals[RowsAt];
+        var rows = totals[RowsIndex];
         var means = new double[method.Columns + 1];
         var meanSquares = new double[means.Length];
         for (var k = 0; k < means.Length; k++)
         {
-            means[k] = totals[ColumnsAt + 2 * k] / rows;
-            meanSquares[k] = totals[ColumnsAt + 2 * k + 1] / rows;
+            means[k] = totals[ColumnsIndex + 2 * k] / rows;
+            meanSquares[k] = totals[ColumnsIndex + 2 * k + 1] / rows;
         }
         if (!method.Likelihood.CanFit(means[^1]))
             throw new FaultException(new Fault(AnalysisFaults.OneClassOnly,
                 "No patient has the outcome, or all patients have it.", "job", "Check the outcome and job.where."));
-        var (centres, scales) = method.Scaled ?? ChooseScales(means, meanSquares, totals[NonBinaryAt..]);
+        var (centres, scales) = method.Scaled ?? ChooseScales(means, meanSquares, totals[NonBinaryIndex..]);
         var moments = new ColumnMoments(
-            centres, scales, totals[WeightAt] / rows, totals[ObservedAt] / totals[ExposureAt])
+            centres, scales, totals[WeightIndex] / rows, totals[ObservedIndex] / totals[ExposureIndex])
         {
-            HasOffsets = totals[OffsetsAt] > 0,
-            MeanOffset = totals[OffsetSumAt] / rows,
+            HasOffsets = totals[OffsetsIndex] > 0,
+            MeanOffset = totals[OffsetSumIndex] / rows,
             OutcomeMean = means[^1],
             OutcomeDeviation = ChooseScale(means[^1], meanSquares[^1]),
-            Hospitals = (int)totals[HospitalsAt],
+            Hospitals = (int)totals[HospitalsIndex],
             OfHospitals = [.. Enumerable.Range(0, method.Columns).Where(k =>
-                totals[VaryingAt + k] == 0 && meanSquares[k] - means[k] * means[k] > MinDifference * meanSquares[k])],
+                totals[VaryingIndex + k] == 0
+                    && meanSquares[k] - means[k] * means[k] > MinDifference * meanSquares[k])],
         };
         var start = MinimiserState.Begin(method.Likelihood.CreateInitialParameters(moments));
         return new Fit(FitStage.Search) { Moments = moments, Search = start };

@@ -41,7 +41,8 @@ public sealed record Objective(int Parameters, LossShape Shape, Ridge Penalty)
         sums.Loss + DeterministicSum.Dot(point, Penalty.Multiply(point)) / 2;
 
     public double[] Differentiate(double[] point, Derivatives sums) =>
-        [.. sums.Gradient.Zip(Penalty.Multiply(point), (ofLoss, ofPenalty) => ofLoss + ofPenalty)];
+        [.. sums.Gradient.Zip(Penalty.Multiply(point), (lossGradient, penaltyGradient) =>
+            lossGradient + penaltyGradient)];
 
     /// <summary>Factorises the Hessian of the objective, for these parameters.</summary>
     public Cholesky Factorise(Derivatives sums, IEnumerable<int> parameters) =>

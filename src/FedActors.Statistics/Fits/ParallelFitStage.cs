@@ -27,7 +27,7 @@ internal sealed class ParallelFitStage(
 
     // Each fit has its own flags.
     public MaxVectorLengths MaxVectorLengths =>
-        new(Widest.Sum(method => MultiWordEncoding.MeasureMany(method.GetMaxVectorLength())));
+        new(Widest.Sum(method => MultiWordEncoding.GetLongLength(method.GetMaxVectorLength())));
 
     /// <param name="key">The key of the job that asks for the fits.</param>
     /// <exception cref="FaultException">FA-4100: the sums would be too large.</exception>
@@ -47,13 +47,15 @@ internal sealed class ParallelFitStage(
         [.. inputsIn(state).Zip(Read(state), (input, fit) => new Estimates(input.Method, fit))];
 
     public Step? NextStep(AnalysisState state) =>
-        Ask(state).OfType<FitQuestion>().ToList() is [_, ..] open ? new SumStep(name, job, new Questions(open)) : null;
+        CreateQuestions(state).OfType<FitQuestion>().ToList() is [_, ..] open
+            ? new SumStep(name, job, new Questions(open))
+            : null;
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         Fit[] fits = [.. Read(state)];
         var index = 0;
-        foreach (var (k, question) in Ask(state).Index().Where(item => item.Item is not null))
+        foreach (var (k, question) in CreateQuestions(state).Index().Where(item => item.Item is not null))
         {
             fits[k] = question!.Step.Update(MultiWordEncoding.Read(sum.Totals.AsSpan(index, question.Length)));
             index += question.Length;
@@ -66,7 +68,7 @@ internal sealed class ParallelFitStage(
     public JobResult Finish(AnalysisState state, JobResult result) => result;
 
     // Null for a fit that is finished.
-    private IEnumerable<FitQuestion?> Ask(AnalysisState state) => inputsIn(state).Zip(Read(state),
+    private IEnumerable<FitQuestion?> CreateQuestions(AnalysisState state) => inputsIn(state).Zip(Read(state),
         (input, fit) => input.Method.PlanStep(fit) is { } step ? new FitQuestion(input, step) : null);
 
     private sealed record Questions(List<FitQuestion> Parts) : ITableQuestion

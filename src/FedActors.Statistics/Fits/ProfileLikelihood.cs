@@ -56,7 +56,7 @@ internal abstract record ProfileLikelihood(int Columns) : Likelihood(Columns, In
 
     public sealed override Derivatives Differentiate(PatientTable rows, double[] point)
     {
-        var (_, sums) = FitOwn(rows, point);
+        var (_, sums) = FitLocalParameters(rows, point);
         var shares = ListShares(sums);
         var hessian = new List<double>();
         foreach (var (k, first) in SharedParameters.Index())
@@ -69,7 +69,7 @@ internal abstract record ProfileLikelihood(int Columns) : Likelihood(Columns, In
 
     public sealed override IEnumerable<double[]> ListScores(PatientTable rows, double[] point)
     {
-        var (whole, sums) = FitOwn(rows, point);
+        var (whole, sums) = FitLocalParameters(rows, point);
         var shares = ListShares(sums);
         return FullLikelihood.ListScores(rows, whole).Select(score => Reduce(score, shares));
     }
@@ -98,7 +98,7 @@ internal abstract record ProfileLikelihood(int Columns) : Likelihood(Columns, In
     private Cholesky Factorise(Derivatives sums) => new(sums.ReadCurvature, LocalParameters, RoundingError);
 
     // Newton's method. A step that raises the loss is halved.
-    private Fitted FitOwn(PatientTable rows, double[] point)
+    private Fitted FitLocalParameters(PatientTable rows, double[] point)
     {
         var start = new double[FullLikelihood.Parameters];
         foreach (var (k, index) in SharedParameters.Index())

@@ -1,6 +1,6 @@
 //  The tripwire of exact fits
 //      A hospital that falsifies its vector chooses the next point of a fit. At a steep point, one patient carries
-//      nearly all the weight, and the Hessian spells out her row. A separated fit is just as steep, but it ranks the
+//      nearly all the weight, and the Hessian spells out their row. A separated fit is just as steep, but it ranks the
 //      patients rightly. So each hospital compares pairs of its own patients, and refuses a point that ranks them
 //      wrongly by a wide gap. This is no proof. See Tripwire.md.
 //  Gap:      the log of how much likelier a point finds the swapped outcomes of a pair than the true ones.

@@ -46,12 +46,12 @@ public sealed class FormulaFit
         {
             var all = Cohort.Selection.Apply(patients);
             var records = narrower?.Keep(all) ?? all;
-            return new ValueTask<PatientTable>(model.Tabulate(design, records, Weigh(state, records)));
+            return new ValueTask<PatientTable>(model.Tabulate(design, records, ComputeWeights(state, records)));
         });
     }
 
     /// <summary>Null if each record counts once.</summary>
-    public double[]? Weigh(AnalysisState state, PatientRecords records) => _weigh(state, records);
+    public double[]? ComputeWeights(AnalysisState state, PatientRecords records) => _weigh(state, records);
 
     /// <summary>After <see cref="Fitting"/>.</summary>
     public Estimates Estimate(AnalysisState state) => new(CreateInput(state).Method, Fitting.Read(state));

@@ -111,7 +111,7 @@ public sealed class FormulaModel
     public void AddTo(Selection selection)
     {
         Spec.AddTo(selection);
-        selection.Need(Formula);
+        selection.RequireFormula(Formula);
     }
 
     /// <summary>Whether some coefficients are infinite, and each of these belongs to one hospital.</summary>

@@ -77,8 +77,8 @@ public abstract class ModelSpec(Formula formula)
     /// <summary>Whether the model would take each row of a patient for another patient.</summary>
     public virtual bool NeedsSingleRows => false;
 
-    /// <summary>Is 1 for a row with the event, and else 0. Null if the outcome is no event.</summary>
-    public virtual Expression? Event => Survival?.Event ?? (Outcome.IsYesOrNo ? Outcome : null);
+    /// <summary>Is 1 for a row with the event, and otherwise 0. Null if the outcome is no event.</summary>
+    public virtual Expression? Event => Survival?.Event ?? (Outcome.IsLogical ? Outcome : null);
 
     /// <summary>The event of a survival model, and the outcome of any other.</summary>
     public Variable EventOrOutcome => field ??= new Variable(CreateEventIndicator() ?? Outcome);
@@ -98,7 +98,7 @@ public abstract class ModelSpec(Formula formula)
         var key = Formula.Key;
         if (Survival is not null)
         {
-            selection.Need(key, Survival);
+            selection.RequireFormula(key, Survival);
             return;
         }
         selection.Require(key, Outcome);

@@ -48,8 +48,8 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
         {
             var widest = new ImputationModels(plan.ListPredictors(FormulaModel.ListAllLevels), moments: []);
             var moments = ImputationModels.MomentsOfPredictor * widest.Predictors.Count;
-            var models = plan.Targets.Select((_, column) => (long)Imputations * Measure(widest, column));
-            return MaxVectorLengths.OfReals(models.Append(moments).Max());
+            var models = plan.Targets.Select((_, column) => (long)Imputations * GetVectorLength(widest, column));
+            return MaxVectorLengths.ForReals(models.Append(moments).Max());
         }
     }
 
@@ -99,7 +99,8 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
         if (GetDrawSchedule(state).Skip(chains.Draws.Length).ToList() is not [var column, ..])
             return null;
         var question =
-            TableQuestion.AskForReals(Imputations * Measure(ReadModels(state), column), (patients, cancellationToken) =>
+            TableQuestion.AskForReals(
+                Imputations * GetVectorLength(ReadModels(state), column), (patients, cancellationToken) =>
             new([.. Enumerable.Range(0, Imputations)
                 .SelectMany(k => Sum(state, patients, column, k, cancellationToken))]));
         return new SumStep("impute", main.Context, question);
@@ -112,11 +113,12 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
             return state.With(new Chains(RequireFinite(totals), Draws: [], Searches: [], Aliased: []));
         var column = GetDrawSchedule(state)[chains.Draws.Length];
         var models = ReadModels(state);
-        var parts = totals?.Chunk(Measure(models, column)).ToArray();
+        var parts = totals?.Chunk(GetVectorLength(models, column)).ToArray();
         var observedPatients = main.Cohort.Read(state).Used - CountMissing(state)[column];
-        if (models.FindLikelihood(column) is not { Parameters: var size })
+        if (models.FindLikelihood(column) is not { } likelihood)
             return state.With(
                 DrawLinearModel(chains, column, RequireFinite(parts), models.CountInputs(column), observedPatients));
+        var size = likelihood.Parameters;
         // A number that is too large halves the step of each imputation.
         var sums = parts?.Select(part => Derivatives.Read(part, size)).ToArray() ?? new Derivatives?[Imputations];
         return state.With(AdvanceCategoricalModel(chains, column, sums, size));
@@ -126,7 +128,8 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
 
     private static T RequireFinite<T>(T? totals) where T : class => totals ?? throw Minimiser.CreateScaleFault("large");
 
-    private static int Measure(ImputationModels models, int column) => models.FindLikelihood(column) is { } likelihood
+    private static int GetVectorLength(ImputationModels models, int column) =>
+        models.FindLikelihood(column) is { } likelihood
         ? Derivatives.GetLength(likelihood.Parameters)
         : PackedSymmetricMatrix.Length(models.CountInputs(column) + 1);
 

@@ -142,7 +142,7 @@ internal sealed class CompletedRecords
     private Func<double[], double> CreateImputer(
         int column, PatientTable observedRows, double[] parameters, SplitMix64 random)
     {
-        _models.Judge(column, observedRows, parameters);
+        _models.CheckForManipulation(column, observedRows, parameters);
         if (_plan.HasHospitalIntercepts)
             parameters = HospitalIntercepts.DrawShift(_models, column, observedRows, parameters, random);
         if (!_plan.UsesPredictiveMeanMatching(column))

@@ -80,7 +80,7 @@ internal sealed class ImputationModels(List<Predictor> predictors, double[] mome
 
     /// <summary>Gives parameters of a column's model to the <see cref="Tripwire"/>.</summary>
     /// <param name="known">The patients who have the column.</param>
-    public void Judge(int column, PatientTable known, double[] parameters)
+    public void CheckForManipulation(int column, PatientTable known, double[] parameters)
     {
         if (FindLikelihood(column) is { } likelihood)
         {

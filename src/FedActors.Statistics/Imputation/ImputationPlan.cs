@@ -133,7 +133,7 @@ internal sealed class ImputationPlan
     public void AddTo(Selection selection)
     {
         selection.Require(Key, Values.Concat(Values.Select(Rescale)));
-        selection.Partial.AddRange(Targets);
+        selection.OptionalValues.AddRange(Targets);
         foreach (var value in Values)
         {
             var grouping = new Grouping(Key, new Variable(value))
@@ -163,7 +163,7 @@ internal sealed class ImputationPlan
         Predictor Describe(Expression value) => value switch
         {
             { Kind: ValueKind.Category } => new(value.Evaluate, getLevels(new Variable(value))),
-            _ when IsYesOrNo(value) => new(value.Evaluate, [0, 1]),
+            _ when IsBinary(value) => new(value.Evaluate, [0, 1]),
             _ when ReferenceEquals(value, Model.Outcome) && HasOutcomeClasses => new(value.Evaluate, [0, 1]),
             _ => new(Rescale(value).Evaluate, []),
         };
@@ -185,8 +185,8 @@ internal sealed class ImputationPlan
         return Array.ConvertAll(times, time => hazards[time]);
     }
 
-    private static bool IsYesOrNo(Expression value) =>
-        value is { IsYesOrNo: true } or { Column: { Minimum: 0, Maximum: 1, Step: 1 } };
+    private static bool IsBinary(Expression value) =>
+        value is { IsLogical: true } or { Column: { Minimum: 0, Maximum: 1, Step: 1 } };
 
     // Chooses each column's imputation scale: the first nonlinear transform, such as log, that a term applies to it.
     // Auxiliary expressions count only for columns that no term reads.
@@ -194,7 +194,7 @@ internal sealed class ImputationPlan
         List<DeclaredColumn> columns, List<Expression> terms, List<Expression> auxiliary)
     {
         var scales = new Dictionary<string, InvertibleTransform>();
-        foreach (var column in columns.Select(Expression.FromColumn).Where(expression => !IsYesOrNo(expression)))
+        foreach (var column in columns.Select(Expression.FromColumn).Where(expression => !IsBinary(expression)))
         {
             var name = column.Columns[0];
             var readers = terms.FindAll(term => term.Columns.Contains(name));

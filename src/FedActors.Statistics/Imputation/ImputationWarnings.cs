@@ -28,14 +28,14 @@ internal sealed class ImputationWarnings(
     public JobResult AddTo(JobResult result, double largestShare)
     {
         var missing = counts.Losses.Where(loss => loss.Patients > 0).SelectMany(loss => loss.Rule.Keeps.Columns);
-        foreach (var text in DescribeLosses())
+        foreach (var text in DescribeExclusions())
             result = result.Warn(ImputationFaults.NotImputed, text, missing.Distinct());
         foreach (var text in DescribeCurves().Concat(DescribeSkewness()).Concat(DescribeChains(largestShare)))
             result = result.Warn(AnalysisFaults.AssumptionDoubtful, text, Incomplete.Select(plan.GetTargetName));
         return result;
     }
 
-    private IEnumerable<string> DescribeLosses()
+    private IEnumerable<string> DescribeExclusions()
     {
         var losses = counts.Losses.Where(loss => loss.Patients > 0).Select(loss => loss.Rule).ToList();
         if (Incomplete.Count == 0)

@@ -1,6 +1,6 @@
 //  Predictive mean matching
-//      A patient gets the value of another whose prediction is near hers. So a count stays a count, and keeps its zeros
-//      and its long tail. The predictions come from all hospitals, and the donors from her own.
+//      A patient gets the value of another whose prediction is near theirs. So a count stays a count, and keeps its
+//      zeros and its long tail. The predictions come from all hospitals, and the donors from their own.
 //      Each imputation first resamples the donors. Otherwise all imputations would be too alike.
 //  Source:   van Buuren, "Flexible Imputation of Missing Data", 2018, ch. 3.4; Siddique, Belin, Stat. Med. 2008;27:83.
 

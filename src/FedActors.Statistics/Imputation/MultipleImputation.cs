@@ -59,7 +59,8 @@ internal sealed class MultipleImputation
         result = result with { Terms = [.. indices.Select(k => pooled.Publish(k, design.Columns[k].Name))] };
         foreach (var term in _plan.Model.Formula.Terms)
             result = result.Add(rules.Test(term.Name, [.. indices.Where(k => design.Columns[k].Term == term)]));
-        var shares = indices.ConvertAll(own => rules.MeasureShare(Coefficients.Pick(own, indices.Count)));
+        var shares =
+            indices.ConvertAll(own => rules.ComputeLambda(Coefficients.CreateUnitContrast(own, indices.Count)));
         var missing = _chains.CountMissing(state);
         var incomplete = Enumerable.Range(0, missing.Length).Where(target => missing[target] > 0).ToList();
         var small = result.SmallCounts;

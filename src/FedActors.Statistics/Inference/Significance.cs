@@ -18,11 +18,12 @@ internal static class Significance
     public static JobResult.Term Describe(string name, double estimate, double error, double? degreesOfFreedom = null)
     {
         var z = Math.Abs(estimate / error);
-        var reach = degreesOfFreedom is null ? Interval.Z975 : FindStudentsReach(degreesOfFreedom.Value);
+        var criticalValue = degreesOfFreedom is null ? Interval.Z975 : GetStudentCriticalValue(degreesOfFreedom.Value);
         var p = degreesOfFreedom is null
             ? 2 * StandardNormal.UpperTail(z)
             : TestF(name, z * z, 1, degreesOfFreedom.Value).P;
-        return new JobResult.Term(name, estimate, error, estimate - reach * error, estimate + reach * error, p);
+        return new JobResult.Term(
+            name, estimate, error, estimate - criticalValue * error, estimate + criticalValue * error, p);
     }
 
     /// <summary>A test by the upper tail of chi-square. Without a degree of freedom, it has no result.</summary>
@@ -55,7 +56,7 @@ internal static class Significance
         return TestChiSquare(name, DeterministicSum.Dot(values, factors.Solve(values)), factors.Kept.Count);
     }
 
-    private static double FindStudentsReach(double degreesOfFreedom)
+    private static double GetStudentCriticalValue(double degreesOfFreedom)
     {
         const double Z = Interval.Z975;
         return degreesOfFreedom > ManyDegrees

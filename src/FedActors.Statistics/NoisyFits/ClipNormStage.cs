@@ -14,17 +14,17 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
 
     // Each bin ends at 1.5 times its start. The middle of the histogram is the expected length.
     private const int Bins = 32;
-    private static readonly double LogOfBin = PortableMath.Log(1.5);
+    private static readonly double LogBinWidth = PortableMath.Log(1.5);
 
     // A bin counts if it is this many times as large as its noise.
-    private const double Clear = 3.5;
+    private const double MinSignalToNoise = 3.5;
 
     // So many rows lie beyond the outer and the inner quantile, as multiples of the noise of a bin.
     private const double OuterRows = 4, InnerRows = 16;
 
     // The limit is the outer quantile times its reach: a power of the ratio of the two quantiles.
     private const double TailPower = 1.75;
-    private const double MinReach = 1.4, MaxReach = 3.5;
+    private const double MinTailFactor = 1.4, MaxTailFactor = 3.5;
 
     // The score's noise may add this share to the variance. The information's noise may be this share of it.
     private const double ScoreNoise = 0.7;
@@ -37,19 +37,19 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
     };
 
     public Step? NextStep(AnalysisState state) =>
-        state.Sums > 0 ? null : model.Ask("limit", Bins, Parts, () => Bind(state));
+        state.Sums > 0 ? null : model.CreateSumStep("limit", Bins, Parts, () => Bind(state));
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         var located = state.Find<ColumnLocationScales>()!;
         var nullModelCounts = located.Census;
         double[] counts = [.. sum.Totals];
-        var min = Math.Min(Clear * sum.Noise, counts.Max());
+        var min = Math.Min(MinSignalToNoise * sum.Noise, counts.Max());
         int[] clear = [.. Enumerable.Range(0, Bins).Where(bin => counts[bin] >= min)];
 
-        var ofTail = FindLength(nullModelCounts, ExtrapolateTail(counts, clear[^1], sum.Noise));
+        var ofTail = ToScoreNorm(nullModelCounts, ExtrapolateTail(counts, clear[^1], sum.Noise));
         var needed = Math.Max(ofTail, state.Find<Whitening>()!.MeasureOutcomeStep(nullModelCounts));
-        var deviation = model.Family.Outcomes is null ? 1 : MeasureDeviation(nullModelCounts, counts, clear);
+        var deviation = model.Family.Outcomes is null ? 1 : EstimateResidualSd(nullModelCounts, counts, clear);
         var noise = located.ComputeNoise(FinalNewtonSteps.Parts);
         var cheap =
             deviation * Math.Sqrt(ScoreNoise * nullModelCounts.Patients * FinalNewtonSteps.Shares.Score) / noise;
@@ -71,8 +71,8 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
 
         var outer = FindQuantile(beyond, OuterRows * noise);
         var inner = FindQuantile(beyond, InnerRows * noise);
-        var minReach = PortableMath.Log(MinReach) / LogOfBin;
-        var maxReach = PortableMath.Log(MaxReach) / LogOfBin;
+        var minReach = PortableMath.Log(MinTailFactor) / LogBinWidth;
+        var maxReach = PortableMath.Log(MaxTailFactor) / LogBinWidth;
         return outer + Math.Clamp(TailPower * (outer - inner), minReach, maxReach);
     }
 
@@ -86,13 +86,13 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
     }
 
     // The mean squared length of a score is the dispersion times the number of parameters.
-    private double MeasureDeviation(NullModelCounts nullModelCounts, double[] counts, int[] clear)
+    private double EstimateResidualSd(NullModelCounts nullModelCounts, double[] counts, int[] clear)
     {
         double squares = 0, rows = 0;
         foreach (var bin in clear)
         {
             var count = Math.Max(1, counts[bin]);
-            var length = FindLength(nullModelCounts, bin + 0.5);
+            var length = ToScoreNorm(nullModelCounts, bin + 0.5);
             squares += count * length * length;
             rows += count;
         }
@@ -100,17 +100,17 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
     }
 
     /// <param name="place">In bins, from the start of the first one.</param>
-    private double FindLength(NullModelCounts counts, double place) =>
-        counts.Deviation * Math.Sqrt(model.Size) * PortableMath.Exp((place - Bins / 2.0) * LogOfBin);
+    private double ToScoreNorm(NullModelCounts counts, double place) =>
+        counts.Deviation * Math.Sqrt(model.Size) * PortableMath.Exp((place - Bins / 2.0) * LogBinWidth);
 
     private LengthHistogram Bind(AnalysisState state)
     {
         var located = state.Find<ColumnLocationScales>()!;
         var function = new ScoreFunction(model.Family, [.. located.Scales], state.Find<Whitening>()!);
-        return new LengthHistogram(function, Shortest: FindLength(located.Census, place: 0));
+        return new LengthHistogram(function, MinNorm: ToScoreNorm(located.Census, place: 0));
     }
 
-    private sealed record LengthHistogram(ScoreFunction Function, double Shortest) : IPatientQuery
+    private sealed record LengthHistogram(ScoreFunction Function, double MinNorm) : IPatientQuery
     {
         public int ScratchLength => Function.ScratchLength;
 
@@ -118,7 +118,7 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
         {
             foreach (var row in patient)
             {
-                var place = Math.Log(Function.Evaluate(row, patient.Scratch).Length / Shortest) / LogOfBin;
+                var place = Math.Log(Function.Evaluate(row, patient.Scratch).Norm / MinNorm) / LogBinWidth;
                 vector[(int)Math.Clamp(place, 0, Bins - 1)] += row.Weight;
             }
         }

@@ -48,7 +48,7 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
         var isFirst = state.Sums == 0;
         var windows = ChooseWindows(state);
         var length = Bins * Numbers.Length + (isFirst ? model.Family.Cells : 0);
-        return model.Ask("locate", length, CountBudgetParts(isFirst), () => CreateQuery(windows, isFirst));
+        return model.CreateSumStep("locate", length, CountBudgetParts(isFirst), () => CreateQuery(windows, isFirst));
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
@@ -116,8 +116,9 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
     private ValueRange[] ChooseWindows(AnalysisState state) => Array.ConvertAll(Numbers, column =>
     {
         var range = _ranges[column]!.Value;
-        if (state.Find<ColumnLocationScales>()?.Scales[column] is not var (centre, scale))
+        if (state.Find<ColumnLocationScales>()?.Scales[column] is not { } scaling)
             return range;
+        var (centre, scale) = scaling;
         return new ValueRange(
             Math.Max(range.Low, centre - WindowHalfWidth * scale),
             Math.Min(range.High, centre + WindowHalfWidth * scale));

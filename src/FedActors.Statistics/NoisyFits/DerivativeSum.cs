@@ -116,10 +116,10 @@ internal sealed class DerivativeSum(int size, RowClipNorms limits, SumShares sha
 
     private void Add(RowDerivatives row, double weight, Span<double> vector)
     {
-        var square = row.Length * row.Length;
-        var scoreWeight = GetClipFactor(row.Length, _limits.Score);
+        var square = row.Norm * row.Norm;
+        var scoreWeight = GetClipFactor(row.Norm, _limits.Score);
         var meatWeight = GetClipFactor(square, _limits.Meat);
-        var scoreLength = _scoreScale * scoreWeight * row.Length;
+        var scoreLength = _scoreScale * scoreWeight * row.Norm;
         var meatLength = _meatScale * meatWeight * square;
         var remainingNorm = Math.Sqrt(1 - scoreLength * scoreLength - meatLength * meatLength);
         var informationWeight = Math.Min(scoreWeight, GetClipFactor(_informationScale * row.Trace, remainingNorm));

@@ -33,7 +33,7 @@ internal sealed class FinalNewtonSteps(NoisyModel model) : IAnalysis
         if (state.Sums >= Steps)
             return null;
         var sum = Plan(state);
-        return model.Ask("fit", sum.Length, PartsOfStep, () => sum.CreateQuery(model.Family, state));
+        return model.CreateSumStep("fit", sum.Length, PartsOfStep, () => sum.CreateQuery(model.Family, state));
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
@@ -43,7 +43,7 @@ internal sealed class FinalNewtonSteps(NoisyModel model) : IAnalysis
         var measured = state.Find<AveragedDerivatives>()?.Add(whitening.Point, found)
             ?? new AveragedDerivatives(1, whitening.Point, found);
         var point =
-            whitening.Move(measured.Point, measured.FindStep(), model, state.Find<ColumnLocationScales>()!.Census);
+            whitening.TakeStep(measured.Point, measured.FindStep(), model, state.Find<ColumnLocationScales>()!.Census);
         return state.With(measured).With(whitening with { Point = point });
     }
 

@@ -27,8 +27,8 @@ internal sealed class NoisyCoefficients
 
     // How each coefficient follows the score, and the two parts of the score's variance.
     private readonly double[][] _influences;
-    private readonly SymmetricMatrix _ofSampling;
-    private readonly double _ofNoise;
+    private readonly SymmetricMatrix _scoreCovariance;
+    private readonly double _noiseVariance;
 
     /// <param name="state">After all sums of the model.</param>
     public NoisyCoefficients(NoisyModel model, AnalysisState state)
@@ -40,9 +40,9 @@ internal sealed class NoisyCoefficients
         var inverse = measured.Invert();
         var step = measured.FindStep();
 
-        _ofSampling = EstimateMeat(found, hasDispersion: model.Family.Outcomes is not null);
-        var ofStep = found.Information.Noise * found.Information.Noise * DeterministicSum.Dot(step, step) / 2;
-        _ofNoise = found.ScoreNoise * found.ScoreNoise + ofStep;
+        _scoreCovariance = EstimateMeat(found, hasDispersion: model.Family.Outcomes is not null);
+        var stepVariance = found.Information.Noise * found.Information.Noise * DeterministicSum.Dot(step, step) / 2;
+        _noiseVariance = found.ScoreNoise * found.ScoreNoise + stepVariance;
 
         var axes = whitening.FindAxes();
         double[][] contrasts = [.. Enumerable.Range(0, model.Size).Select(k => Unscale(model, scales, k))];
@@ -52,7 +52,7 @@ internal sealed class NoisyCoefficients
         _concerns =
             Array.ConvertAll(_influences, item => edge * ComputeNorm(inverse.Multiply(item)) / ComputeNorm(item));
 
-        var weighted = _ofSampling.AddToDiagonal(_ofNoise).Apply(value => 1 / value).Multiply(found.Score);
+        var weighted = _scoreCovariance.AddToDiagonal(_noiseVariance).Apply(value => 1 / value).Multiply(found.Score);
         var drift = DeterministicSum.Dot(found.Score, weighted) / model.Size;
         var instability = found.ScoreNoise * Math.Sqrt(model.Size / counts.Variance) / counts.Patients;
         Refusal = FindRefusal(model.Family.IsLinear ? 0 : instability, drift);
@@ -72,22 +72,23 @@ internal sealed class NoisyCoefficients
     public NoisyEstimate Read(int coefficient)
     {
         var influence = _influences[coefficient];
-        var ofSampling = DeterministicSum.Dot(influence, _ofSampling.Multiply(influence));
+        var samplingVariance = DeterministicSum.Dot(influence, _scoreCovariance.Multiply(influence));
         return new NoisyEstimate(
-            _values[coefficient], ofSampling, _ofNoise * DeterministicSum.Dot(influence, influence));
+            _values[coefficient], samplingVariance, _noiseVariance * DeterministicSum.Dot(influence, influence));
     }
 
     public double ReadCovariance(int first, int second) =>
-        DeterministicSum.Dot(_influences[first], _ofSampling.AddToDiagonal(_ofNoise).Multiply(_influences[second]));
+        DeterministicSum.Dot(
+            _influences[first], _scoreCovariance.AddToDiagonal(_noiseVariance).Multiply(_influences[second]));
 
     // The variance of the score. The measured meat is too noisy to stand alone, so it can only raise the model's own.
     private static SymmetricMatrix EstimateMeat(NoisyDerivatives found, bool hasDispersion)
     {
-        var ofModel = found.Information.Value.Apply(value => Math.Max(0, value));
-        if (hasDispersion && ofModel.Trace > 0)
-            ofModel = ofModel.Multiply(Math.Max(0, found.Meat.Value.Trace) / ofModel.Trace);
-        var excess = found.Meat.Value.Add(ofModel.Multiply(-1));
-        return ofModel.Add(excess.Apply(value => Math.Max(0, value - ExcessByChance * found.Meat.Edge)));
+        var modelBasedMeat = found.Information.Value.Apply(value => Math.Max(0, value));
+        if (hasDispersion && modelBasedMeat.Trace > 0)
+            modelBasedMeat = modelBasedMeat.Multiply(Math.Max(0, found.Meat.Value.Trace) / modelBasedMeat.Trace);
+        var excess = found.Meat.Value.Add(modelBasedMeat.Multiply(-1));
+        return modelBasedMeat.Add(excess.Apply(value => Math.Max(0, value - ExcessByChance * found.Meat.Edge)));
     }
 
     private static double ComputeNorm(double[] vector) => Math.Sqrt(DeterministicSum.Dot(vector, vector));

@@ -29,7 +29,7 @@ internal abstract class NoisyGlm : INoisyFamily
 
     protected abstract double ComputeVariance(double mean);
 
-    private static double Limit(double score) => Math.Clamp(score, -MaxPredictor, MaxPredictor);
+    private static double ClampPredictor(double score) => Math.Clamp(score, -MaxPredictor, MaxPredictor);
 
     /// <summary>A logistic regression.</summary>
     public sealed class Logistic : NoisyGlm
@@ -47,7 +47,7 @@ internal abstract class NoisyGlm : INoisyFamily
             return new NullModelCounts(patients, cells[1], [intercept], [ComputeVariance(counts[1] / patients)]);
         }
 
-        protected override double Predict(double score) => 1 / (1 + Math.Exp(-Limit(score)));
+        protected override double Predict(double score) => 1 / (1 + Math.Exp(-ClampPredictor(score)));
 
         protected override double ComputeVariance(double mean) => mean * (1 - mean);
     }
@@ -88,7 +88,7 @@ internal abstract class NoisyGlm : INoisyFamily
                 OutcomeStep = Math.Min(1, _outcomes.Width),
             };
 
-        protected override double Predict(double score) => Math.Exp(Limit(score));
+        protected override double Predict(double score) => Math.Exp(ClampPredictor(score));
 
         protected override double ComputeVariance(double mean) => mean;
     }

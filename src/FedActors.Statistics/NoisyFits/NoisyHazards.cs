@@ -1,6 +1,6 @@
 //  A piecewise-exponential model with differential privacy
 //      Each interval has its own log rate. A row's part in an interval is a Poisson count of 0 or 1, with the time that
-//      she spent there as its exposure.
+//      they spent there as its exposure.
 //  Source:   Holford, Biometrics 1980;36:299.
 
 using System.Collections.Immutable;

@@ -40,7 +40,7 @@ internal sealed record NoisyModel(NoisyCohort Cohort, INoisyFamily Family, Value
 
     /// <summary>What a fit needs to show its coefficients.</summary>
     /// <param name="hasEvents">Whether the outcome is an event.</param>
-    public static SampleSizeRule PlanNeed(int size, bool hasEvents) => noise =>
+    public static SampleSizeRule CreateSampleSizeRule(int size, bool hasEvents) => noise =>
     {
         var patients = PatientsPerNoise * noise * size * Math.Sqrt(size);
         var events = hasEvents ? EventsPerNoise * noise * size : 0;
@@ -52,6 +52,6 @@ internal sealed record NoisyModel(NoisyCohort Cohort, INoisyFamily Family, Value
             new FinalNewtonSteps(this));
 
     /// <summary>A sum over the rows of the model.</summary>
-    public SumStep Ask(string name, int length, int parts, Func<IPatientQuery> query) =>
+    public SumStep CreateSumStep(string name, int length, int parts, Func<IPatientQuery> query) =>
         Cohort.CreateSumStep(name, parts, Cohort.CreateQuestion(length, query));
 }

@@ -17,7 +17,7 @@ internal readonly ref struct RowDerivatives(Span<double> scratch, int size, int 
     public Span<double> Variances { get; } = scratch.Slice(size, intercepts);
 
     /// <summary>The Euclidean length of the score.</summary>
-    public double Length { get; init; }
+    public double Norm { get; init; }
 
     /// <summary>The trace of the information. It is at least the Frobenius norm.</summary>
     public double Trace { get; init; }
@@ -62,7 +62,7 @@ internal sealed class ScoreFunction(INoisyFamily family, ImmutableArray<ColumnSc
             result.Variances[k] = part.Variance;
             trace += part.Variance * DeterministicSum.Dot(direction, direction);
         }
-        return result with { Length = Math.Sqrt(DeterministicSum.Dot(result.Score, result.Score)), Trace = trace };
+        return result with { Norm = Math.Sqrt(DeterministicSum.Dot(result.Score, result.Score)), Trace = trace };
     }
 
     private ReadOnlySpan<double> GetAxis(int parameter) => _axes.AsSpan(parameter * Size, Size);

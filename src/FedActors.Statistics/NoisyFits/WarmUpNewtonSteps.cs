@@ -16,7 +16,7 @@ internal sealed class WarmUpNewtonSteps(NoisyModel model) : IAnalysis
     private const int StepsWithOneWeight = 2;
 
     // The limit of a score, as a multiple of its expected length.
-    private const double Reach = 2.8;
+    private const double ScoreClipFactor = 2.8;
 
     // The score's noise may add this share to the variance. The information's noise may be this share of it.
     private const double ScoreNoise = 0.35;
@@ -52,7 +52,7 @@ internal sealed class WarmUpNewtonSteps(NoisyModel model) : IAnalysis
         if (state.Sums >= Steps)
             return null;
         var sum = Plan(state);
-        return model.Ask("approach", sum.Length, PartsOfStep, () => sum.CreateQuery(model.Family, state));
+        return model.CreateSumStep("approach", sum.Length, PartsOfStep, () => sum.CreateQuery(model.Family, state));
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
@@ -61,18 +61,18 @@ internal sealed class WarmUpNewtonSteps(NoisyModel model) : IAnalysis
         var counts = located.Census;
         var whitening = state.Find<Whitening>()!;
         var found = Plan(state).Read(sum);
-        var information = Believe(found.Information, counts.Patients);
+        var information = ShrinkInformation(found.Information, counts.Patients);
         var min = Math.Min(counts.Patients, 2 * found.Information.Edge);
-        var step = information.Apply(value => 1 / Math.Max(value, min)).Multiply(Shrink(found));
-        var shape = whitening.Shape.Apply(Math.Sqrt).Surround(information).Multiply(1 / counts.Patients);
-        var point = whitening.Move(whitening.Point, step, model, counts);
-        return state.With(new Whitening(point, KeepRareLevelsShort(shape, located)));
+        var step = information.Apply(value => 1 / Math.Max(value, min)).Multiply(ShrinkScore(found));
+        var shape = whitening.Shape.Apply(Math.Sqrt).Sandwich(information).Multiply(1 / counts.Patients);
+        var point = whitening.TakeStep(whitening.Point, step, model, counts);
+        return state.With(new Whitening(point, LimitRareLevelNorms(shape, located)));
     }
 
     public JobResult Finish(AnalysisState state, JobResult result) => result;
 
     // Of the gap to the assumed information, only the part beyond the noise counts.
-    private static SymmetricMatrix Believe(NoisyMatrix found, double patients)
+    private static SymmetricMatrix ShrinkInformation(NoisyMatrix found, double patients)
     {
         var size = found.Value.Size;
         var gap = found.Value.AddToDiagonal(-patients);
@@ -87,7 +87,8 @@ internal sealed class WarmUpNewtonSteps(NoisyModel model) : IAnalysis
         var located = state.Find<ColumnLocationScales>()!;
         var counts = located.Census;
         var whitening = state.Find<Whitening>()!;
-        var needed = Math.Max(Reach * counts.Deviation * Math.Sqrt(model.Size), whitening.MeasureOutcomeStep(counts));
+        var needed =
+            Math.Max(ScoreClipFactor * counts.Deviation * Math.Sqrt(model.Size), whitening.MeasureOutcomeStep(counts));
         var noise = located.ComputeNoise(PartsOfStep);
         var cheap = counts.Deviation * Math.Sqrt(ScoreNoise * counts.Patients * Shares.Score) / noise;
         var limits = new RowClipNorms(RowClipNorms.Widen(needed, cheap), ChooseHeadroom(located), Meat: 0);
@@ -102,7 +103,7 @@ internal sealed class WarmUpNewtonSteps(NoisyModel model) : IAnalysis
             model.Size, located.Census.Patients, located.ComputeNoise(PartsOfStep), InformationNoise);
 
     // A step must not follow a score that is mostly noise.
-    private double[] Shrink(NoisyDerivatives found)
+    private double[] ShrinkScore(NoisyDerivatives found)
     {
         if (model.Family.IsLinear)
             return found.Score;
@@ -112,7 +113,7 @@ internal sealed class WarmUpNewtonSteps(NoisyModel model) : IAnalysis
     }
 
     // Otherwise the rows of a rare level would get ever longer, until the limits clip them all.
-    private SymmetricMatrix KeepRareLevelsShort(SymmetricMatrix shape, ColumnLocationScales located)
+    private SymmetricMatrix LimitRareLevelNorms(SymmetricMatrix shape, ColumnLocationScales located)
     {
         var min = located.Census.Variance / (HeadroomOfLevel * ChooseHeadroom(located));
         var inverse = shape.Apply(value => 1 / value);

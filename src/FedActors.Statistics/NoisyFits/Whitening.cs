@@ -15,7 +15,7 @@ internal sealed record Whitening(double[] Point, SymmetricMatrix Shape)
     private const double MaxIndicatorLength = 1;
 
     // Most patients are within this multiple of the usual distance from the centre.
-    private const double Reach = 1.7;
+    private const double RadiusFactor = 1.7;
 
     /// <summary>Turns a step in the frame's coordinates into a change of the parameters.</summary>
     public SymmetricMatrix FindAxes() => Shape.Apply(value => 1 / Math.Sqrt(value));
@@ -25,20 +25,20 @@ internal sealed record Whitening(double[] Point, SymmetricMatrix Shape)
     public double MeasureOutcomeStep(NullModelCounts counts)
     {
         var variance = Enumerable.Range(0, counts.Intercepts.Length).Sum(k => Shape.Rows[k][k]);
-        return Reach * counts.OutcomeStep * Math.Sqrt(Point.Length / variance);
+        return RadiusFactor * counts.OutcomeStep * Math.Sqrt(Point.Length / variance);
     }
 
     /// <summary>The point after a step in the frame's coordinates. The step is shortened. Otherwise Newton's method
     /// overshoots a rare level with a large effect, and does not come back in time.</summary>
-    public double[] Move(double[] from, double[] step, NoisyModel model, NullModelCounts counts)
+    public double[] TakeStep(double[] from, double[] step, NoisyModel model, NullModelCounts counts)
     {
         var change = FindAxes().Multiply(step);
         if (!model.Family.IsLinear)
-            Shorten(change, Math.Sqrt(DeterministicSum.Dot(step, step) / counts.Variance), model);
+            LimitStep(change, Math.Sqrt(DeterministicSum.Dot(step, step) / counts.Variance), model);
         return [.. from.Zip(change, (before, move) => before + move)];
     }
 
-    private static void Shorten(double[] change, double length, NoisyModel model)
+    private static void LimitStep(double[] change, double length, NoisyModel model)
     {
         foreach (ref var move in change.AsSpan())
             move /= Math.Max(1, length / MaxStep);

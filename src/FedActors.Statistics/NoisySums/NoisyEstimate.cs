@@ -30,7 +30,7 @@ internal readonly record struct NoisyEstimate(double Value, double SamplingVaria
     }
 
     /// <summary>Adds a row for each estimate to <see cref="NoiseRow.Table"/>.</summary>
-    internal static JobResult AddShares(JobResult result, IEnumerable<NamedEstimate> estimates)
+    internal static JobResult AddNoiseTable(JobResult result, IEnumerable<NamedEstimate> estimates)
     {
         var rows = estimates.Select(
             estimate => new NoiseRow(estimate.Name, estimate.Estimate.StandardError, estimate.Estimate.NoiseShare))

@@ -51,8 +51,9 @@ public sealed class RepeatedSum(Func<AnalysisLimits> limits, Func<AnalysisState,
     /// <summary>The mean of the sums; null if the job has skipped them.</summary>
     public static NoisyTotals? Read(AnalysisState state)
     {
-        if (state.Find<Added>() is not var (totals, variance, sums))
+        if (state.Find<Added>() is not { } added)
             return null;
+        var (totals, variance, sums) = added;
         return new NoisyTotals(Array.ConvertAll(totals, total => total / sums), Math.Sqrt(variance) / sums);
     }
 

@@ -30,7 +30,7 @@ public sealed class BaselineHazardStage(
         Sums = ["the sum of the hospitals' baseline hazards at the job's times"],
     };
 
-    public MaxVectorLengths MaxVectorLengths => MaxVectorLengths.OfReals(BaselineSums.GetLength(times.Length));
+    public MaxVectorLengths MaxVectorLengths => MaxVectorLengths.ForReals(BaselineSums.GetLength(times.Length));
 
     /// <summary>After this part. Null if the model predicts no risk.</summary>
     public BaselineHazard? Read(AnalysisState state) =>

@@ -58,7 +58,7 @@ internal sealed class ConcordanceStage(JobContext job, CohortCountStage cohort, 
                 rows.Outcomes.Select(members), Array.ConvertAll(members, rows.GetWeight));
             foreach (var (index, row) in members.Index())
             {
-                right[row] = concordance.Right[index];
+                right[row] = concordance.ConcordantPairs[index];
                 pairs[row] = concordance.Pairs[index];
             }
         }

@@ -16,14 +16,14 @@ namespace FedActors.Statistics.Regression;
 internal sealed class HospitalBalance(double[] totals)
 {
     /// <summary>The length of <see cref="Sum"/>.</summary>
-    public const int Length = WeightedAt + SumsOfArms;
+    public const int Length = WeightedOffset + SumsOfArms;
 
-    private const int HospitalsAt = 0, OneArmAt = 1, WeightlessAt = 2, UnweightedAt = 3,
-    WeightedAt = UnweightedAt + SumsOfArms;
+    private const int HospitalsOffset = 0, OneArmOffset = 1, WeightlessOffset = 2, UnweightedOffset = 3,
+    WeightedOffset = UnweightedOffset + SumsOfArms;
 
     // Offsets within the unweighted and the weighted block. The total weight comes first. The last entry is
     // (treated weight)² / (total weight).
-    private const int SquaresAt = 1, TreatedAt = 2, TreatedSquareAt = 3, SumsOfArms = 4;
+    private const int SquaresOffset = 1, TreatedOffset = 2, TreatedSquareOffset = 3, SumsOfArms = 4;
 
     // Chance explains a chi-square that lies fewer deviations above its mean.
     private const double ChanceDeviations = 4;
@@ -48,13 +48,18 @@ internal sealed class HospitalBalance(double[] totals)
 
     /// <summary>The hospitals whose patients have a weight; null if that is true of all hospitals with patients.
     /// </summary>
-    public RemainingHospitals? FindRemaining() => totals[WeightlessAt] == 0 ? null : new RemainingHospitals(
-        (int)Math.Round(totals[HospitalsAt] - totals[WeightlessAt]),
+    public RemainingHospitals? FindRemaining() => totals[WeightlessOffset] == 0 ? null : new RemainingHospitals(
+        (int)Math.Round(totals[HospitalsOffset] - totals[WeightlessOffset]),
         "At the others, all patients are in one arm, so the propensity weights are 0.");
 
     /// <summary>The hospital's row in the table of balance. It has no means.</summary>
     public BalanceRow ToBalanceRow() =>
-        BalanceRow.Hide("hospital") with { SmdBefore = ComputeSmd(UnweightedAt), SmdAfter = ComputeSmd(WeightedAt) };
+        BalanceRow.Hide("hospital") with
+        {
+            SmdBefore =
+            ComputeSmd(UnweightedOffset),
+            SmdAfter = ComputeSmd(WeightedOffset)
+        };
 
     /// <param name="maxBalancedSmd">The largest standardised difference that needs no warning.</param>
     /// <param name="hasStrata">Whether the propensity model has <c>strata(hospital)</c>.</param>
@@ -63,10 +68,10 @@ internal sealed class HospitalBalance(double[] totals)
         result = result.Explain("The difference of the hospital is that of each hospital's share of treated patients.");
         if (hasStrata)
             result = result.Explain("In the propensity model, each hospital has a fixed intercept of its own.");
-        if (hasStrata && totals[OneArmAt] > 0)
+        if (hasStrata && totals[OneArmOffset] > 0)
             return result.Warn(RegressionFaults.HospitalConfounds, "At some hospitals, all patients are in one arm. No "
                 + "weight can balance these hospitals. Set estimand = overlap, which gives their patients no weight.");
-        if (hasStrata || !(ComputeSmd(WeightedAt) > maxBalancedSmd) || IsExplainedByChance())
+        if (hasStrata || !(ComputeSmd(WeightedOffset) > maxBalancedSmd) || IsExplainedByChance())
             return result;
         return result.Warn(RegressionFaults.HospitalConfounds,
             "After weighting, the arms still differ by hospital, so the "
@@ -84,23 +89,23 @@ internal sealed class HospitalBalance(double[] totals)
     // The share of the arm's variance that lies between the hospitals: chi-square divided by the rows.
     private double ComputeBetweenHospitalFraction(int block)
     {
-        var pTreated = totals[block + TreatedAt] / totals[block];
-        var betweenVariance = totals[block + TreatedSquareAt] / totals[block] - pTreated * pTreated;
+        var pTreated = totals[block + TreatedOffset] / totals[block];
+        var betweenVariance = totals[block + TreatedSquareOffset] / totals[block] - pTreated * pTreated;
         return Math.Clamp(betweenVariance / (pTreated * (1 - pTreated)), 0, 1);
     }
 
     private double ComputeSmd(int block)
     {
-        var pTreated = totals[block + TreatedAt] / totals[block];
+        var pTreated = totals[block + TreatedOffset] / totals[block];
         var between = ComputeBetweenHospitalFraction(block);
         return Math.Sqrt(between / (1 - between) / (pTreated * (1 - pTreated)));
     }
 
     private bool IsExplainedByChance()
     {
-        var degreesOfFreedom = totals[HospitalsAt] - 1;
-        var effectiveSize = totals[WeightedAt] * totals[WeightedAt] / totals[WeightedAt + SquaresAt];
-        return effectiveSize * ComputeBetweenHospitalFraction(WeightedAt) <= degreesOfFreedom
+        var degreesOfFreedom = totals[HospitalsOffset] - 1;
+        var effectiveSize = totals[WeightedOffset] * totals[WeightedOffset] / totals[WeightedOffset + SquaresOffset];
+        return effectiveSize * ComputeBetweenHospitalFraction(WeightedOffset) <= degreesOfFreedom
             + ChanceDeviations * Math.Sqrt(2 * degreesOfFreedom);
     }
 }

@@ -57,7 +57,7 @@ public sealed class InterceptCheckStage(JobContext job, Func<AnalysisState, Chec
         if (state.Find<WithinHospitals>() is not { } within)
             return result.Explain("Nothing has checked whether the hospital is a confounder, because the model is "
                 + "too large or has no estimates.");
-        var moved = ListMoves(fitted, within.Numbers).Where(move => move.Errors > 1).ToList();
+        var moved = ListCoefficientShifts(fitted, within.Numbers).Where(move => move.Errors > 1).ToList();
         var moves = moved.ConvertAll(move => $"'{move.Name}' by about {NumberText.Of(move.Errors, 2)}");
         if (moved.Count == 0)
             return result;
@@ -79,7 +79,7 @@ public sealed class InterceptCheckStage(JobContext job, Func<AnalysisState, Chec
         return isWide ? null : method with { Likelihood = within };
     }
 
-    private static IEnumerable<(string Name, double Errors)> ListMoves(CheckedFit fitted, double[] totals)
+    private static IEnumerable<(string Name, double Errors)> ListCoefficientShifts(CheckedFit fitted, double[] totals)
     {
         var (input, fit, coefficients) = fitted;
         var point = fit.Search!.Point;

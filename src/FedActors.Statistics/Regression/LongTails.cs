@@ -19,10 +19,10 @@ namespace FedActors.Statistics.Regression;
 internal sealed class LongTails(FormulaModel model, Design slopes, INoisyFamily family)
 {
     private const string CapFunction = "pmin";
-    private const double MostLopsided = 5;
+    private const double MaxAsymmetry = 5;
 
     // A cap lies this many scales above the centre. Rounding moves it by at most half a scale.
-    private const double Reach = 4;
+    private const double CapInScales = 4;
 
     /// <summary>The result with one warning for all such numbers, if there are any.</summary>
     public JobResult Warn(AnalysisState state, JobResult result)
@@ -72,9 +72,9 @@ internal sealed class LongTails(FormulaModel model, Design slopes, INoisyFamily 
         if (value.Kind != ValueKind.Number || value.Name.Contains($"{CapFunction}(", StringComparison.Ordinal))
             return null;
         var (low, high) = value.Range;
-        if (high - found.Centre <= MostLopsided * (found.Centre - low))
+        if (high - found.Centre <= MaxAsymmetry * (found.Centre - low))
             return null;
-        var end = found.Centre + Reach * found.Scale;
+        var end = found.Centre + CapInScales * found.Scale;
         var cap = Enumerable.Range(1, 15).Select(digits => NumberText.Round(end, digits))
             .FirstOrDefault(rounded => Math.Abs(rounded - end) <= found.Scale / 2, end);
         if (isCount || value.Step >= 1)

@@ -1,5 +1,5 @@
 //  Risks, their differences and their ratios from noisy counts
-//      A patient adds 1 to the cell of her arm and her outcome. Negative counts stay, so the noise has the mean 0.
+//      A patient adds 1 to the cell of their arm and their outcome. Negative counts stay, so the noise has the mean 0.
 //  Source:   Fieller, J. R. Stat. Soc. B 1954;16:175. Its interval stays valid where Wald's fails, but can lack an end.
 
 using FedActors.Core.Results;
@@ -153,7 +153,7 @@ internal sealed class NoisyEffects
                     + $"{level} lacks an end, because the noise could explain all events of an arm. Report the "
                     + "difference.", _arm.Name);
         }
-        return NoisyEstimate.AddShares(result with { Effects = [.. effects] }, publishedEstimates);
+        return NoisyEstimate.AddNoiseTable(result with { Effects = [.. effects] }, publishedEstimates);
 
         void Add(string name, NoisyEstimate? estimate, Func<NamedEstimate, JobResult.Term> publish)
         {

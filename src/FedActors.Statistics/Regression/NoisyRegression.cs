@@ -45,7 +45,7 @@ internal sealed class NoisyRegression
         _slopes = new Design(Formula, hasOtherIntercept: true, ListLevels);
         var selection = SelectRows(Model, family);
         var likelihood = family.CreateNoisy(Model);
-        var need = NoisyModel.PlanNeed(_design.Columns.Length, hasEvents: selection.Event is not null);
+        var need = NoisyModel.CreateSampleSizeRule(_design.Columns.Length, hasEvents: selection.Event is not null);
         var cohort = new NoisyCohort(job, selection, NoisyModel.PlanBudget(job), need)
         {
             Columns = new(job)
@@ -91,7 +91,7 @@ internal sealed class NoisyRegression
     {
         var selection = new Selection();
         family.SelectOutcome(model, selection);
-        selection.Need(model.Formula);
+        selection.RequireFormula(model.Formula);
         return selection;
     }
 
@@ -193,7 +193,7 @@ internal sealed class NoisyRegression
                     hiddenEstimates.Contains(estimate) ? JobResult.Term.Hide(estimate.Name) : estimate.Publish())],
             Methods = [.. result.Methods, .. DescribeMethod()],
         };
-        result = NoisyEstimate.AddShares(result, estimates.Except(hiddenEstimates));
+        result = NoisyEstimate.AddNoiseTable(result, estimates.Except(hiddenEstimates));
         foreach (var term in Formula.Terms)
             result = ComputeWaldTest(term, coefficients) is { } test ? result.Add(test) : result;
         result = new LongTails(Model, _slopes, _noisy.Family).Warn(state, result);

@@ -29,7 +29,7 @@ internal sealed class PerHospitalFitStage(FormulaFit main, int patientsPerCoeffi
 
     public MaxVectorLengths MaxVectorLengths => new(1 + main.Model.WidestDesign.Columns.Sum(CountGroups))
     {
-        PerHospital = MultiWordEncoding.Measure(GetLocalVectorLength(main.Model.WidestDesign)),
+        PerHospital = MultiWordEncoding.GetLength(GetLocalVectorLength(main.Model.WidestDesign)),
     };
 
     private SmallCounts SmallCountRule => new(main.Context.MinimumCount);
@@ -174,7 +174,7 @@ internal sealed class PerHospitalFitStage(FormulaFit main, int patientsPerCoeffi
         if (records.Count < (double)design.Columns.Length * patientsPerCoefficient)
             return noEstimates;
         var method = main.CreateInput(state).Method;
-        var rows = main.Model.Tabulate(design, records, main.Weigh(state, records));
+        var rows = main.Model.Tabulate(design, records, main.ComputeWeights(state, records));
         try
         {
             var numbers = ListNumbers(new Estimates(method, method.FitLocally(rows)));

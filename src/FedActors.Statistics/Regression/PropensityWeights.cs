@@ -53,7 +53,7 @@ internal sealed class PropensityWeights : IAnalysis
     public AnalysisLimits Limits { get; } =
         new(MaxRounds: 1) { Sums = ["sums of the inputs among treated and untreated"] };
 
-    public MaxVectorLengths MaxVectorLengths => MaxVectorLengths.OfReals(GetBalanceVectorLength(_model.WidestDesign));
+    public MaxVectorLengths MaxVectorLengths => MaxVectorLengths.ForReals(GetBalanceVectorLength(_model.WidestDesign));
 
     /// <exception cref="FaultException">FA-4060: the propensity model has no finite fit.</exception>
     public AnalysisState Start(AnalysisState before)
@@ -183,13 +183,13 @@ internal sealed class PropensityWeights : IAnalysis
     // The sums of one arm: rows, weights, squared weights. Then for each column: values, squares, weighted values.
     private sealed class ArmSums(double[] numbers)
     {
-        private const int RowsAt = 0, WeightsAt = 1, SquaredWeightsAt = 2;
-        private const int SquaresAt = 1, WeightedAt = 2, Width = 3;
+        private const int RowsOffset = 0, WeightsOffset = 1, SquaredWeightsOffset = 2;
+        private const int SquaresOffset = 1, WeightedOffset = 2, Width = 3;
 
-        public double Rows => numbers[RowsAt];
+        public double Rows => numbers[RowsOffset];
 
         /// <summary>Source: Kish, Survey Sampling, 1965.</summary>
-        public double EffectiveSize => numbers[WeightsAt] * numbers[WeightsAt] / numbers[SquaredWeightsAt];
+        public double EffectiveSize => numbers[WeightsOffset] * numbers[WeightsOffset] / numbers[SquaredWeightsOffset];
 
         /// <summary>The length of the sums for this many columns, which is also the offset of the next
         /// column.</summary>
@@ -201,15 +201,15 @@ internal sealed class PropensityWeights : IAnalysis
             foreach (var row in Enumerable.Range(0, rows.Rows).Where(row => rows.Labels[row] == arm))
             {
                 var weight = rows.GetWeight(row);
-                sums[RowsAt]++;
-                sums[WeightsAt] += weight;
-                sums[SquaredWeightsAt] += weight * weight;
+                sums[RowsOffset]++;
+                sums[WeightsOffset] += weight;
+                sums[SquaredWeightsOffset] += weight * weight;
                 for (var k = 0; k < rows.Features; k++)
                 {
                     var value = rows.Row(row)[k];
                     sums[GetLength(k)] += value;
-                    sums[GetLength(k) + SquaresAt] += value * value;
-                    sums[GetLength(k) + WeightedAt] += weight * value;
+                    sums[GetLength(k) + SquaresOffset] += value * value;
+                    sums[GetLength(k) + WeightedOffset] += weight * value;
                 }
             }
             return sums;
@@ -218,8 +218,8 @@ internal sealed class PropensityWeights : IAnalysis
         public double Mean(int column) => numbers[GetLength(column)] / Rows;
 
         public double Variance(int column) =>
-            (numbers[GetLength(column) + SquaresAt] - numbers[GetLength(column)] * Mean(column)) / (Rows - 1);
+            (numbers[GetLength(column) + SquaresOffset] - numbers[GetLength(column)] * Mean(column)) / (Rows - 1);
 
-        public double WeightedMean(int column) => numbers[GetLength(column) + WeightedAt] / numbers[WeightsAt];
+        public double WeightedMean(int column) => numbers[GetLength(column) + WeightedOffset] / numbers[WeightsOffset];
     }
 }

@@ -19,7 +19,7 @@ internal sealed class ReferenceHospital(FormulaModel model, Variable hospital)
         if (hospital is null || model.Spec.Ratio is null || outcome.Value.Kind == ValueKind.Category)
             return;
         selection.Count(new Grouping(model.Formula.Key, hospital, outcome) { Role = GroupRole.Counted });
-        selection.Revisions.Add(new ReferenceHospital(model, hospital).Revise);
+        selection.ReplanningRules.Add(new ReferenceHospital(model, hospital).Revise);
     }
 
     private ModelChanges Revise(CohortCounts counts, ModelChanges before, int minimum)

@@ -18,7 +18,7 @@ internal sealed class RegressionAdvice(
 
     /// <inheritdoc cref="Fits.Proposal"/>
     public string? Propose(string key, string value) =>
-        Word($"{key} = {value}", key, value == "on" ? JsonValue.Create(true) : JsonValue.Create(value));
+        DescribeChange($"{key} = {value}", key, value == "on" ? JsonValue.Create(true) : JsonValue.Create(value));
 
     /// <summary>Completes "To compare patients only within their hospital,".</summary>
     public string CompareWithinHospitals()
@@ -30,7 +30,8 @@ internal sealed class RegressionAdvice(
         var change = Formula.HasRandomIntercept
             ? $"write strata(hospital) in place of {Formula.RandomIntercept}"
             : $"add strata(hospital) to {keys}";
-        return Word(change, FormulaKey, Formula.WriteWith(strata: true, random: false)) ?? "fit each hospital alone";
+        return DescribeChange(change, FormulaKey, Formula.WriteWith(strata: true, random: false))
+            ?? "fit each hospital alone";
     }
 
     /// <summary>A sentence that says how to estimate an exposure of whole hospitals.</summary>
@@ -44,18 +45,19 @@ internal sealed class RegressionAdvice(
             change = $"Write {Formula.RandomIntercept} in place of strata(hospital)";
         var others = asked with { Terms = asked.Terms.RemoveAll(term => term.HasHospital) };
         var mixed = others.WriteWith(strata: false, random: true);
-        if (Word(change, FormulaKey, mixed) is { } advice)
+        if (DescribeChange(change, FormulaKey, mixed) is { } advice)
             return $"{advice}.";
         var ofCounts = new RegressionAdvice(settings with { Family = "poisson" }, dictionary, check);
         var poisson = $"For this term only, fit family = poisson with {Formula.RandomIntercept} in place of any "
             + "other hospital term";
-        if (settings.Family == "negative-binomial" && ofCounts.Word(poisson, FormulaKey, mixed) is { } forCounts)
+        if (settings.Family == "negative-binomial"
+            && ofCounts.DescribeChange(poisson, FormulaKey, mixed) is { } forCounts)
             return $"{forCounts}.";
         return $"Fit an outcome of yes or no, with family = binomial and {Formula.RandomIntercept}.";
     }
 
     // Null if the change itself is refused.
-    private string? Word(string change, string key, JsonNode value)
+    private string? DescribeChange(string change, string key, JsonNode value)
     {
         var job = JsonNode.Parse(SettingsJson.Write(settings))!.AsObject();
         job[key] = value;

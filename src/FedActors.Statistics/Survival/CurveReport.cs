@@ -94,7 +94,7 @@ internal sealed class CurveReport
         if (distinctTimes.Count <= max && steps.TrueForAll(step => step.Patients >= MinimumCount))
             return [.. distinctTimes.Order()];
 
-        var last = _curves.Max(curve => curve.Steps.FindReach(MinimumCount));
+        var last = _curves.Max(curve => curve.Steps.FindLastTimeAtRisk(MinimumCount));
         var distance = ListRoundDistances().First(number => last / number < max);
         var roundTimes = Enumerable.Range(1, (int)(last / distance))
             .Select(k => SurvivalOutcome.KeepTenDigits(k * distance));
@@ -138,17 +138,19 @@ internal sealed class CurveReport
         foreach (var (k, time) in ListPrintedTimes(curve).Index())
         {
             var value = Find(time);
-            var (low, high) = value.Bound();
+            var (low, high) = value.GetConfidenceInterval();
             var remaining = smallCounts.Round(curve.Steps.Count(stepTime => stepTime > time));
             var observed = smallCounts.Round(curve.Steps.Count(stepTime => stepTime >= time));
-            points.Add(new SurvivalPoint(_times[k], value.Share, value.Error, low, high, atRisk, remaining, observed));
+            points.Add(new SurvivalPoint(
+                _times[k], value.Probability, value.StandardError, low, high, atRisk, remaining, observed));
             atRisk = remaining;
         }
 
         var times = ListPlottedTimes(curve, cause);
         var stride = (times.Count + maxDrawn - 1) / maxDrawn;
         var drawn = times.Where((_, k) => (k + 1) % stride == 0).Select(Find)
-            .Select(value => new DrawnPoint(value.Time, value.Share, value.Bound().Low, value.Bound().High));
+            .Select(value => new DrawnPoint(
+                value.Time, value.Probability, value.GetConfidenceInterval().Low, value.GetConfidenceInterval().High));
         var schema = isSurvival ? SurvivalPoint.Survival : SurvivalPoint.Incidence;
         return result.Add(schema.Write(points) with { Group = name })
             .Add(DrawnPoint.Curve.Write(drawn) with { Group = name });
@@ -161,9 +163,9 @@ internal sealed class CurveReport
         var values = _curves.Find(curve => curve.Group == group)?.Table.TraceSurvival().ToList() ?? [];
         return new MedianRow(
             _survival.GetGroupName(group),
-            LifeTable.FindMedian(values, value => value.Share),
-            LifeTable.FindMedian(values, value => value.Bound().Low),
-            LifeTable.FindMedian(values, value => value.Bound().High));
+            LifeTable.FindMedian(values, value => value.Probability),
+            LifeTable.FindMedian(values, value => value.GetConfidenceInterval().Low),
+            LifeTable.FindMedian(values, value => value.GetConfidenceInterval().High));
     }
 
     // Warns if follow-up ends before a requested time. For automatically chosen times, warns only if the curve is

@@ -19,7 +19,7 @@ internal sealed record GroupSteps(double Patients, ImmutableArray<TimeStep> Step
     public double Count(Predicate<double> holds) => Steps.Where(step => holds(step.Time)).Sum(step => step.Patients);
 
     /// <summary>The latest time that so many patients reach.</summary>
-    public double FindReach(double patients)
+    public double FindLastTimeAtRisk(double patients)
     {
         var index = Steps.Length - 1;
         for (; patients > Steps[index].Patients; index--)

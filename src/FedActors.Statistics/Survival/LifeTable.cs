@@ -9,13 +9,13 @@ using FedActors.Statistics.Inference;
 namespace FedActors.Statistics.Survival;
 
 /// <summary>A share of patients from a time on, with its standard error.</summary>
-internal readonly record struct CurveValue(double Time, double Share, double Error)
+internal readonly record struct CurveValue(double Time, double Probability, double StandardError)
 {
     /// <summary>The 95 % interval on the logarithmic scale, as R's survfit gives it.</summary>
-    public Interval Bound()
+    public Interval GetConfidenceInterval()
     {
-        var factor = Math.Exp(Interval.Z975 * Error / Share);
-        return new Interval(Share / factor, Math.Min(1, Share * factor));
+        var factor = Math.Exp(Interval.Z975 * StandardError / Probability);
+        return new Interval(Probability / factor, Math.Min(1, Probability * factor));
     }
 }
 
@@ -62,12 +62,12 @@ internal sealed class LifeTable
     /// <summary>The share without any event: before the first event, and after each.</summary>
     public IEnumerable<CurveValue> TraceSurvival()
     {
-        yield return new CurveValue(double.NegativeInfinity, Share: 1, Error: 0);
+        yield return new CurveValue(double.NegativeInfinity, Probability: 1, StandardError: 0);
         var greenwood = 0.0;
         foreach (var moment in _moments)
         {
             greenwood += moment.Greenwood;
-            var share = moment.Before * (1 - moment.Hazard);
+            var share = moment.SurvivalBefore * (1 - moment.Hazard);
             yield return new CurveValue(moment.Time, share, share > 0 ? share * Math.Sqrt(greenwood) : double.NaN);
         }
     }
@@ -75,16 +75,16 @@ internal sealed class LifeTable
     /// <summary>The share with an event of this cause: before the first event of any cause, and after each.</summary>
     public IEnumerable<CurveValue> TraceIncidence(int cause)
     {
-        yield return new CurveValue(double.NegativeInfinity, Share: 0, Error: 0);
+        yield return new CurveValue(double.NegativeInfinity, Probability: 0, StandardError: 0);
 
         // An event of any cause prevents later ones. So the variance is a polynomial of the later incidence.
         double share = 0, constant = 0, linear = 0, square = 0;
         foreach (var moment in _moments)
         {
-            var own = moment.Leaving[cause] / moment.Exposed;
-            var rise = moment.Before * own;
-            constant += rise * (linear + rise * square) + moment.Before * rise * (1 - own) / moment.Exposed;
-            linear += 2 * rise * (square - 1 / moment.Exposed);
+            var own = moment.Leaving[cause] / moment.AtRisk;
+            var rise = moment.SurvivalBefore * own;
+            constant += rise * (linear + rise * square) + moment.SurvivalBefore * rise * (1 - own) / moment.AtRisk;
+            linear += 2 * rise * (square - 1 / moment.AtRisk);
             square += moment.Greenwood;
             share += rise;
             yield return new CurveValue(moment.Time, share, Math.Sqrt(Math.Max(0, constant)));
@@ -98,7 +98,7 @@ internal sealed class LifeTable
         double area = 0, variance = 0, until = end;
         foreach (var moment in Enumerable.Reverse(moments))
         {
-            area += moment.Before * (1 - moment.Hazard) * (until - moment.Time);
+            area += moment.SurvivalBefore * (1 - moment.Hazard) * (until - moment.Time);
             variance += moment.Greenwood * area * area;
             until = moment.Time;
         }
@@ -106,11 +106,11 @@ internal sealed class LifeTable
     }
 
     /// <param name="Leaving">The censored patients, and then those of each cause.</param>
-    /// <param name="Before">The share without any event before this time.</param>
-    private sealed record Moment(double Time, double[] Leaving, double Exposed, double Before)
+    /// <param name="SurvivalBefore">The share without any event before this time.</param>
+    private sealed record Moment(double Time, double[] Leaving, double AtRisk, double SurvivalBefore)
     {
-        public double Hazard { get; } = Leaving.Skip(1).Sum() / Exposed;
+        public double Hazard { get; } = Leaving.Skip(1).Sum() / AtRisk;
 
-        public double Greenwood => Hazard < 1 ? Hazard / (Exposed * (1 - Hazard)) : 0;
+        public double Greenwood => Hazard < 1 ? Hazard / (AtRisk * (1 - Hazard)) : 0;
     }
 }

@@ -18,7 +18,7 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
 {
     public AnalysisLimits Limits { get; } = new(MaxRounds: 1) { Sums = ["observed and expected events in each group"] };
 
-    public MaxVectorLengths MaxVectorLengths => MaxVectorLengths.OfReals(survival.Causes * CauseLength);
+    public MaxVectorLengths MaxVectorLengths => MaxVectorLengths.ForReals(survival.Causes * CauseLength);
 
     private int Groups => survival.Groups;
 

@@ -1,5 +1,5 @@
 //  Kaplan-Meier curves from noisy counts
-//      A patient adds 1 to one cell of her group: censored or dead in an interval, or observed until the last time.
+//      A patient adds 1 to one cell of their group: censored or dead in an interval, or observed until the last time.
 //      Negative counts stay, so the noise has the mean 0.
 //  Error: the delta method. A cell's variance is its count plus that of the noise. Without differential privacy, this
 //            is Greenwood's formula.
@@ -99,7 +99,7 @@ internal sealed class NoisyCurves
 
     private static JobResult WarnOfRounding(JobResult result, double bias) => bias > VisibleBias
         ? result.Warn(AnalysisFaults.AssumptionDoubtful, "Many patients are censored between two times of the grid. So "
-            + $"the survival can be too high by up to {NumberText.Above(100 * bias, 2)} percentage points. List more "
+            + $"the survival can be too high by up to {NumberText.RoundUp(100 * bias, 2)} percentage points. List more "
             + "times.")
         : result;
 
@@ -133,7 +133,7 @@ internal sealed class NoisyCurves
                     + "earlier times, include more patients, or raise privacy.epsilon.");
         }
         result = result.Add(MedianRow.Table.Write(medians));
-        return WarnOfRounding(NoisyEstimate.AddShares(result, estimates), bias).Explain(
+        return WarnOfRounding(NoisyEstimate.AddNoiseTable(result, estimates), bias).Explain(
             $"Survival was estimated by Kaplan-Meier from noisy counts. Each time was rounded up to a grid of "
             + $"{_grid.Intervals} times, and the curves were made monotone. The pointwise 95 % intervals (delta "
             + "method) include the noise. The numbers at risk contain noise, and the groups were not tested. A "

@@ -33,7 +33,7 @@ internal sealed class RestrictedMeans(SurvivalJob survival, double end)
         }
         foreach (var group in groups.Skip(1))
         {
-            var factors = Coefficients.Pick(group, all.Count);
+            var factors = Coefficients.CreateUnitContrast(group, all.Count);
             factors[groups[0]] = -1;
             result = result.AddEffect(means.Publish(factors, $"difference:{survival.GetLevelNames(group)}"));
         }
@@ -45,7 +45,8 @@ internal sealed class RestrictedMeans(SurvivalJob survival, double end)
                 $"The first group is small. So the restricted means are compared with {survival.GetGroupName(first)}.",
                 survival.ListTerms());
         // A curve that has reached 0 needs no further follow-up.
-        var early = groups.FindAll(group => all[group].End < end && tables[group].TraceSurvival().Last().Share > 0);
+        var early =
+            groups.FindAll(group => all[group].End < end && tables[group].TraceSurvival().Last().Probability > 0);
         if (early.Count == 0)
             return result;
         return result.Warn(AnalysisFaults.AssumptionDoubtful, "No patient was observed until "

@@ -1,7 +1,7 @@
 namespace FedActors.Statistics.Survival;
 
-/// <summary>One patient, as the search for times sees her.</summary>
-/// <param name="Series">The patients whom she is counted with, such as those of her group.</param>
+/// <summary>One patient in the search for times.</summary>
+/// <param name="Series">The patients whom they are counted with, such as those of their group.</param>
 internal readonly record struct TimedPatient(int Series, long Tick)
 {
     /// <summary>A tick holds the bits of a time. For times from 0 on, the bits have the order of the numbers.</summary>
@@ -25,7 +25,7 @@ internal sealed record TimeRange(int Series, long Low, long High)
     /// <summary>The time of its patients, or a time among theirs.</summary>
     public double Time => BitConverter.Int64BitsToDouble(Guess ?? Low);
 
-    /// <summary>The place of a patient's range; -1 if none holds her.</summary>
+    /// <summary>The place of a patient's range; -1 if none holds them.</summary>
     /// <param name="ranges">By series and time. They do not overlap.</param>
     public static int Find(List<TimeRange> ranges, TimedPatient patient)
     {

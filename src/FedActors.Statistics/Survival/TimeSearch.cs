@@ -21,10 +21,10 @@ internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
     /// <summary>A curve tells apart at least so many times, counted in each series.</summary>
     public const int MaxExactTimes = 50_000;
 
-    private const int MaxParts = 64, Room = 1 << 15;
+    private const int MaxParts = 64, MaxVectorLength = 1 << 15;
 
     // A part also has the hospitals that know it, and both halves of their ticks.
-    private const int HospitalsAt = 1, UpperAt = 2, LowerAt = 3, Width = 4;
+    private const int HospitalsOffset = 1, UpperOffset = 2, LowerOffset = 3, Width = 4;
     private const int HalfBits = 32;
 
     public AnalysisLimits Limits { get; } = new(MaxRounds: 60)
@@ -32,7 +32,7 @@ internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
         Sums = [$"{Sums}, down to each patient's exact time"],
     };
 
-    public MaxVectorLengths MaxVectorLengths => new(Room);
+    public MaxVectorLengths MaxVectorLengths => new(MaxVectorLength);
 
     /// <summary>The steps of each group, after this part.</summary>
     public List<GroupSteps> Read(AnalysisState state)
@@ -50,7 +50,8 @@ internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
         var last = TimedPatient.ToTick(double.MaxValue);
         var ranges = survival.CountSeries(before)
             .Select((patients, series) => new TimeRange(series, Low: 0, last) { Patients = (long)patients })
-            .Where(range => range.Patients > 0 && sizes[range.Series / survival.Classes] >= survival.Context.MinimumCount);
+            .Where(range =>
+                range.Patients > 0 && sizes[range.Series / survival.Classes] >= survival.Context.MinimumCount);
         return before.With(new Ranges([.. ranges]));
     }
 
@@ -87,7 +88,7 @@ internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
         foreach (var range in open.OrderByDescending(range => range.Patients))
         {
             var own = range.Divide(ListEnds(range)).ToList();
-            if ((parts.Count + own.Count) * Width > Room)
+            if ((parts.Count + own.Count) * Width > MaxVectorLength)
                 break;
             divided.Add(range);
             parts.AddRange(own);
@@ -111,8 +112,8 @@ internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
     private static TimeRange ReadPart(TimeRange part, double[] totals)
     {
         part = part with { Patients = (long)totals[0] };
-        var sum = ((Int128)totals[UpperAt] << HalfBits) + (long)totals[LowerAt];
-        var mean = (long)(sum / (long)totals[HospitalsAt]);
+        var sum = ((Int128)totals[UpperOffset] << HalfBits) + (long)totals[LowerOffset];
+        var mean = (long)(sum / (long)totals[HospitalsOffset]);
         return part.Patients == 1 ? part with { Low = mean, High = mean } : part with { Guess = mean };
     }
 
@@ -126,9 +127,9 @@ internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
                 continue;
             var own = counts.AsSpan(index * Width, Width);
             own[0]++;
-            own[HospitalsAt] = 1;
-            own[UpperAt] = patient.Tick >> HalfBits;
-            own[LowerAt] = patient.Tick & uint.MaxValue;
+            own[HospitalsOffset] = 1;
+            own[UpperOffset] = patient.Tick >> HalfBits;
+            own[LowerOffset] = patient.Tick & uint.MaxValue;
         }
         return counts;
     }

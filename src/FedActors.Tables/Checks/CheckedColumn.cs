@@ -92,7 +92,7 @@ internal sealed class CheckedColumn
 
     private static bool IsEmpty(Proportion local, Proportion others, SignificanceLevel significance) => local.Total > 0
         && (significance.IsAbsent(local, others)
-            || significance.BoundAbove(local) < NearlyEmptyRatio * significance.BoundBelow(others));
+            || significance.GetUpperBound(local) < NearlyEmptyRatio * significance.GetLowerBound(others));
 
     private Expression CreateIndicator(int level) => _expression.ToCondition(value => value == level);
 

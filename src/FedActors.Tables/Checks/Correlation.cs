@@ -54,15 +54,15 @@ public readonly record struct Correlation(double Patients, double Weighted)
     public double[] ToNumbers() => [Patients, Weighted];
 
     /// <summary>Whether chance cannot explain it.</summary>
-    public bool IsReal(SignificanceLevel chance) => Math.Abs(Value) > chance.JointCriticalZ * Error;
+    public bool IsSignificant(SignificanceLevel chance) => Math.Abs(Value) > chance.JointCriticalZ * Error;
 
     /// <summary>Whether it is clearly below 0.</summary>
-    public bool IsNegative(SignificanceLevel chance) => IsReal(chance) && Value < -MinDifference / 2;
+    public bool IsNegative(SignificanceLevel chance) => IsSignificant(chance) && Value < -MinDifference / 2;
 
     /// <summary>Whether the others' relation is reversed here, or has gone.</summary>
     public bool Contradicts(Correlation others, SignificanceLevel chance)
     {
-        if (Patients == 0 || !others.IsReal(chance))
+        if (Patients == 0 || !others.IsSignificant(chance))
             return false;
         var aligned = Math.Sign(others.Value) * Value;
         var minOfOthers = Math.Abs(others.Value) - chance.JointCriticalZ * others.Error;

@@ -42,7 +42,7 @@ internal sealed class DataComparison
     public CohortCounts Totals { get; }
 
     /// <summary>The length of <see cref="Sum"/>.</summary>
-    public int MomentsLength => ImagesAt + _images.Sum(images => images.Length);
+    public int MomentsLength => ImagesOffset + _images.Sum(images => images.Length);
 
     /// <summary>The length of <see cref="ComputeFlags"/>.</summary>
     public int FlagsLength => GetFlagsLength(_columns.Count, ImageColumns.Count());
@@ -53,13 +53,13 @@ internal sealed class DataComparison
     // The classes of a mask share the flags of their column.
     private IEnumerable<CheckedImages> ImageColumns => _images.DistinctBy(images => images.Name);
 
-    private int VaryingAt => 2 * FindingFlags;
+    private int VaryingOffset => 2 * FindingFlags;
 
-    private int RelationsAt => _columns.Sum(column => column.Length);
+    private int RelationsOffset => _columns.Sum(column => column.Length);
 
-    private int TimesAt => RelationsAt + _relations.Length;
+    private int TimesOffset => RelationsOffset + _relations.Length;
 
-    private int ImagesAt => TimesAt + (_times?.Length ?? 0);
+    private int ImagesOffset => TimesOffset + (_times?.Length ?? 0);
 
     private string Outcome => _selection.Outcome?.Name ?? "";
 
@@ -74,7 +74,7 @@ internal sealed class DataComparison
         var profiles = (numbers + images) * (long)NumberProfile.Length;
         var features = columns.Sum(column => Math.Max(1L, column.Values.Length));
         var relations = Correlation.Length * OutcomeRelations.CountMaxOutcomes(selection) * features;
-        return MaxVectorLengths.OfReals(profiles + relations + EventTimes.GetMaxVectorLength(selection))
+        return MaxVectorLengths.ForReals(profiles + relations + EventTimes.GetMaxVectorLength(selection))
             .Join(new MaxVectorLengths(GetFlagsLength(columns.Length, images)));
     }
 
@@ -83,8 +83,8 @@ internal sealed class DataComparison
 
     /// <summary>Compares one hospital with the others, and tells it the details.</summary>
     /// <param name="moments">The total of <see cref="Sum"/>.</param>
-    /// <returns>1 for each finding, and else 0. The findings that the officer has checked follow. The last flags say
-    /// which columns vary at this hospital.</returns>
+    /// <returns>1 for each finding, and otherwise 0. The findings that the officer has checked follow. The last flags
+    /// say which columns vary at this hospital.</returns>
     public double[] ComputeFlags(JobPatients patients, double[] moments)
     {
         var counts = new CohortCounts(_selection, _selection.CountPatients(patients));
@@ -95,9 +95,9 @@ internal sealed class DataComparison
             [.. _columns.Select((checkedColumn, k) => checkedColumn.Inspect(data.Used, measured.Profiles[k]))];
         double[] otherHospitals = [.. moments.Zip(measured.Numbers, (all, local) => all - local)];
         var findings =
-            Compare(data, columns, measured.Numbers[RelationsAt..TimesAt], otherHospitals, patients.IsChecked);
+            Compare(data, columns, measured.Numbers[RelationsOffset..TimesOffset], otherHospitals, patients.IsChecked);
         var imageFindings =
-            CheckImages(patients, measured.Numbers[ImagesAt..], otherHospitals[ImagesAt..], significance);
+            CheckImages(patients, measured.Numbers[ImagesOffset..], otherHospitals[ImagesOffset..], significance);
         var flags = new double[FlagsLength];
         foreach (var (k, flagKey) in ListFlagKeys().Index())
         {
@@ -111,7 +111,7 @@ internal sealed class DataComparison
             flags[patients.IsChecked(localFinding) ? FindingFlags + k : k] = 1;
         }
         foreach (var (k, column) in columns.Index())
-            flags[VaryingAt + k] = column.Min < column.Max ? 1 : 0;
+            flags[VaryingOffset + k] = column.Min < column.Max ? 1 : 0;
         return flags;
     }
 
@@ -121,8 +121,8 @@ internal sealed class DataComparison
     {
         // Open and checked findings are counted apart. So one hospital's mark cannot silence another's finding.
         var uncheckedFlags = ListRaised(flags[..FindingFlags]);
-        var checkedFlags = ListRaised(flags[FindingFlags..VaryingAt]);
-        var hospitalLevelColumns = _columns.Where((_, k) => flags[VaryingAt + k] == 0).Select(column => column.Name)
+        var checkedFlags = ListRaised(flags[FindingFlags..VaryingOffset]);
+        var hospitalLevelColumns = _columns.Where((_, k) => flags[VaryingOffset + k] == 0).Select(column => column.Name)
             .Where(name => uncheckedFlags.Keys.Concat(checkedFlags.Keys).Any(flagKey => flagKey.Column == name))
             .ToList();
         result = WarnOfExposures(result, hospitalLevelColumns);
@@ -136,7 +136,7 @@ internal sealed class DataComparison
     }
 
     private static int CountFindingFlags(int columns, int images) =>
-        columns * DataDiscrepancy.OfColumns.Count + DataDiscrepancy.OfOutcome.Count + images * FlagsOfImages;
+        columns * DataDiscrepancy.ColumnKinds.Count + DataDiscrepancy.OutcomeKinds.Count + images * FlagsOfImages;
 
     private static int GetFlagsLength(int columns, int images) => 2 * CountFindingFlags(columns, images) + columns;
 
@@ -150,9 +150,9 @@ internal sealed class DataComparison
     private static string Quote(IEnumerable<string> columns) => TruncatedList.Quote(columns, MaxNamed);
 
     private IEnumerable<FlagKey> ListFlagKeys() =>
-        DataDiscrepancy.OfOutcome.Select(kind => new FlagKey(Column: null, kind))
+        DataDiscrepancy.OutcomeKinds.Select(kind => new FlagKey(Column: null, kind))
         .Concat(
-            _columns.SelectMany(column => DataDiscrepancy.OfColumns.Select(kind => new FlagKey(column.Name, kind))))
+            _columns.SelectMany(column => DataDiscrepancy.ColumnKinds.Select(kind => new FlagKey(column.Name, kind))))
         .Concat(ImageColumns.Select(images => new FlagKey(images.Name, images.Kind)))
         .Concat(ImageColumns.Select(images => new FlagKey(images.Name, DataDiscrepancy.SharedImage)));
 
@@ -195,8 +195,8 @@ internal sealed class DataComparison
         LocalData data, List<LocalColumn> columns, double[] localRelations, double[] otherHospitals,
         Func<LocalFinding, bool> isChecked)
     {
-        var relations = otherHospitals[RelationsAt..TimesAt];
-        var times = otherHospitals[TimesAt..ImagesAt];
+        var relations = otherHospitals[RelationsOffset..TimesOffset];
+        var times = otherHospitals[TimesOffset..ImagesOffset];
         var columnFindings =
             CompareColumns(
                 data, columns, otherHospitals, _times?.CreateFollowUpExplanation(data, times) ?? ((_, _) => false));

@@ -67,11 +67,11 @@ public sealed record DataDiscrepancy(string Says, string Cause)
         + "one person the same value in the column 'patient', or remove the copies.");
 
     /// <summary>A hospital's answer has places for each of these, for each column.</summary>
-    public static IReadOnlyList<DataDiscrepancy> OfColumns { get; } =
+    public static IReadOnlyList<DataDiscrepancy> ColumnKinds { get; } =
         [Empty, Constant, Heap, Far, Mirrored, Shares, Outliers, Relation];
 
     /// <summary>It also has places for each of these, for the outcome.</summary>
-    public static IReadOnlyList<DataDiscrepancy> OfOutcome { get; } = [Contradiction, Timing];
+    public static IReadOnlyList<DataDiscrepancy> OutcomeKinds { get; } = [Contradiction, Timing];
 
     /// <summary>Whether it only says how often a hospital has its values, and nothing about their size.</summary>
     public bool IsOfShares => this == Constant || this == Heap || this == Mirrored || this == Shares;
@@ -85,7 +85,7 @@ public sealed record DataDiscrepancy(string Says, string Cause)
                 return CheckFaults.ColumnDoubtful;
             if (this == SharedImage)
                 return CheckFaults.IdentifierShared;
-            return this == Relation || this == ImageContradiction || OfOutcome.Contains(this)
+            return this == Relation || this == ImageContradiction || OutcomeKinds.Contains(this)
                 ? CheckFaults.OutcomeContradicts
                 : CheckFaults.HospitalDiffers;
         }

@@ -13,8 +13,8 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Tables.Checks;
 
-/// <summary>The times of a job's outcome of survival. A patient's <i>ending</i> is 0 if she is censored, and else the
-/// number of her cause.</summary>
+/// <summary>The times of a job's outcome of survival. A patient's <i>ending</i> is 0 if they are censored, and
+/// otherwise the number of their cause.</summary>
 internal sealed class EventTimes
 {
     /// <summary>The minimum number of patients for each ending. The moments of fewer patients would reveal much about
@@ -82,13 +82,13 @@ internal sealed class EventTimes
             var early = local.CountEarly(others, cause, ending: cause);
             var alternatives = Enumerable.Range(0, _endings).Select(ending => local.CountEarly(others, cause, ending));
             var hasBetterFit = alternatives.Any(rival => rival.Mismatch < MaxMismatchFraction * early.Mismatch);
-            if (IsLargeMismatch(early) && early.IsReal(data.Significance) && hasBetterFit)
+            if (IsLargeMismatch(early) && early.IsSignificant(data.Significance) && hasBetterFit)
                 return new DataFinding(
                     DataDiscrepancy.Timing, "Up to the other hospitals' median time of an event, there "
                     + $"are about {FormatCount(early.Observed)} events here. "
                     + $"The others' hazard predicts {FormatCount(early.Expected)}.");
         }
-        var isReversed = local.Order.IsReal(data.Significance) && local.Order.Value * others.Order.Value < 0;
+        var isReversed = local.Order.IsSignificant(data.Significance) && local.Order.Value * others.Order.Value < 0;
         if (!isReversed || HasDifferentFollowUp(local, others, RatioAffectingOrder)
             || !local.Order.Contradicts(others.Order, data.Significance))
             return null;
@@ -152,7 +152,7 @@ internal sealed class EventTimes
     // A time of entry, such as an age, does not depend on the length of the follow-up.
     private IEnumerable<string> ListTimeColumns() => _selection.Time!.Columns.Except(_selection.Entry?.Columns ?? []);
 
-    // The rows of a patient are periods of her follow-up.
+    // The rows of a patient are periods of their follow-up.
     private List<FollowedPatient> ListPatients(PatientRecords used)
     {
         var times = _selection.Time!.Evaluate(used);

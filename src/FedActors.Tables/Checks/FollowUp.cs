@@ -7,7 +7,7 @@
 namespace FedActors.Tables.Checks;
 
 /// <param name="Time">At risk, from 0 on.</param>
-/// <param name="Ending">0 if she is censored, and else the number of her cause.</param>
+/// <param name="Ending">0 if they are censored, and otherwise the number of their cause.</param>
 internal readonly record struct FollowedPatient(double Time, int Ending);
 
 /// <summary>One hospital's patients with an ending, up to the others' median time of a cause.</summary>
@@ -22,7 +22,7 @@ internal readonly record struct EarlyEvents(double Observed, double Expected, do
     public double Mismatch => Math.Abs(Math.Log((Observed + SafetyMargin) / (Expected + SafetyMargin)));
 
     /// <summary>Whether chance cannot explain the difference. The root of a count has an error of one half.</summary>
-    public bool IsReal(SignificanceLevel chance) =>
+    public bool IsSignificant(SignificanceLevel chance) =>
         Math.Abs(Math.Sqrt(Observed) - Math.Sqrt(Expected)) > chance.CriticalZ * Math.Sqrt(1 + Expected / OfOthers) / 2;
 }
 

@@ -72,7 +72,7 @@ internal sealed class LevelShares
     }
 
     private static bool IsRare(Proportion rare, Proportion frequent, SignificanceLevel chance) =>
-        rare.Total > 0 && chance.BoundBelow(frequent) > Math.Max(Frequent, RareFactor * chance.BoundAbove(rare));
+        rare.Total > 0 && chance.GetLowerBound(frequent) > Math.Max(Frequent, RareFactor * chance.GetUpperBound(rare));
 
     private static bool IsMirrored(Level first, Level second, SignificanceLevel chance)
     {

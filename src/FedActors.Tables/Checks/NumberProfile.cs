@@ -91,7 +91,7 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Pro
                 $"The mean is {NumberText.Of(NumberText.Round(Values.Mean, DataFinding.Digits))} here, and "
                 + $"{NumberText.Of(NumberText.Round(others.Values.Mean, DataFinding.Digits))} at the other hospitals.");
         // If most hospitals have the heap, only those without it notice.
-        if (!isConstant && chance.BoundBelow(others.Heap) > Peak * Math.Max(MinHeap, chance.BoundAbove(Mode)))
+        if (!isConstant && chance.GetLowerBound(others.Heap) > Peak * Math.Max(MinHeap, chance.GetUpperBound(Mode)))
             yield return new DataFinding(
                 DataDiscrepancy.Shares, "Other hospitals have a heap at one value, and this one has none.");
     }
@@ -143,7 +143,7 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Pro
         var isPeak = Mode.Count >= Peak * (Mode.Count - Excess);
         var isLarge = Heap.Value >= Math.Max(others.Heap.Value + MinHeap, HeapFactor * others.Heap.Value);
         var isOwn = Mode.Value >= ModeFactor * others.Mode.Value;
-        return isPeak && isLarge && isOwn && chance.BoundBelow(Heap) > chance.BoundAbove(others.Heap);
+        return isPeak && isLarge && isOwn && chance.GetLowerBound(Heap) > chance.GetUpperBound(others.Heap);
     }
 
     // The others may be a mixture of hospitals with this one's unit and with another. If a share p of them lies a gap

@@ -75,7 +75,7 @@ internal sealed class OutcomeRelations
         foreach (var (read, correlations) in _outcomes.Zip(Read(others)))
         {
             var model = _features.Zip(correlations).Where(term => !faulty.Contains(term.First.Column)).ToList();
-            if (!model.Exists(term => term.Second.IsReal(data.Significance)))
+            if (!model.Exists(term => term.Second.IsSignificant(data.Significance)))
                 continue;
             var scores = Score(data.Sample, model);
             if (Correlation.FindContradiction(

@@ -47,11 +47,11 @@ public sealed class SignificanceLevel(double comparisons)
     private double Margin => JointCriticalZ / 2;
 
     /// <summary>The lower confidence bound of a proportion.</summary>
-    public double BoundBelow(Proportion share) =>
+    public double GetLowerBound(Proportion share) =>
         Math.Pow(Math.Max(0, Math.Sqrt(share.Count) - Margin), 2) / Math.Max(1, share.Total);
 
     /// <summary>The upper confidence bound of a proportion.</summary>
-    public double BoundAbove(Proportion share) =>
+    public double GetUpperBound(Proportion share) =>
         Math.Pow(Math.Sqrt(share.Count + 1) + Margin, 2) / Math.Max(1, share.Total);
 
     /// <summary>Whether this hospital has a count of zero that is significant, given the other hospitals' proportion.

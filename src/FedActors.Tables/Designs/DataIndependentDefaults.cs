@@ -5,7 +5,7 @@
 //            (risk - outcome) times its features and a 1 for the intercept.
 //            Patients with a rare outcome have the longest gradients, so a small clip makes all risks too low. The
 //            default is the length of the longest possible row.
-//            With this default, a patient contributes the mean of her rows, which is no longer than the longest row.
+//            With this default, a patient contributes the mean of their rows, which is no longer than the longest row.
 //  Limits:   the clip can still shorten the gradients of other models. Privacy holds with every clip and every range.
 
 using FedActors.Core.Dictionaries;
@@ -83,7 +83,7 @@ public static class DataIndependentDefaults
         if (target.IsDecided)
             return target;
         var value = Expression.FromColumn(dictionary.Find(target.Column)!);
-        if (value.IsYesOrNo)
+        if (value.IsLogical)
             return target with { Centre = target.Centre ?? 0, Scale = 1 };
         var (_, centre, scale) = ScaleToRange(target.Column, value.Range, target.Centre);
         return target with { Centre = centre, Scale = scale };

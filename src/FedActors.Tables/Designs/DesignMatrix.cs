@@ -69,7 +69,8 @@ public sealed class DesignMatrix
     public string GetReferenceLevelName(Variable category) =>
         ListLevels(category) is [var first, ..] ? category.Value.Levels[first] : "";
 
-    /// <summary>Is 1 if a variable is missing, or has a level that the model does not know. Else it is 0.</summary>
+    /// <summary>Is 1 if a variable is missing, or has a level that the model does not know. Otherwise it is
+    /// 0.</summary>
     public Expression CreateMissingIndicator(Variable variable)
     {
         var levels = ListLevels(variable).Select(double (level) => level).ToHashSet();

@@ -3,7 +3,7 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Tables.Designs;
 
-/// <summary>Tells the owner of a table which of its cells a model reads otherwise than she may expect. Each note is
+/// <summary>Tells the owner of a table which of its cells a model reads otherwise than they may expect. Each note is
 /// one sentence.</summary>
 /// <param name="design">Decided.</param>
 public sealed class InputNotes(ModelDesign design, PatientRecords records)

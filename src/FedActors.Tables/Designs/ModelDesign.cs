@@ -102,7 +102,7 @@ public sealed record ModelDesign(TargetPlan Target)
             return Formulas.Formula.Add(Inputs, InputsKey, dictionary);
         var formula = Formulas.Formula.Parse(Formula, "formula", dictionary);
         // A few categories can have millions of combinations. A selection refuses them.
-        new Selection().Need(formula);
+        new Selection().RequireFormula(formula);
         return formula with { Terms = formula.Terms.RemoveAll(term => LeftOut.Contains(term.Name)) };
     }
 

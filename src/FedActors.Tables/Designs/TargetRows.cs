@@ -29,16 +29,17 @@ public static class TargetRows
         selection.Outcome = ReadDeclared(dictionary, target.Name);
         selection.Time = ReadDeclared(dictionary, target.Time);
         if (target.Name.Length > 0)
-            selection.Event = Expression.Test(target.Name, (column, row) => column.Number(row) == 1);
+            selection.Event = Expression.FromPredicate(target.Name, (column, row) => column.Number(row) == 1);
         return target.SelectRows(selection);
     }
 
     /// <summary>Is true if a row has a value in this column, which may have any type.</summary>
-    public static Expression HasValue(string name) => Expression.Test(name, (column, row) => !column.IsMissing(row));
+    public static Expression HasValue(string name) =>
+        Expression.FromPredicate(name, (column, row) => !column.IsMissing(row));
 
     /// <summary>Is true if a model can learn the target of a row.</summary>
     public static Expression TestLearnable(this TargetPlan target) =>
-        Expression.Test(target.Columns[^1], target.IsLearnable);
+        Expression.FromPredicate(target.Columns[^1], target.IsLearnable);
 
     /// <summary>A decided target of one column, as the model sees it: 0 or 1, a class, or a scaled number.</summary>
     public static Expression ReadOutcome(this TargetPlan target)

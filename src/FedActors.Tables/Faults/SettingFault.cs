@@ -8,7 +8,7 @@ public static class SettingFault
 {
     /// <param name="key">Below <c>job</c>.</param>
     public static Fault Describe(FaultNumber number, string key, string what, string fix) =>
-        new(number, UntrustedText.Safe(what), UntrustedText.Safe($"job.{key}"), fix);
+        new(number, UntrustedText.Sanitize(what), UntrustedText.Sanitize($"job.{key}"), fix);
 
     /// <inheritdoc cref="Describe"/>
     public static FaultException Refuse(FaultNumber number, string key, string what, string fix) =>

@@ -109,7 +109,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
     public Expression BindCondition(Syntax syntax)
     {
         var expression = Bind(syntax);
-        return expression.IsYesOrNo ? expression : throw source.Refuse(syntax, $"'{syntax}' is not true or false.");
+        return expression.IsLogical ? expression : throw source.Refuse(syntax, $"'{syntax}' is not true or false.");
     }
 
     /// <summary>An expression with levels. The levels of a number are the multiples of its step.</summary>

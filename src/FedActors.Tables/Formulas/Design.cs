@@ -50,7 +50,7 @@ public sealed record DesignColumn(FormulaTerm? Term, ImmutableArray<DesignFactor
     }
 
     /// <summary>Whether it is 0 or 1 by its declarations.</summary>
-    public bool IsIndicator => Factors.All(factor => factor.Variable.HasLevels || factor.Variable.Value.IsYesOrNo);
+    public bool IsIndicator => Factors.All(factor => factor.Variable.HasLevels || factor.Variable.Value.IsLogical);
 }
 
 /// <summary>One value for a variable, such as the same treatment for all patients.</summary>

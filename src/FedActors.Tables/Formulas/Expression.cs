@@ -38,7 +38,7 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> CreateR
     /// <summary>Why a row without a value is left out; null to name the expression.</summary>
     public string? ExclusionReason { get; init; }
 
-    /// <summary>The names of the values of a category or a condition; else empty.</summary>
+    /// <summary>The names of the values of a category or a condition; otherwise empty.</summary>
     public ImmutableArray<string> Levels { get; init; } = [];
 
     /// <summary>Whether the levels have a natural order, as the intervals of a number and the classes of an ordinal
@@ -86,7 +86,7 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> CreateR
     /// Otherwise null.</summary>
     public double[]? PossibleValues
     {
-        get => IsYesOrNo ? [0, 1] : field;
+        get => IsLogical ? [0, 1] : field;
         init;
     }
 
@@ -102,10 +102,10 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> CreateR
         init;
     } = ValueRange.Any;
 
-    public bool IsYesOrNo => Kind is ValueKind.Boolean or ValueKind.Condition;
+    public bool IsLogical => Kind is ValueKind.Boolean or ValueKind.Condition;
 
     /// <summary>A condition on one column of any type. The test receives the column and a row.</summary>
-    internal static Expression Test(string name, Func<Column, int, bool> holds)
+    internal static Expression FromPredicate(string name, Func<Column, int, bool> holds)
     {
         return new Expression(ValueKind.Condition, Open) { Columns = [name] };
 

@@ -11,8 +11,8 @@ public sealed record ExpressionSource(string Text, string Key, string Example)
     /// <summary>FA-1070, with the place in the text.</summary>
     /// <param name="index">From 0.</param>
     public FaultException Refuse(int index, string what, string? fix = null) => new(new Fault(
-        FormulaFaults.ExpressionRefused, UntrustedText.Safe(what), $"job.{Key}, character {index + 1}",
-        UntrustedText.Safe(fix ?? Example)));
+        FormulaFaults.ExpressionRefused, UntrustedText.Sanitize(what), $"job.{Key}, character {index + 1}",
+        UntrustedText.Sanitize(fix ?? Example)));
 
     /// <inheritdoc cref="Refuse(int, string, string?)"/>
     public FaultException Refuse(Syntax at, string what, string? fix = null) => Refuse(at.Position, what, fix);

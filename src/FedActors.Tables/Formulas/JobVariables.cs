@@ -78,7 +78,7 @@ public static partial class JobVariables
 
     private static DerivedColumn Declare(NamedExpression definition, DataDictionary dictionary)
     {
-        var key = UntrustedText.Safe($"{Key}.{definition.Name}");
+        var key = UntrustedText.Sanitize($"{Key}.{definition.Name}");
         CheckName(definition, key, dictionary);
         var source = new ExpressionSource(definition.Is, key, Example);
         var syntax = SyntaxSuggestion.Read(source, dictionary);
@@ -105,7 +105,8 @@ public static partial class JobVariables
                 "Define it in the section variables, with a short name: a letter, and then letters, digits and '_'.");
         if (DataDictionary.IsReserved(name) || dictionary.Find(name) is not null)
             throw SettingFault.Refuse(InputFaults.DuplicateName, key,
-                UntrustedText.Safe($"'{name}' is already the name of a column or a variable."), "Choose another name.");
+                UntrustedText.Sanitize($"'{name}' is already the name of a column or a variable."),
+                "Choose another name.");
     }
 
     // Matches names such as bmi, age_group and "old age", but no expressions.

@@ -49,7 +49,7 @@ public sealed class Labels(DataDictionary dictionary)
     {
         ParsingBudget.Check();
         var declared = value.Columns is [var only] && !value.HasArithmetic ? dictionary.Find(only) : value.SourceColumn;
-        var isYesOrNo = value.IsYesOrNo || value.Levels is ["0", "1"] && IsBoolean(value.Name);
+        var isYesOrNo = value.IsLogical || value.Levels is ["0", "1"] && IsBoolean(value.Name);
         if (isYesOrNo)
             return level == 1 ? "yes" : "no";
         var levelName = value.Levels[level];
@@ -63,8 +63,9 @@ public sealed class Labels(DataDictionary dictionary)
         var levelLabel = GetLevelLabel(value, level);
         var variable = dictionary.Find(ExpressionText.Unwrap(value.Name).Trim('`')) as DerivedColumn;
         var cut = ExpressionText.ParseThreshold(variable?.Definition.Is ?? value.Name);
-        if (levelLabel is not ("yes" or "no") || cut is not var (sign, number))
+        if (levelLabel is not ("yes" or "no") || cut is not { } cutPoint)
             return levelLabel;
+        var (sign, number) = cutPoint;
         var isAbove = sign.StartsWith('>') == (levelLabel == "yes");
         var includesCutPoint = sign.EndsWith('=') == (levelLabel == "yes");
         return (isAbove, includesCutPoint) switch

@@ -22,7 +22,7 @@ public sealed class StepFunction
 
         // The call reads a variable whose value this object sets.
         var input = binder.Bind(Input);
-        _levels = input.IsYesOrNo ? 2 : input.Levels.Length;
+        _levels = input.IsLogical ? 2 : input.Levels.Length;
         var probe = input with { CreateReader = _ => ValueReader.ReadEach(_ => _value) };
         var column = DerivedColumn.Declare(new NamedExpression("x", ""), new Variable(probe));
         // A condition stays a category with the levels FALSE and TRUE.

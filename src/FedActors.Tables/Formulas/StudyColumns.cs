@@ -17,7 +17,7 @@ public static class StudyColumns
             .ToList();
         if (missing.Count > 0)
             throw new FaultException(new Fault(JobFaults.ColumnNotDeclared,
-                UntrustedText.Safe(
+                UntrustedText.Sanitize(
                     $"The dictionary of dataset {study.Dataset} declares no column '{string.Join("', '", missing)}'."),
                 "study.columns", "The hospital can add the column, or the researchers can amend the study."));
         RequireDefinitions(study, dictionary);
@@ -26,13 +26,14 @@ public static class StudyColumns
     /// <summary>Why no officer can approve the study with these datasets; null if one can.</summary>
     public static Fault? FindObstacle(StudyPlan study, IEnumerable<OfferedDataset> datasets, ParsingBudget budget)
     {
-        if (datasets.FirstOrDefault(dataset => dataset.Name == study.Dataset) is not { Columns: var columns })
+        if (datasets.FirstOrDefault(dataset => dataset.Name == study.Dataset) is not { } offered)
             return new Fault(
-                JobFaults.DatasetUnavailable, UntrustedText.Safe($"The hospital offers no dataset '{study.Dataset}'."),
+                JobFaults.DatasetUnavailable,
+                UntrustedText.Sanitize($"The hospital offers no dataset '{study.Dataset}'."),
                 "study.dataset", "'fedactors datasets list' shows the datasets.");
         try
         {
-            budget.Run(() => Require(study, new DataDictionary(columns)));
+            budget.Run(() => Require(study, new DataDictionary(offered.Columns)));
             return null;
         }
         catch (FaultException e)
@@ -69,7 +70,7 @@ public static class StudyColumns
         {
             throw new FaultException(e.Faults.Select(fault => fault with
             {
-                Where = UntrustedText.Safe(fault.Where.Replace(keyOfJob, keyOfStudy, StringComparison.Ordinal)),
+                Where = UntrustedText.Sanitize(fault.Where.Replace(keyOfJob, keyOfStudy, StringComparison.Ordinal)),
                 Fix = $"{fault.Fix} A definition can read only the study's columns and earlier variables.",
             }));
         }

@@ -24,10 +24,11 @@ public sealed class CohortCountStage : IAnalysis
     private readonly ImmutableArray<string> _filterColumns;
 
     /// <param name="selection">With all its rules and groups.</param>
-    /// <param name="reached">The columns whose data the hospitals compare. Null: those of filter and selection.</param>
+    /// <param name="comparedColumns">The columns whose data the hospitals compare. Null: those of filter and
+    /// selection.</param>
     /// <param name="isExact">False if hospitals may miss later sums, as in rounds of gradient steps.</param>
     public CohortCountStage(
-        JobContext job, Selection selection, ImmutableArray<string>? reached = null, bool isExact = true)
+        JobContext job, Selection selection, ImmutableArray<string>? comparedColumns = null, bool isExact = true)
     {
         _job = job;
         _filterColumns = RowFilter.Parse(job).Columns;
@@ -38,7 +39,7 @@ public sealed class CohortCountStage : IAnalysis
             Sums = [Sums],
             IsExact = isExact,
         };
-        selection.Watch(job.Columns, reached ?? Limits.Columns);
+        selection.Watch(job.Columns, comparedColumns ?? Limits.Columns);
     }
 
     public AnalysisLimits Limits { get; }
@@ -85,7 +86,7 @@ public sealed class CohortCountStage : IAnalysis
     internal ModelChanges Revise(AnalysisState state, DecryptedSum sum, ModelChanges before)
     {
         var counts = Read(ValidateAndStore(state, sum));
-        var revised = Selection.Revisions.Select(revise => revise(counts, before, _job.MinimumCount))
+        var revised = Selection.ReplanningRules.Select(revise => revise(counts, before, _job.MinimumCount))
             .Prepend(new SmallGroupFormulaRule(counts, _job.MinimumCount).Apply(before));
         return revised.FirstOrDefault(changes => !ReferenceEquals(changes, before), before);
     }
@@ -164,7 +165,7 @@ public sealed class CohortCountStage : IAnalysis
     // Records how many hospitals contribute to the rarest partially observed value, and checks that they are enough.
     private AnalysisState RequireEnoughContributors(AnalysisState state, CohortCounts counts)
     {
-        var rarest = Selection.Partial.Where(value => counts.CountHospitalsWithValue(value) > 0)
+        var rarest = Selection.OptionalValues.Where(value => counts.CountHospitalsWithValue(value) > 0)
             .MinBy(counts.CountHospitalsWithValue);
         if (rarest is null || counts.CountHospitalsWithValue(rarest) == counts.HospitalsWithPatients)
             return state;

@@ -27,10 +27,11 @@ public sealed record WatchedCounts(ColumnSizes Used, double PatientsWithValue, d
 public sealed class CohortCounts(Selection selection, double[] numbers)
 {
     // The vector starts with these totals. The sections whose lengths depend on the selection follow.
-    private const int LossesAt = 11;
+    private const int LossesOffset = 11;
 
     // Within the counts of one rule for rows.
-    private const int LeftOutAt = 0, LostRowsAt = 1, WithLostRowsAt = 2, RemovedAt = 3, CountsOfRule = 4;
+    private const int LeftOutOffset =
+        0, LostRowsOffset = 1, WithLostRowsOffset = 2, RemovedOffset = 3, CountsOfRule = 4;
 
     // Before the groups of one watched column.
     private const int CountsOfGiven = 2;
@@ -70,44 +71,46 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     /// <summary>The validation patients with a usable row.</summary>
     public double Validation => numbers[10];
 
-    public IEnumerable<RuleLoss> Losses => selection.RowRules.Zip(numbers[LossesAt..UncomputableAt].Chunk(CountsOfRule),
-        (rule, lost) => new RuleLoss(rule, lost[LeftOutAt], lost[LostRowsAt], lost[WithLostRowsAt], lost[RemovedAt]));
+    public IEnumerable<RuleLoss> Losses =>
+        selection.RowRules.Zip(numbers[LossesOffset..UncomputableOffset].Chunk(CountsOfRule),
+        (rule, lost) => new RuleLoss(
+            rule, lost[LeftOutOffset], lost[LostRowsOffset], lost[WithLostRowsOffset], lost[RemovedOffset]));
 
     /// <summary>For each needed value: the patients with a row that has all its columns, and yet no value.</summary>
-    public double[] Uncomputable => numbers[UncomputableAt..ViolationsAt];
+    public double[] Uncomputable => numbers[UncomputableOffset..ViolationsOffset];
 
     /// <summary>For each rule for values: the patients who break it.</summary>
-    public double[] Violations => numbers[ViolationsAt..CellsAt];
+    public double[] Violations => numbers[ViolationsOffset..CellsOffset];
 
     /// <inheritdoc cref="Selection.AdditionalCounts"/>
-    public double[] AdditionalCounts => numbers[FurtherAt..FileRowsAt];
+    public double[] AdditionalCounts => numbers[AdditionalCountsOffset..FileRowsOffset];
 
     /// <summary>The selected rows, and then those without a usable file. Empty unless the job reads files.</summary>
-    internal double[] FileRows => numbers[FileRowsAt..HoldersAt];
+    internal double[] FileRows => numbers[FileRowsOffset..HospitalsWithValueOffset];
 
     /// <summary>For each of <see cref="Selection.Images"/>: the patients, including held-out ones, with an image that
     /// is not black or a mask that is not empty.</summary>
-    public double[] PatientsWithContent => numbers[ImagesAt..WatchedAt];
+    public double[] PatientsWithContent => numbers[ImagesOffset..WatchedOffset];
 
-    private int UncomputableAt => LossesAt + CountsOfRule * selection.RowRules.Count;
+    private int UncomputableOffset => LossesOffset + CountsOfRule * selection.RowRules.Count;
 
-    private int ViolationsAt => UncomputableAt + selection.Required.Count;
+    private int ViolationsOffset => UncomputableOffset + selection.Required.Count;
 
-    private int CellsAt => ViolationsAt + selection.ValueRules.Count;
+    private int CellsOffset => ViolationsOffset + selection.ValueRules.Count;
 
-    private int FurtherAt => CellsAt + selection.Cells;
+    private int AdditionalCountsOffset => CellsOffset + selection.Cells;
 
-    private int FileRowsAt => FurtherAt + selection.AdditionalCounts.Length;
+    private int FileRowsOffset => AdditionalCountsOffset + selection.AdditionalCounts.Length;
 
-    private int HoldersAt => FileRowsAt + (selection.Files.IsEmpty ? 0 : 2);
+    private int HospitalsWithValueOffset => FileRowsOffset + (selection.Files.IsEmpty ? 0 : 2);
 
-    private int ImagesAt => HoldersAt + selection.Partial.Count;
+    private int ImagesOffset => HospitalsWithValueOffset + selection.OptionalValues.Count;
 
-    private int WatchedAt => ImagesAt + selection.Images.Length;
+    private int WatchedOffset => ImagesOffset + selection.Images.Length;
 
     /// <summary>The length of <see cref="Selection.CountPatients"/>.</summary>
     public static int GetLength(Selection selection) =>
-        new CohortCounts(selection, []).WatchedAt
+        new CohortCounts(selection, []).WatchedOffset
         + selection.Watched.Sum(column => CountsOfGiven + ColumnSizes.GetLength(column));
 
     /// <summary>Counts one hospital's numbers. <see cref="Selection.CountPatients"/> keeps them.</summary>
@@ -133,7 +136,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
             .. CountGroupings(selection, used),
             .. selection.AdditionalCounts.Count(used),
             .. SkippedFiles.Count(selection, candidates, heldOut, patients.Validation),
-            .. selection.Partial.Select(value => Array.TrueForAll(value.Evaluate(used), double.IsNaN) ? 0 : 1),
+            .. selection.OptionalValues.Select(value => Array.TrueForAll(value.Evaluate(used), double.IsNaN) ? 0 : 1),
             .. selection.Images.Select(images => images.CountPatientsWithContent(selection.ListUsable(patients))),
             .. watched.SelectMany(counts => counts),
         ];
@@ -142,13 +145,15 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     /// <summary>Whether both are counts of one selection, and are equal.</summary>
     internal bool HasSameCounts(CohortCounts other) => other.HasCounts(selection, numbers);
 
-    /// <summary>The hospitals at which a used patient has this value of <see cref="Selection.Partial"/>.</summary>
-    public int CountHospitalsWithValue(Expression value) => (int)numbers[HoldersAt + selection.Partial.IndexOf(value)];
+    /// <summary>The hospitals at which a used patient has this value of
+    /// <see cref="Selection.OptionalValues"/>.</summary>
+    public int CountHospitalsWithValue(Expression value) =>
+        (int)numbers[HospitalsWithValueOffset + selection.OptionalValues.IndexOf(value)];
 
     /// <summary>In the order of <see cref="Selection.Watched"/>.</summary>
     public IEnumerable<WatchedCounts> ListWatched()
     {
-        var index = WatchedAt;
+        var index = WatchedOffset;
         foreach (var column in selection.Watched)
         {
             var used = ColumnSizes.Read(column, numbers.AsSpan(index + CountsOfGiven));
@@ -160,7 +165,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     /// <summary>Each grouping with the patients of its groups.</summary>
     public IEnumerable<(Grouping Grouping, double[] Patients)> ListGroups()
     {
-        var index = CellsAt;
+        var index = CellsOffset;
         foreach (var grouping in selection.Groupings)
         {
             yield return (grouping, numbers[index..(index + (int)grouping.Cells)]);
@@ -172,7 +177,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     public double[] Read(params Variable[] variables)
     {
         var requested = new Grouping("", variables);
-        var index = CellsAt + selection.GetCellOffset(requested);
+        var index = CellsOffset + selection.GetCellOffset(requested);
         return numbers[index..(index + (int)requested.Cells)];
     }
 
@@ -205,7 +210,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
         for (var k = 0; k < keptCounts.Count; k++)
         {
             var isCause = hasSingleCause ? keptCounts[k] == 0 : keptCounts[k] < candidates.Count;
-            counts[CountsOfRule * k + RemovedAt] = isCause ? 1 : 0;
+            counts[CountsOfRule * k + RemovedOffset] = isCause ? 1 : 0;
         }
         return counts;
     }
@@ -230,16 +235,16 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
             min = Math.Min(min, reason);
         if (min >= 0)
         {
-            counts[CountsOfRule * min + LeftOutAt]++;
+            counts[CountsOfRule * min + LeftOutOffset]++;
             return;
         }
         for (var i = 0; i < reasons.Length; i++)
         {
             if (reasons[i] < 0)
                 continue;
-            counts[CountsOfRule * reasons[i] + LostRowsAt]++;
+            counts[CountsOfRule * reasons[i] + LostRowsOffset]++;
             if (reasons[..i].LastIndexOf(reasons[i]) < 0)
-                counts[CountsOfRule * reasons[i] + WithLostRowsAt]++;
+                counts[CountsOfRule * reasons[i] + WithLostRowsOffset]++;
         }
     }
 

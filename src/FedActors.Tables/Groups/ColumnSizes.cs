@@ -15,7 +15,7 @@ public sealed record ColumnSizes(DeclaredColumn Input, long Missing, long Others
 {
     public const int No = 0, Yes = 1;
 
-    private const int MissingAt = 0, KnownAt = 1, OthersAt = 2, LevelsAt = 3;
+    private const int MissingIndex = 0, KnownIndex = 1, OthersIndex = 2, LevelsOffset = 3;
 
     /// <summary>Patients with a value in a row.</summary>
     public long Known { get; init; }
@@ -24,15 +24,16 @@ public sealed record ColumnSizes(DeclaredColumn Input, long Missing, long Others
 
     /// <summary>The length of <see cref="Count"/>.</summary>
     public static int GetLength(DeclaredColumn input) =>
-        LevelsAt + (input.Type == ColumnType.Category ? input.Values.Length : 2);
+        LevelsOffset + (input.Type == ColumnType.Category ? input.Values.Length : 2);
 
     /// <summary>Reads <see cref="Count"/>, or a sum of such counts. Further numbers may follow them.</summary>
     public static ColumnSizes Read(DeclaredColumn input, ReadOnlySpan<double> counts)
     {
-        ImmutableArray<long> levels = [.. counts[LevelsAt..GetLength(input)].ToArray().Select(count => (long)count)];
-        return new ColumnSizes(input, (long)counts[MissingAt], (long)counts[OthersAt], levels)
+        ImmutableArray<long> levels =
+            [.. counts[LevelsOffset..GetLength(input)].ToArray().Select(count => (long)count)];
+        return new ColumnSizes(input, (long)counts[MissingIndex], (long)counts[OthersIndex], levels)
         {
-            Known = (long)counts[KnownAt],
+            Known = (long)counts[KnownIndex],
         };
     }
 
@@ -69,13 +70,13 @@ public sealed record ColumnSizes(DeclaredColumn Input, long Missing, long Others
         {
             if (column.IsMissing(rows[i]))
             {
-                groups.Add(MissingAt, records.Patients[i]);
+                groups.Add(MissingIndex, records.Patients[i]);
                 continue;
             }
-            groups.Add(KnownAt, records.Patients[i]);
+            groups.Add(KnownIndex, records.Patients[i]);
             var level = column.IsText ? ofWords[column.Code(rows[i])] : FindLevel(column.Text(rows[i])!);
             if (level >= 0)
-                groups.Add(LevelsAt + level, records.Patients[i]);
+                groups.Add(LevelsOffset + level, records.Patients[i]);
         }
 
         int FindLevel(string word) => levels.GetValueOrDefault(word, -1);
@@ -92,15 +93,15 @@ public sealed record ColumnSizes(DeclaredColumn Input, long Missing, long Others
     {
         if (double.IsNaN(number))
         {
-            groups.Add(MissingAt, patient);
+            groups.Add(MissingIndex, patient);
             return;
         }
-        groups.Add(KnownAt, patient);
+        groups.Add(KnownIndex, patient);
         if (number != 1)
-            groups.Add(LevelsAt + No, patient);
+            groups.Add(LevelsOffset + No, patient);
         if (number != 0)
-            groups.Add(LevelsAt + Yes, patient);
+            groups.Add(LevelsOffset + Yes, patient);
         if (number is not (0 or 1))
-            groups.Add(OthersAt, patient);
+            groups.Add(OthersIndex, patient);
     }
 }

@@ -90,7 +90,7 @@ public sealed record Grouping(string Key, params Variable[] Variables)
             var to = index < knots.Length ? Invariant($" up to {knots[index]}") : "";
             return $"{variable.Value.Columns[0]}{from}{to}";
         }
-        if (variable.Value.IsYesOrNo)
+        if (variable.Value.IsLogical)
             return $"{variable.Name} = {index}";
         var (low, high) = GetReferenceValues(variable);
         return $"{variable.Name} other than {NumberText.Of(index == ColumnSizes.No ? high : low)}";

@@ -82,10 +82,10 @@ public sealed class Selection
 
     /// <summary>The values that a used row may lack, although some sum holds only the rows that have them. The first
     /// sum counts the hospitals that have each one, because such a sum needs as many hospitals as any other.</summary>
-    public List<Expression> Partial { get; } = [];
+    public List<Expression> OptionalValues { get; } = [];
 
     /// <summary>Further rules that change the job. They apply once no grouping has a small group.</summary>
-    public List<PlanRevision> Revisions { get; } = [];
+    public List<PlanRevision> ReplanningRules { get; } = [];
 
     /// <summary>The columns whose missing values the job fills. A row stays if it only lacks one of these.</summary>
     public ImmutableArray<DeclaredColumn> Imputed { get; init; } = [];
@@ -138,7 +138,7 @@ public sealed class Selection
     }
 
     /// <summary>Needs the right side of a formula, and counts the groups of each of its terms.</summary>
-    public void Need(Formula formula)
+    public void RequireFormula(Formula formula)
     {
         Require(formula.Key, formula.Inputs);
         CountTerms(formula);
@@ -179,7 +179,7 @@ public sealed class Selection
     }
 
     /// <summary>Needs a time and an event, and counts the patients of each cause.</summary>
-    public void Need(string key, SurvivalOutcome outcome)
+    public void RequireFormula(string key, SurvivalOutcome outcome)
     {
         RequireTimes(key, outcome);
         Count(new Grouping(key, new Variable(outcome.Event)) { Role = GroupRole.Outcome });
@@ -247,7 +247,8 @@ public sealed class Selection
 
     /// <summary>Adds a rule that ends the job if the condition is true for any used row.</summary>
     public void AddValueRule(Expression isWrong, string key, string what, string fix) => _valueRules.Add(
-        new ValueRule(isWrong, new Fault(AnalysisFaults.ValueNotAllowed, UntrustedText.Safe(what), $"job.{key}", fix)));
+        new ValueRule(
+            isWrong, new Fault(AnalysisFaults.ValueNotAllowed, UntrustedText.Sanitize(what), $"job.{key}", fix)));
 
     /// <summary>Leaves out the rows that break a <see cref="ValueRule"/>. With differential privacy, no row may end a
     /// job.</summary>

@@ -26,10 +26,10 @@ public static class SkippedFiles
         yield return Exclude(FileDefect.FeaturesNotFinite, $"the features of the image in '{column}' are not finite",
             "Check the frozen layers for a division by zero or a logarithm of zero, which a blank image can cause.");
         yield return new RowRule($"the file in '{column}' is missing or unreadable",
-            Expression.Test(column, (files, row) => !IsUnreadable(files, row)), Warns: true);
+            Expression.FromPredicate(column, (files, row) => !IsUnreadable(files, row)), Warns: true);
 
         RowRule Exclude(FileDefect defect, string reason, string advice) =>
-            new(reason, Expression.Test(column, (files, row) => files.GetDefect(row) != defect), Warns: true)
+            new(reason, Expression.FromPredicate(column, (files, row) => files.GetDefect(row) != defect), Warns: true)
             {
                 Advice = advice,
             };

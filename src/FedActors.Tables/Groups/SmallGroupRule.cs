@@ -20,7 +20,8 @@ public static class SmallGroupRule
 
     /// <summary>FA-2076, with exit code 2.</summary>
     public static FaultException Refuse(string what, string where, string fix) =>
-        new(new Fault(AnalysisFaults.GroupTooSmall, UntrustedText.Safe(what), where, $"{fix} {SmallCounts.Remedies}"));
+        new(new Fault(
+            AnalysisFaults.GroupTooSmall, UntrustedText.Sanitize(what), where, $"{fix} {SmallCounts.Remedies}"));
 
     /// <summary>FA-2076 for a job whose patients are a small group.</summary>
     /// <param name="reasons">A sentence about those who are left out, or nothing.</param>

@@ -15,7 +15,8 @@ public sealed record HospitalRecords(HospitalId Hospital, PatientRecords Train, 
     public PatientRecords Validation { get; init; } = new(Train.Table, [], []);
 
     /// <summary>Makes some training patients validation patients. The decision depends on each patient alone, and a
-    /// larger share takes the patients of a smaller one too. No test patient changes her set. Call this last.</summary>
+    /// larger share takes the patients of a smaller one too. No test patient changes their set. Call this
+    /// last.</summary>
     /// <param name="share">Of the patients who are not held out, from 0 to 1.</param>
     public HospitalRecords SetAside(double share)
     {
@@ -49,9 +50,9 @@ public sealed record HospitalRecords(HospitalId Hospital, PatientRecords Train, 
 
 /// <summary>The patients of a query, by hospital.</summary>
 /// <param name="Hospitals">Sorted by id. In a simulation, each has training patients.</param>
-/// <param name="OfNoHospital">Patients without a hospital. They only test models.</param>
+/// <param name="UnassignedRecords">Patients without a hospital. They only test models.</param>
 /// <param name="Table">All rows, without the columns that have a special meaning.</param>
-public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, PatientRecords OfNoHospital, Table Table)
+public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, PatientRecords UnassignedRecords, Table Table)
 {
     /// <summary>No measurement of a patient is larger. Sums of squares stay exact below it.</summary>
     public const double MaxValue = 1e15;
@@ -65,9 +66,9 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, PatientRe
     /// <summary>The query's column patient; null if it has none.</summary>
     public Column? PatientIds { get; internal init; }
 
-    /// <summary>For each row, its patient's <see cref="KeyedHoldout.Place(IReadOnlyList{string})">place</see>. Null if
-    /// the column held_out decides.</summary>
-    public Lazy<double[]>? Places { get; internal init; }
+    /// <summary>For each row, its patient's <see cref="KeyedHoldout.ToUnitInterval(IReadOnlyList{string})">place</see>.
+    /// Null if the column held_out decides.</summary>
+    public Lazy<double[]>? HoldoutRanks { get; internal init; }
 
     /// <summary>What the user should know, one sentence each.</summary>
     public ImmutableArray<string> Notes { get; internal init; } = [];
@@ -78,7 +79,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, PatientRe
         return this with
         {
             Hospitals = [.. Hospitals.Select(records => records.Select(filter, table))],
-            OfNoHospital = filter(OfNoHospital) with { Table = table },
+            UnassignedRecords = filter(UnassignedRecords) with { Table = table },
             Table = table,
         };
     }
@@ -88,13 +89,13 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, PatientRe
         this with { Hospitals = [.. Hospitals.Select(records => records.SetAside(share))] };
 
     /// <summary>The training, validation and test records of each hospital.</summary>
-    public IEnumerable<PatientRecords> OfHospitals =>
+    public IEnumerable<PatientRecords> AssignedRecords =>
         Hospitals.SelectMany(records => (PatientRecords[])[records.Train, records.Validation, records.Test]);
 
     internal int[] PatientOf { get; init; } = [];
 
     /// <summary>The records as if one hospital had them all. A patient of several hospitals is one patient.</summary>
-    public PatientRecords Together(IEnumerable<PatientRecords> records)
+    public PatientRecords Pool(IEnumerable<PatientRecords> records)
     {
         int[] rows = [.. records.SelectMany(patientRecords => patientRecords.Rows)];
         var order = CountingSort.OrderOf(Array.ConvertAll(rows, row => PatientOf[row]), Patients);
@@ -102,7 +103,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, PatientRe
     }
 
     /// <summary>How many patients these records belong to. A patient of several hospitals counts once.</summary>
-    public int PatientsOf(IEnumerable<PatientRecords> records)
+    public int CountPatients(IEnumerable<PatientRecords> records)
     {
         var isAmongThem = new bool[Patients];
         foreach (var row in records.SelectMany(patientRecords => patientRecords.InTableOrder.Rows))

@@ -59,7 +59,8 @@ internal sealed class CohortBuilder(
                 + "deal the rows to three: SELECT *, 'h' || (row_number() OVER () % 3 + 1) AS hospital."));
         if (!column.DistinctValues.All(HospitalId.IsValid))
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
-                $"A name in the column hospital has a line break, a tab, or more than {HospitalId.Longest} characters.",
+                $"A name in the column hospital has a line break, a tab, "
+                    + $"or more than {HospitalId.MaxLength} characters.",
                 where,
                 "Check that the column holds the names of hospitals. Correct the name in the file or the query."));
         _notes.CheckHospitals(column);
@@ -101,7 +102,7 @@ internal sealed class CohortBuilder(
             _rowKeys = RowHashes.OfRows(table);
     }
 
-    // For each patient, whether she is held out.
+    // For each patient, whether they are held out.
     private bool[] ChooseHeldOutPatients()
     {
         var hasHeldOutRow = new bool[_patientCount];
@@ -162,7 +163,7 @@ internal sealed class CohortBuilder(
             Patients = _patientCount,
             PatientOf = _patientOf,
             PatientIds = _roles.PatientColumn,
-            Places = _roles.HeldOutColumn is null ? new Lazy<double[]>(PlaceRows) : null,
+            HoldoutRanks = _roles.HeldOutColumn is null ? new Lazy<double[]>(PlaceRows) : null,
             Notes = _notes.ToList(),
         };
     }
@@ -213,7 +214,9 @@ internal sealed class CohortBuilder(
 
     private double[] PlaceRows()
     {
-        var places = _roles.PatientColumn is { } ids ? holdout.Place(ids.DistinctValues) : holdout.Place(_rowKeys!);
+        var places = _roles.PatientColumn is { } ids
+            ? holdout.ToUnitInterval(ids.DistinctValues)
+            : holdout.ToUnitInterval(_rowKeys!);
         return Array.ConvertAll(_patientOf, patient => places[patient]);
     }
 }

@@ -33,7 +33,7 @@ internal static class CountingSort
         // Hashes are spread evenly. So with one group for each hash, most groups hold at most one hash.
         var groupOf = new int[hashes.Length];
         for (var i = 0; i < groupOf.Length; i++)
-            groupOf[i] = KeyedHoldout.PartOf((ulong)(hashes[i] >> 64), hashes.Length);
+            groupOf[i] = KeyedHoldout.GetPartition((ulong)(hashes[i] >> 64), hashes.Length);
         var order = OrderOf(groupOf, hashes.Length);
         Comparison<int> byHash = [MethodImpl(MethodImplOptions.AggressiveOptimization)] (number, other) =>
             hashes[number].CompareTo(hashes[other]);

@@ -98,7 +98,7 @@ public static partial class HospitalChecks
         var namesPerson = PersonNamePattern().IsMatch(column.Name);
         if (!cohort.HasPatientIds)
         {
-            var records = PatientRecords.All(cohort.OfHospitals.Append(cohort.OfNoHospital));
+            var records = PatientRecords.All(cohort.AssignedRecords.Append(cohort.UnassignedRecords));
             return HasSharedValue(column, records, namesPerson ? MinPeople : MinRows);
         }
         // The column patient may have been built from the hospital and this column.

@@ -92,7 +92,7 @@ public sealed class Outcomes
     /// <summary>The number of classes or labels: 2 if binary, 1 if there are no classes.</summary>
     public int Classes { get; }
 
-    /// <summary>For numbers: the size of a label of 1 in the original units. Else 1.</summary>
+    /// <summary>For numbers: the size of a label of 1 in the original units. Otherwise 1.</summary>
     public double Unit { get; }
 
     public int Rows => Kind == OutcomeKind.Labels ? _labels.Length / Classes : _labels.Length;
@@ -105,13 +105,13 @@ public sealed class Outcomes
     /// row after row.</summary>
     public ReadOnlySpan<double> Labels => _labels;
 
-    /// <summary>Survival only; else empty.</summary>
+    /// <summary>Survival only; otherwise empty.</summary>
     public ReadOnlySpan<double> Times => _times;
 
     /// <summary>The time after which each row is at risk. Empty if all rows are at risk from the beginning.</summary>
     public ReadOnlySpan<double> Entries => _entries;
 
-    /// <summary>Survival only; else empty.</summary>
+    /// <summary>Survival only; otherwise empty.</summary>
     public ReadOnlySpan<int> Strata => _strata;
 
     /// <summary>Survival only: the rows by stratum, and within a stratum the longest time first.</summary>

@@ -329,8 +329,8 @@ public sealed partial class Column
     }
 
     /// <summary>
-    /// The number that a word spells, with a decimal point or a decimal comma; else NaN. A comma before exactly three
-    /// digits may separate thousands, so such a word alone is not a number. The rest of its column decides.
+    /// The number that a word spells, with a decimal point or a decimal comma; otherwise NaN. A comma before exactly
+    /// three digits may separate thousands, so such a word alone is not a number. The rest of its column decides.
     /// </summary>
     public static double ParseNumber(string word)
     {

@@ -10,7 +10,7 @@ namespace FedActors.Tables.Patients;
 /// <summary>Checks that a table has the columns of a job, each with the right kind of value.</summary>
 public static class TableRules
 {
-    /// <summary>The fault of the columns that the table lacks, or of one that holds dates; else null.</summary>
+    /// <summary>The fault of the columns that the table lacks, or of one that holds dates; otherwise null.</summary>
     public static Fault? FindMissing(IEnumerable<string> columns, Table table)
     {
         var names = columns.Distinct().ToList();

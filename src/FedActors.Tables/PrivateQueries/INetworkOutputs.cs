@@ -3,7 +3,7 @@ using FedActors.Core.Privacy.Clipping;
 namespace FedActors.Tables.PrivateQueries;
 
 /// <summary>What a network computes for the rows of a <see cref="QueryTable"/>, before a query gets them. Epsilon
-/// trusts it: a patient's outputs follow from her own rows, her own draws and public numbers alone.</summary>
+/// trusts it: a patient's outputs follow from their own rows, their own draws and public numbers alone.</summary>
 public interface INetworkOutputs
 {
     /// <summary>The length of the <see cref="Gradient"/>.</summary>
@@ -13,8 +13,8 @@ public interface INetworkOutputs
     /// the network only predicts.</summary>
     ReadOnlyMemory<float> Gradient { get; }
 
-    /// <inheritdoc cref="IPatientVectors.Expect"/>
-    void Expect(ReadOnlyMemory<int> drawn);
+    /// <inheritdoc cref="IPatientVectors.Prefetch"/>
+    void Prefetch(ReadOnlyMemory<int> drawn);
 
     /// <summary>One output for each row of the next expected patient. They are valid until the next call.</summary>
     /// <exception cref="IncidentException">The runner has failed.</exception>

@@ -7,8 +7,8 @@ public interface IPatientQuery
     /// <summary>The length of <see cref="PatientRows.Scratch"/>.</summary>
     int ScratchLength => 0;
 
-    /// <summary>Writes her vector, which the node then clips. If a number is not finite, she is dropped. The work
-    /// should not depend on her values.</summary>
+    /// <summary>Writes their vector, which the node then clips. If a number is not finite, they are dropped. The work
+    /// should not depend on their values.</summary>
     /// <param name="vector">All zeros, and as long as <see cref="PrivateQuestion.Length"/>, less any
     /// <see cref="INetworkOutputs.Gradient"/>.</param>
     void Write(PatientRows patient, Span<double> vector);
@@ -22,7 +22,7 @@ public interface IPatientQuery
 public readonly ref struct PatientRow
 {
     /// <summary>Multiply what the row adds by this. A patient's weights add up to 1, and are equal except for
-    /// stand-ins among her rows, which have 0.</summary>
+    /// stand-ins among their rows, which have 0.</summary>
     public double Weight { get; init; }
 
     /// <summary>The row of <see cref="QueryColumns.Design"/>.</summary>
@@ -59,17 +59,17 @@ public ref struct PatientRows
     /// <summary>Working memory. It is all zeros for each patient.</summary>
     public Span<double> Scratch { get; internal init; }
 
-    /// <summary>Whether <c>foreach</c> leaves out the stand-ins among a used patient's rows. Her work then depends on
+    /// <summary>Whether <c>foreach</c> leaves out the stand-ins among a used patient's rows. Their work then depends on
     /// their number.</summary>
     public bool SkipsStandIns { get; init; }
 
     /// <summary>The row at hand.</summary>
     public PatientRow Current { get; private set; }
 
-    /// <summary>Begins at her first row.</summary>
+    /// <summary>Begins at their first row.</summary>
     public readonly PatientRows GetEnumerator() => this;
 
-    /// <summary>False after her last row.</summary>
+    /// <summary>False after their last row.</summary>
     public bool MoveNext()
     {
         while (_row + 1 < _end)

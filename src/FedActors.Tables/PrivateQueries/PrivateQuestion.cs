@@ -9,5 +9,5 @@ namespace FedActors.Tables.PrivateQueries;
 public record PrivateQuestion(QueryColumns Columns, int Length, Func<IPatientQuery> CreateQuery) : IQuestion
 {
     /// <inheritdoc/>
-    public virtual ValueTask<Readiness> PrepareAsync(IJobData data) => new(data.Check(this));
+    public virtual ValueTask<Readiness> PrepareAsync(IJobData data) => new(data.CheckReadiness(this));
 }

@@ -51,7 +51,7 @@ public sealed record QueryColumns(JobContext Context)
         .. Factors.Select(factor => factor.Variable).Distinct().Select(variable => variable.Value),
     ];
 
-    /// <summary>FA-4141 if one row needs more than <see cref="MaxOperations"/>; else empty.</summary>
+    /// <summary>FA-4141 if one row needs more than <see cref="MaxOperations"/>; otherwise empty.</summary>
     public IEnumerable<Fault> FindFaults()
     {
         var variables = Context.Columns.Entries.OfType<DerivedColumn>().Select(variable => variable.Value);

@@ -156,13 +156,13 @@ public sealed class QueryTable
 
         public int Patients => table._statuses.Length;
 
-        public int LentLength => network?.GradientLength ?? 0;
+        public int BorrowedLength => network?.GradientLength ?? 0;
 
-        public LentCoordinates Lent { get; private set; }
+        public BorrowedCoordinates Borrowed { get; private set; }
 
         public PatientStatus GetStatus(int patient) => table._statuses[patient];
 
-        public void Expect(ReadOnlyMemory<int> drawn) => network?.Expect(drawn);
+        public void Prefetch(ReadOnlyMemory<int> drawn) => network?.Prefetch(drawn);
 
         public async ValueTask WriteAsync(int patient, Memory<double> vector, CancellationToken cancellationToken)
         {
@@ -172,7 +172,7 @@ public sealed class QueryTable
             Array.Clear(_scratch);
             var rows = new PatientRows(table, first, end, outputs) { Scratch = _scratch };
             query.Write(rows, vector.Span);
-            Lent = new LentCoordinates(network?.Gradient ?? default, query.ScaleGradient(rows));
+            Borrowed = new BorrowedCoordinates(network?.Gradient ?? default, query.ScaleGradient(rows));
             _counter?.AddCall(end - first);
         }
     }

@@ -32,7 +32,7 @@ public record JobPatients(PatientRecords Train, PatientRecords Test) : IJobData,
     /// <summary>Closes the job at a node. A simulation keeps its trainer until it ends.</summary>
     public Func<Task> Close { get; init; } = () => Task.CompletedTask;
 
-    /// <summary>Reads the real patients, if this view has none. Else null.</summary>
+    /// <summary>Reads the real patients, if this view has none. Otherwise null.</summary>
     public Func<IJobData>? ReadLater { get; init; }
 
     public IJobData ReadPatients() => ReadLater?.Invoke() ?? this;
@@ -49,7 +49,7 @@ public record JobPatients(PatientRecords Train, PatientRecords Test) : IJobData,
         };
     }
 
-    public virtual Readiness Check(IQuestion question) => question is PrivateQuestion asked
+    public virtual Readiness CheckReadiness(IQuestion question) => question is PrivateQuestion asked
         ? new Readiness(asked.Columns.Check(Train.Table), 1)
         : ((ITableQuestion)question).Check(this);
 
@@ -115,7 +115,7 @@ public record JobPatients(PatientRecords Train, PatientRecords Test) : IJobData,
 /// <summary>The hospital's half of an exact analysis of a table.</summary>
 public interface ITableQuestion : IQuestion
 {
-    /// <inheritdoc cref="IJobData.Check"/>
+    /// <inheritdoc cref="IJobData.CheckReadiness"/>
     Readiness Check(JobPatients patients) => new(null, 1);
 
     /// <inheritdoc cref="IJobData.AnswerAsync"/>

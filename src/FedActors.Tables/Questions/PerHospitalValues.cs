@@ -13,7 +13,7 @@ public sealed record PerHospitalValues(
     ImmutableArray<HospitalId> Hospitals, int Width, Func<JobPatients, double[]?> Measure)
     : ITableQuestion
 {
-    public int Length => MultiWordEncoding.Measure(Hospitals.Length * Width);
+    public int Length => MultiWordEncoding.GetLength(Hospitals.Length * Width);
 
     private int Index { get; init; } = -1;
 

@@ -27,9 +27,9 @@ public sealed record TableQuestion(int Length, Func<JobPatients, CancellationTok
     /// <inheritdoc cref="AskForReals(int, Func{JobPatients, double[]})"/>
     public static TableQuestion AskForReals(
         int length, Func<JobPatients, CancellationToken, ValueTask<double[]>> sum) =>
-        new(MultiWordEncoding.Measure(length), async (patients, cancellationToken) =>
+        new(MultiWordEncoding.GetLength(length), async (patients, cancellationToken) =>
         {
-            var answer = new double[MultiWordEncoding.Measure(length)];
+            var answer = new double[MultiWordEncoding.GetLength(length)];
             MultiWordEncoding.Write(await sum(patients, cancellationToken), answer);
             return answer;
         })

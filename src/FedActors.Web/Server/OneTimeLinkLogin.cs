@@ -35,7 +35,7 @@ public sealed class OneTimeLinkLogin(int port, Func<string, string?> redeem, Tim
     {
         if (redeem(code) is { } person)
             await context.SignInAsync(new ClaimsPrincipal(new ClaimsIdentity([new(ClaimTypes.Name, person)], "link")));
-        // Whoever has a login may click her link again.
+        // Whoever has a login may click their link again.
         else if (context.User.Identity?.IsAuthenticated != true)
             throw Refuse("This link was used already, or it has expired.");
         return request.RedirectTo("");

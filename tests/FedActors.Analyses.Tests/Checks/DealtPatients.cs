@@ -7,7 +7,6 @@ using FedActors.Simulation.Patients;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.Checks;
 

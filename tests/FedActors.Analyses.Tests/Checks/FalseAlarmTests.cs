@@ -1,5 +1,4 @@
 using System.Globalization;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.Checks;
 

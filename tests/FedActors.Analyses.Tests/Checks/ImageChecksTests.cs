@@ -20,7 +20,6 @@ using FedActors.Tables.Checks;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.Checks;
 
@@ -227,7 +226,8 @@ public sealed class ImageChecksTests : IDisposable
     {
         var training = AnalysisRun.Open(ReadJob(""), AnalysisCatalog.BuiltIn.Create);
         var facts = ((ITableModel)training.Model!).Metadata;
-        var withoutStart = training.Context with { Terms = training.Context.Terms.WithoutStart(), Start = JobStart.None };
+        var withoutStart =
+            training.Context with { Terms = training.Context.Terms.WithoutStart(), Start = JobStart.None };
         var run = AnalysisRun.Open(withoutStart.Compile(), context =>
         {
             var selection = new Selection { Images = decodes ? facts.Network!.ListWatchedImages() : [] };

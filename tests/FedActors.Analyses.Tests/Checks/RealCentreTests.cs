@@ -1,6 +1,5 @@
 using FedActors.Analyses.Tests.Papers;
 using FedActors.Core.Results;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.Checks;
 

@@ -2,7 +2,6 @@ using FedActors.Analyses.Tests.Papers;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Simulation.Patients;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.Checks;
 

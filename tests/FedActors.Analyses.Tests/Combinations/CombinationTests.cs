@@ -2,7 +2,6 @@ using System.Reflection;
 using System.Text.RegularExpressions;
 using FedActors.Core.Results;
 using FedActors.Statistics.Regression;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.Combinations;
 

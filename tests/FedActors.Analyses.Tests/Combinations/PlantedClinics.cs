@@ -7,7 +7,6 @@ using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Patients;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.Combinations;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using FedActors.Protocol.Randomness;
 using FedActors.Simulation.Patients;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.DpAuto;
 

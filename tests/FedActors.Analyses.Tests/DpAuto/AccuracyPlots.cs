@@ -2,7 +2,6 @@ using FedActors.Reports;
 using FedActors.Reports.Plots;
 using FedActors.Simulation.Comparisons;
 using FedActors.Statistics.Evaluation.Measures;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.DpAuto;
 

@@ -1,7 +1,6 @@
 using FedActors.Learning.Adaptation;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.DpAuto;
 

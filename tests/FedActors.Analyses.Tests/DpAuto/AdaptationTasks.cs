@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.DpAuto;
 

@@ -1,6 +1,5 @@
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Inputs;
-using FedActors.TestKit;
 using static FedActors.Analyses.Tests.DpAuto.AccuracyCases;
 
 namespace FedActors.Analyses.Tests.DpAuto;

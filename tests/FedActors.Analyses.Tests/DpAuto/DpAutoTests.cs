@@ -220,7 +220,8 @@ public sealed class DpAutoTests
     {
         var run = Open("logistic-regression", "died", 1, $"privacy.epsilon={epsilon}", "privacy.delta=1e-4").Run;
 
-        Assert.That(PrivacyForecast.Of(run, new JobSize(5, 4000, 4)).TrainingSampleSize!.Verdict, Is.EqualTo(verdict));
+        Assert.That(
+            PrivacyForecast.Compute(run, new JobSize(5, 4000, 4)).TrainingSampleSize!.Verdict, Is.EqualTo(verdict));
     }
 
     [Test]

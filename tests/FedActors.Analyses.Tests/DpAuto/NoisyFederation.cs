@@ -9,7 +9,6 @@ using FedActors.Simulation.Patients;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Designs;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.DpAuto;
 
@@ -43,7 +42,7 @@ internal sealed class NoisyFederation : NoisyRun
     public async Task<Outcome> TrainAsync(ulong seed)
     {
         var finished = await RunAsync(seed);
-        var training = _job.Training!.Refill(TrainedModel.ReadPlan(finished.Result).Design);
+        var training = _job.Training!.WithImputation(TrainedModel.ReadPlan(finished.Result).Design);
         var tested = await PredictAsync(finished.State.Weights);
         return new Outcome(finished.Result, tested, finished.Rounds, await PredictAsync(finished.Trained))
         {

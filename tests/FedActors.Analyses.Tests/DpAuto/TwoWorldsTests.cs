@@ -2,7 +2,6 @@ using System.Numerics.Tensors;
 using FedActors.Core.Noise;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Randomness;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.DpAuto;
 

@@ -4,7 +4,6 @@ using FedActors.Analyses.Tests.Papers;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Imputation;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.Imputation;
 

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text.Json;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.Papers;
 

@@ -1,5 +1,4 @@
 using FedActors.Core.Results;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.Papers;
 

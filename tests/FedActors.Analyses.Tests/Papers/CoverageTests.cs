@@ -1,5 +1,3 @@
-using FedActors.TestKit;
-
 namespace FedActors.Analyses.Tests.Papers;
 
 /// <summary>Regressions with epsilon 1 against the exact fit, on two trials. The Cake target <c>Coverage</c> draws 100

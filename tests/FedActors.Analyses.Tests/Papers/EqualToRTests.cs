@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.Papers;
 

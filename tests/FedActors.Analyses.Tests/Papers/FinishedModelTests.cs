@@ -8,7 +8,6 @@ using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Regression;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Patients;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.Papers;
 

@@ -4,7 +4,6 @@ using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Fits;
 using FedActors.Tables.Patients;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.Papers;
 

@@ -5,7 +5,6 @@ using FedActors.Reports;
 using FedActors.Statistics.Families;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.Regression;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.Papers;
 
@@ -80,7 +79,7 @@ public sealed class NewFamilyTests
     {
         public override string Name => "cloglog";
         public override string Title => "a binomial regression with a complementary log-log link";
-        public override OutcomeRule Outcomes => OutcomeRule.YesOrNo;
+        public override OutcomeRule Outcomes => OutcomeRule.Binary;
         public override Distribution Distribution { get; } = new CloglogBinomial();
     }
 

@@ -277,7 +277,7 @@ public sealed class NoisyPaperTests
 
         var result = (await run.RunAsync(1)).Result;
 
-        Assert.That(run.Run.MeasureNeed(5, run.Hospitals)!.IsMet, Is.False);
+        Assert.That(run.Run.ComputeRequiredSampleSize(5, run.Hospitals)!.IsMet, Is.False);
         Assert.That(result.Warnings.Select(warning => warning.Code), Has.Some.AnyOf(Hidden, "FA-4082"));
         Assert.That(result.FindTable("noise"), Is.Null, "Each shown figure has a row there.");
         Assert.That(PageRenderer.Render(result), Does.Contain(result.Warnings[0].Code));
@@ -295,7 +295,7 @@ public sealed class NoisyPaperTests
 
         var result = (await run.RunAsync(1)).Result;
 
-        Assert.That(run.Run.MeasureNeed(5, run.Hospitals)!.IsMet, Is.True);
+        Assert.That(run.Run.ComputeRequiredSampleSize(5, run.Hospitals)!.IsMet, Is.True);
         Assert.That(result.Warnings, Is.Empty);
         Assert.That(result.Patients, Has.Property("Hospitals").Null.And.Property("Noise").Positive);
         Assert.That(PageRenderer.Render(JobResult.Parse(result.ToBytes())), Does.Contain("Whom it trusts")

@@ -2,7 +2,6 @@ using FedActors.Core.Results;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
 using FedActors.Tables.Questions;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.Papers;
 

@@ -5,7 +5,6 @@ using FedActors.Reports;
 using FedActors.Reports.Papers;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Regression;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.Papers;
 

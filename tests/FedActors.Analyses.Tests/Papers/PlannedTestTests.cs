@@ -6,7 +6,6 @@ using FedActors.Learning.Plans;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Statistics.Evaluation;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.Papers;
 
@@ -66,7 +65,7 @@ public sealed class PlannedTestTests : IDisposable
     public void Only_filters_on_one_column_can_make_a_test_external(string? trained, string tested, Overlap overlap)
     {
         static SelectedPatients Select(string? where) =>
-            SelectedPatients.Of(new JobResult("", "", []) { Where = where });
+            SelectedPatients.FromResult(new JobResult("", "", []) { Where = where });
 
         Assert.That(Select(trained).Compare(Select(tested)), Is.EqualTo(overlap));
     }

@@ -39,7 +39,7 @@ internal sealed record Resampling(string Family, string Formula, string Table, i
             var seed = (ulong)(1000 * Formula.Sum(letter => letter) + set);
             var random = new SplitMix64(seed);
             run.Hospitals = [.. run.Hospitals.Select(_ => Draw(all, rows / hospitals, random.NextUniform))];
-            var isPromised = run.Run.MeasureNeed(hospitals, run.Hospitals)!.IsMet == true;
+            var isPromised = run.Run.ComputeRequiredSampleSize(hospitals, run.Hospitals)!.IsMet == true;
             var terms = (await run.RunAsync(seed)).Result.Terms.ToDictionary(term => term.Name);
             drawn.AddRange(Truths.Select(truth => new DrawnCoefficient(
                 Formula, truth with { Error = widening * truth.Error }, terms[truth.Name], isPromised)));

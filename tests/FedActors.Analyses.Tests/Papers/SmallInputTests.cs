@@ -4,7 +4,6 @@ using FedActors.Learning.Export;
 using FedActors.Reports.Papers;
 using FedActors.Statistics.Describe;
 using FedActors.Tables.Patients;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.Papers;
 

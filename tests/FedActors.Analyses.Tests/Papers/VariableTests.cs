@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.Papers;
 

@@ -5,7 +5,6 @@ using FedActors.Client.Results;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Rehearsals;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.Revisions;
 

@@ -1,5 +1,3 @@
-using FedActors.TestKit;
-
 namespace FedActors.Analyses.Tests.Revisions;
 
 /// <summary>Ties each revision of an analysis to recorded results. See docs/reference/formats.md.</summary>

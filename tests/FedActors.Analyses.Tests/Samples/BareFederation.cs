@@ -12,7 +12,6 @@ using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
-using FedActors.TestKit;
 using FedActors.TestKit.Tables;
 
 namespace FedActors.Analyses.Tests.Samples;
@@ -76,13 +75,13 @@ internal static class BareFederation
             foreach (var hospital in data.Hospitals)
             {
                 var outcome = TabularClientUpdate.Run(settings, patients, model, parameters, hospital.Train,
-                    RoundSeed.Of(seed, hospital.Hospital, round), update, scratch);
+                    RoundSeed.Derive(seed, hospital.Hospital, round), update, scratch);
                 // A constraint would take longer than a small round.
                 if (outcome.HasFailed)
                     Assert.Fail($"The training of {hospital.Hospital} failed in round {round}.");
                 TensorPrimitives.MultiplyAdd(update, (double)hospital.Train.Rows / patients, mean, mean);
             }
-            parameters = server(round).Next(
+            parameters = server(round).Apply(
                 parameters, state, new AggregatedUpdate(mean, patients, data.Hospitals.Length));
             yield return parameters;
         }

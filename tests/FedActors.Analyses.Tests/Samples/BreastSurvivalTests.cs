@@ -7,7 +7,6 @@ using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.Samples;
 

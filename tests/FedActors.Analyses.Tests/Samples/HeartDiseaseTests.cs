@@ -3,7 +3,6 @@ using FedActors.Learning.Plans;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Patients;
-using FedActors.TestKit;
 using FedActors.TestKit.Tables;
 using MathNet.Numerics.Random;
 using MathNet.Numerics.Statistics;
@@ -172,7 +171,8 @@ public class HeartDiseaseTests
         string row, FedAvgSettings settings, FederatedData data, Func<int, IServerOptimizer>? server = null)
     {
         double[][] models = [.. Enumerable.Range(1, 50).Select(seed =>
-            BareFederation.Rounds(data, settings, seed: seed, start: FirstModel(42 + seed % 5), server: server).Last())];
+            BareFederation.Rounds(data, settings, seed: seed, start: FirstModel(42 + seed % 5), server: server)
+                .Last())];
         PatientTable[] tests = [data.Test, .. LoadStandardised().Hospitals.Select(hospital => hospital.Test)];
         var published = SharedFolder.Reference("flamby_published_heart.csv").Single(one => one[0] == row);
         Assert.Multiple(() =>

@@ -1,7 +1,6 @@
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Randomness;
 using FedActors.Statistics.Evaluation.Measures;
-using FedActors.TestKit;
 
 namespace FedActors.Analyses.Tests.Samples;
 

@@ -4,7 +4,6 @@ using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Patients;
-using FedActors.TestKit;
 using MathNet.Numerics.Statistics;
 
 namespace FedActors.Analyses.Tests.Samples;

@@ -7,7 +7,6 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Randomness;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
-using FedActors.TestKit;
 using FedActors.TestKit.Tables;
 using static FedActors.TestKit.Tables.PlainInput;
 
@@ -176,7 +175,7 @@ public static class SampleData
                 Hospitals = [.. cohort.Hospitals.Select(one =>
                     one with { Train = Sorted(one.Train), Test = Sorted(one.Test) })],
             };
-        return FederatedData.Of(cohort, PlainForm.Create([.. inputs(table)], target), source.Where);
+        return FederatedData.FromCohort(cohort, PlainForm.Create([.. inputs(table)], target), source.Where);
 
         // Restores the file's order, because some reference numbers depend on it.
         PatientRecords Sorted(PatientRecords records) =>

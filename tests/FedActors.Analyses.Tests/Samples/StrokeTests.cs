@@ -1,7 +1,6 @@
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Patients;
-using FedActors.TestKit;
 using FedActors.TestKit.Tables;
 
 namespace FedActors.Analyses.Tests.Samples;

@@ -12,7 +12,6 @@ using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Studies;
-using FedActors.TestKit;
 using Microsoft.Extensions.Time.Testing;
 using static FedActors.Protocol.Messages.StudyProtocol;
 
@@ -58,14 +57,14 @@ internal sealed class ReadingHospital : IDisposable
 
     public static StudyPlan Plan(string name, params IEnumerable<CompiledJob> jobs) => new(
         name, "A test.", "", DateOnly.MaxValue, ["eve", "rita"], Hospitals, "ward", ["*"],
-        [.. jobs.Select((job, k) => job.Within(name).Rename($"job-{k}"))], new PrivacyBudget(1000, 1e-3));
+        [.. jobs.Select((job, k) => job.WithStudy(name).Rename($"job-{k}"))], new PrivacyBudget(1000, 1e-3));
 
     public StudyRelayed Sign(StudyPlan plan, string author = "eve") =>
         new(SignedStudy.Sign(default, plan, author, _key));
 
     /// <summary>An unplanned job of the approved study.</summary>
     public JobRelayed Sign(CompiledJob job) =>
-        new(new SignedJob(Approved.Hash, job.Within("approved"), new("", ""), NeedsAll: true, "eve").SignedBy(_key));
+        new(new SignedJob(Approved.Hash, job.WithStudy("approved"), new("", ""), NeedsAll: true, "eve").SignedBy(_key));
 
     /// <summary>Null if the hospital has kept the request.</summary>
     public RequestVerdict? Relay(IStudyQuestion request) => (_inbox.Receive(request) as Answered)?.Answers.Single();

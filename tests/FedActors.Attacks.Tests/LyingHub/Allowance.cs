@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using FedActors.TestKit;
 
 namespace FedActors.Attacks.Tests.LyingHub;
 

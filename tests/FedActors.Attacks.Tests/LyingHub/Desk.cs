@@ -6,7 +6,6 @@ using FedActors.Client.Consoles;
 using FedActors.Infrastructure.Hocon;
 using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Faults;
-using FedActors.TestKit;
 
 namespace FedActors.Attacks.Tests.LyingHub;
 
@@ -37,7 +36,7 @@ internal sealed partial class Desk(TimeProvider clock, string? folder = null) : 
     public void Write(string name, ReadOnlySpan<byte> content)
     {
         var file = Path.Combine(Folder, name);
-        PrivateFile.MakeFolder(Path.GetDirectoryName(file)!);
+        PrivateFile.EnsureFolder(Path.GetDirectoryName(file)!);
         PrivateFile.WriteAllBytes(file, content, isFlushed: false);
     }
 

@@ -41,7 +41,8 @@ internal static class Fields
         type = Nullable.GetUnderlyingType(type) ?? type;
         if (FindItemType(type) is { } item)
             return ListPaths(path, item);
-        return ListMembers(type).SelectMany(member => ListPaths(Append(path, member), member.PropertyType)).Prepend(path);
+        return ListMembers(type).SelectMany(member => ListPaths(Append(path, member), member.PropertyType))
+            .Prepend(path);
     }
 
     /// <summary>The field without its value. A list may also lose one item.</summary>
@@ -86,7 +87,7 @@ internal static class Fields
             HospitalId hospital => [new HospitalId($"{hospital}" == "berlin" ? "paris" : "berlin")],
             Digest digest => [new Digest(Flip(digest.ToBytes(), random))],
             Signature signature => [new Signature(Flip(signature.Span, random))],
-            ByteString bytes => [ByteString.Own(Flip(bytes.Span, random))],
+            ByteString bytes => [ByteString.Wrap(Flip(bytes.Span, random))],
             ImmutableArray<byte> bytes => [ImmutableArray.Create(Flip(bytes.AsSpan(), random))],
             byte[] bytes => [Flip(bytes, random)],
             IDictionary or JsonElement => [Invent(field.Type)],

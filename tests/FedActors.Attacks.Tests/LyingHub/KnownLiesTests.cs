@@ -27,7 +27,7 @@ public sealed class KnownLiesTests
         var outcome = await LieAsync<StudyDetails>("study run one", study =>
         {
             var plan = study.Signed.Plan;
-            var jobs = plan.Jobs.Select(job => CompiledJob.Seal(job.Terms with { Seed = 7 }, job.Settings));
+            var jobs = plan.Jobs.Select(job => CompiledJob.Create(job.Terms with { Seed = 7 }, job.Settings));
             return study with { Signed = study.Signed with { Plan = plan with { Jobs = [.. jobs] } } };
         });
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using FedActors.Infrastructure.Api;
 using FedActors.Infrastructure.Commands;
-using FedActors.TestKit;
 
 namespace FedActors.Attacks.Tests.LyingHub;
 

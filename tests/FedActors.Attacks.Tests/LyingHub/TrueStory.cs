@@ -4,7 +4,6 @@ using FedActors.Infrastructure.Api;
 using FedActors.Infrastructure.Membership;
 using FedActors.Protocol.Identity;
 using FedActors.Simulation.Rehearsals;
-using FedActors.TestKit;
 
 namespace FedActors.Attacks.Tests.LyingHub;
 

@@ -14,7 +14,6 @@ using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Federation;
 using FedActors.Statistics.Regression;
-using FedActors.TestKit;
 
 namespace FedActors.Attacks.Tests.Neighbours;
 
@@ -25,7 +24,7 @@ internal sealed class NeighbourJob
     private const int MaxRepeats = 12;
 
     private static readonly ImmutableArray<HospitalId> Cohort = [new("a"), new("b"), new("c")];
-    private static readonly EphemeralKeys Keys = EphemeralKeys.Of(Cohort);
+    private static readonly EphemeralKeys Keys = EphemeralKeys.Create(Cohort);
     private static readonly PaperStudy Study = new(Keys.Hub);
 
     private readonly AnalysisRun _run;
@@ -67,7 +66,7 @@ internal sealed class NeighbourJob
     public static NeighbourJob Open(JobContext job, GlobalModel? weights, NeighbourJob? earlier)
     {
         var compiled = job.WithHospitals(Study.Signed.Plan.ListHospitalNames()).Compile()
-            .Within(Study.Signed.Plan.Name);
+            .WithStudy(Study.Signed.Plan.Name);
         var run = AnalysisRun.Open(compiled, AnalysisCatalog.BuiltIn.Create);
         if (job.Terms.StartFrom is not null)
         {
@@ -88,7 +87,7 @@ internal sealed class NeighbourJob
     {
         var tables = new NeighbouringTables(random, _run.Context, maxPatients);
         var noise = random.Next();
-        var security = Keys.SecurityOf(Cohort[0]);
+        var security = Keys.GetSecureAggregationOptions(Cohort[0]);
         await using var with = new WatchedHospital(Cohort[0], security, tables.With, noise);
         await using var without = new WatchedHospital(Cohort[0], security, tables.Without, noise);
         await using var changed =
@@ -156,7 +155,7 @@ internal sealed class NeighbourJob
         {
             return false;
         }
-        _rounds.Add(round.Describe(id, Cohort, sum, _state));
+        _rounds.Add(round.CreateRecord(id, Cohort, sum, _state));
         return true;
     }
 }

@@ -31,7 +31,7 @@ internal sealed class NeighbourRound(StepExecutor.RunStep task, WatchedHospital 
     /// <returns>The update with her; null if both hospitals refuse.</returns>
     public async Task<byte[]?> CompareAsync()
     {
-        await CompareAnswersAsync(task with { AsksOnly = true });
+        await CompareAnswersAsync(task with { IsDryRun = true });
         if (await CompareAnswersAsync(task) is not [StepExecutor.Computed first, StepExecutor.Computed second])
             return null;
 
@@ -51,7 +51,7 @@ internal sealed class NeighbourRound(StepExecutor.RunStep task, WatchedHospital 
     /// <summary>Asks a third hospital, at which she has other values.</summary>
     public async Task CompareWorkAsync(WatchedHospital changed)
     {
-        await changed.AnswerAsync(task with { AsksOnly = true });
+        await changed.AnswerAsync(task with { IsDryRun = true });
         Require(await changed.AnswerAsync(task) is StepExecutor.Computed, $"Her values decide about '{Step.Name}'.");
         Require(
             $"{with.Work}" == $"{changed.Work}", $"The work for '{Step.Name}' differs: {with.Work}; {changed.Work}");

@@ -6,7 +6,6 @@ using FedActors.Datasets;
 using FedActors.Datasets.Queries;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Patients;
-using FedActors.TestKit;
 
 namespace FedActors.Attacks.Tests.Neighbours;
 

@@ -53,7 +53,7 @@ internal sealed class WatchedHospital : IHospitalData
                     Draw = MadeUpNetwork.DrawByContent,
                 },
         };
-        var policy = SimulatedPrivacy.PolicyOf(id, NeighbouringTables.NominalPatients) with
+        var policy = SimulatedPrivacy.CreatePolicy(id, NeighbouringTables.NominalPatients) with
         {
             // The ledger then refuses a job with the largest epsilon.
             Lifetime = new(50, 1e-4),
@@ -93,7 +93,7 @@ internal sealed class WatchedHospital : IHospitalData
     public async ValueTask<StepExecutor.Result> AnswerAsync(StepExecutor.RunStep task)
     {
         // The hospitals share the job. The first one that checks a step also binds its parts for the others.
-        WorkCounter.Current = task.AsksOnly ? null : Work;
+        WorkCounter.Current = task.IsDryRun ? null : Work;
         var result = await _trainer.RunAsync(task);
         if (result is not StepExecutor.Computed)
             return result;
@@ -147,7 +147,7 @@ internal sealed class WatchedHospital : IHospitalData
     {
         public IJobData Restrict(PatientSets sets) => hospital._patients = (JobPatients)all.Restrict(sets);
 
-        public Readiness Check(IQuestion question) => throw new NotSupportedException();
+        public Readiness CheckReadiness(IQuestion question) => throw new NotSupportedException();
 
         public ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken cancellationToken) =>
             throw new NotSupportedException();
@@ -165,14 +165,14 @@ internal sealed class WatchedHospital : IHospitalData
         public ExpectedVectors(IPatientVectors all)
         {
             _all = all;
-            all.Expect(Enumerable.Range(0, all.Patients).ToArray());
+            all.Prefetch(Enumerable.Range(0, all.Patients).ToArray());
         }
 
         public int Patients => _all.Patients;
 
-        public int LentLength => _all.LentLength;
+        public int BorrowedLength => _all.BorrowedLength;
 
-        public LentCoordinates Lent => _all.Lent;
+        public BorrowedCoordinates Borrowed => _all.Borrowed;
 
         public PatientStatus GetStatus(int patient) => _all.GetStatus(patient);
 

@@ -9,7 +9,6 @@ using FedActors.Protocol.Studies;
 using FedActors.Reports.Studies;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Patients;
-using FedActors.TestKit;
 
 namespace FedActors.Attacks.Tests.PrintedFilters;
 

@@ -29,7 +29,7 @@ internal class Partner
 
     protected static long[] Write(double[] numbers)
     {
-        var words = new double[MultiWordEncoding.Measure(numbers.Length)];
+        var words = new double[MultiWordEncoding.GetLength(numbers.Length)];
         MultiWordEncoding.Write(numbers, words);
         return Array.ConvertAll(words, word => (long)word);
     }

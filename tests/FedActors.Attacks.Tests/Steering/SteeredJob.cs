@@ -4,7 +4,6 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.TestKit;
 
 namespace FedActors.Attacks.Tests.Steering;
 

@@ -37,7 +37,7 @@ internal sealed class SumForger(Func<SumStep, long[]?> forge) : Partner
         var sums = 0;
         return new SumForger(step =>
         {
-            if (step.Question.Length != MultiWordEncoding.Measure(imputations * Derivatives.GetLength(parameters)))
+            if (step.Question.Length != MultiWordEncoding.GetLength(imputations * Derivatives.GetLength(parameters)))
                 return null;
             return Write(Repeat(Lead(parameters, sums++), imputations));
         });

@@ -1,7 +1,6 @@
 using FedActors.Core.Steps;
 using FedActors.Protocol.Identity;
 using FedActors.Tables.Questions;
-using FedActors.TestKit;
 
 namespace FedActors.Attacks.Tests.Steering;
 

@@ -79,7 +79,7 @@ public sealed class JobResultTests
         var result = new JobResult("job", "regression", []) { MinimumCount = 5 };
         using var text = new StringWriter();
 
-        ResultTablePrinter.PrintTables(Terminal.ConsoleOn(text, plain: true, colours: false), result);
+        ResultTablePrinter.PrintTables(Terminal.CreateConsole(text, plain: true, colours: false), result);
 
         Assert.That($"{text}", Does.Contain("are rounded"));
     }

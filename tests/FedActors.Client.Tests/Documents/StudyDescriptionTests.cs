@@ -206,7 +206,8 @@ public sealed class StudyDescriptionTests
         var access = new AccessLevelText(plan, [job], StudyPlan.DefaultMinimumCount, colluders: 1);
 
         var description =
-            new StudyDescription(plan, [job], new DataDictionary(job.Context.Dictionary), AnalysisCatalog.BuiltIn, access);
+            new StudyDescription(
+                plan, [job], new DataDictionary(job.Context.Dictionary), AnalysisCatalog.BuiltIn, access);
 
         Assert.That(description.Describe(job, "Job").Facts,
             Does.Contain(new Fact("Dropouts tolerated", $"{missing} hospitals")));

@@ -20,7 +20,7 @@ public sealed class HugeJobTests
             "many patterns" => [.. Enumerable.Range(0, NamePattern.MaxPatterns).Select(i => $"{i}*"), "a*"],
             _ => ["a*"],
         };
-        var input = new string('a', kind == "a long input" ? NamePattern.Longest + 1 : 60);
+        var input = new string('a', kind == "a long input" ? NamePattern.MaxLength + 1 : 60);
         var columns = string.Join('\n', patterns.Select(pattern => $"\"{pattern}\" {{ type = number }}"));
         var text = $"job {{ name = j, dataset = ward, analysis = describe, inputs = [{input}]\n"
             + $"dictionary {{ {columns} }} }}";

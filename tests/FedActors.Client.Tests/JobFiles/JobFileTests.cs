@@ -59,8 +59,10 @@ public sealed class JobFileTests
         {
             Outcome = ModelTraits.Of(kind).Outcomes[0],
         };
-        Assert.That(new FedAvgSettings().WithModelDefaults(model), Is.EqualTo(new FedAvgSettings { LearningRate = rate }));
-        Assert.That(new FedAvgSettings { LearningRate = 0.3 }.WithModelDefaults(model), Is.EqualTo(new FedAvgSettings { LearningRate = 0.3 }));
+        Assert.That(
+            new FedAvgSettings().WithModelDefaults(model), Is.EqualTo(new FedAvgSettings { LearningRate = rate }));
+        Assert.That(new FedAvgSettings { LearningRate = 0.3 }.WithModelDefaults(model),
+            Is.EqualTo(new FedAvgSettings { LearningRate = 0.3 }));
     }
 
     [Test]

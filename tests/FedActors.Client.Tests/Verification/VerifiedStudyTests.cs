@@ -75,7 +75,7 @@ public sealed class VerifiedStudyTests
     [Test]
     public void A_revoked_key_can_invent_neither_a_job_nor_a_further_run()
     {
-        var invented = CompiledJob.Seal(Planned.Terms with { Name = "other" }, "{ }");
+        var invented = CompiledJob.Create(Planned.Terms with { Name = "other" }, "{ }");
         var amended = Sign(_first.Plan with { Version = 2, Reason = "More." }, "ada");
         CompiledJob[] listed = [Planned, invented, Planned.Rename("job.run2")];
         var jobs = Array.ConvertAll(listed, job => Submit(job, "gone"));
@@ -89,9 +89,10 @@ public sealed class VerifiedStudyTests
     [TestCase(false, 2)]
     public void An_amendment_gives_a_new_revision_only_to_a_job_that_has_not_begun(bool hasBegun, int expected)
     {
-        var old = CompiledJob.Seal(Planned.Terms, SettingsJson.Write(new JobSettings { Revision = 1 }));
-        var updated = CompiledJob.Seal(Planned.Terms, SettingsJson.Write(new JobSettings { Revision = 2 }));
-        var other = CompiledJob.Seal(Planned.Terms, SettingsJson.Write(new JobSettings { Revision = 2, Patients = 9 }));
+        var old = CompiledJob.Create(Planned.Terms, SettingsJson.Write(new JobSettings { Revision = 1 }));
+        var updated = CompiledJob.Create(Planned.Terms, SettingsJson.Write(new JobSettings { Revision = 2 }));
+        var other =
+            CompiledJob.Create(Planned.Terms, SettingsJson.Write(new JobSettings { Revision = 2, Patients = 9 }));
         var second = Sign(_first.Plan with { Version = 2, Reason = "More.", Jobs = [old] }, "ada");
         var study = Check(second, [Answer(second, Hospitals[0], hasBegun)], hasBegun ? [Submit(Planned, "ada")] : []);
 
@@ -172,7 +173,7 @@ public sealed class VerifiedStudyTests
         var folder = new IdentityFolder(Path.Combine(_folder, name));
         var invitation = InvitationFile.Read(_office.Invite(name, role, _folder, Day));
         _office.Admit([folder.Join(invitation, TimeProvider.System.GetUtcNow())]);
-        _keys[name] = SigningKey.Own(PrivateFile.Read(folder.KeyFile));
+        _keys[name] = SigningKey.Wrap(PrivateFile.Read(folder.KeyFile));
     }
 
     private SignedStudy Sign(StudyPlan plan, string author) =>

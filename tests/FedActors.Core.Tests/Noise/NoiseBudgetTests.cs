@@ -21,7 +21,7 @@ public sealed class NoiseBudgetTests
     {
         var job = CreateJob(new PrivacyPlan(mode, Epsilon: 3, SamplingRate: rate));
         var budget = new NoiseBudget(job.Privacy) { Parts = 200, MostCostlySum = 20, SumsPerPart = localSteps };
-        var sum = StepNoise.ForSum(job, budget, length: 1000, parts).ChooseGrid(Hospitals).Event(rate: 1, steps: 1);
+        var sum = StepNoise.ForSum(job, budget, length: 1000, parts).ChooseGrid(Hospitals).ToDpEvent(rate: 1, steps: 1);
         var paid = budget.Terms.Release with { Steps = parts * localSteps };
 
         foreach (var order in (double[])[2, 3, 12, 63, 1024])
@@ -60,7 +60,7 @@ public sealed class NoiseBudgetTests
                 Assert.That(
                     hospitals * (noise.WeightCap * encoding.Scale + 12 * grid.ShareSigma),
                     Is.LessThan(Math.ScaleB(1, bits - 1)));
-                Assert.That(Measure(grid.Event(rate: 1, steps: 1), 12), Is.LessThanOrEqualTo(Measure(paid, 12)));
+                Assert.That(Measure(grid.ToDpEvent(rate: 1, steps: 1), 12), Is.LessThanOrEqualTo(Measure(paid, 12)));
             }
         }
     }
@@ -88,7 +88,7 @@ public sealed class NoiseBudgetTests
         foreach (var (round, attempt, parts) in new[] { (1, 1, 6), (1, 2, 6), (2, 1, 3) })
             ledger = ((LedgerDecision.Allowed)Charge(round, attempt, parts)).Next;
 
-        Assert.That(ledger.Grants.Single().Left, Is.EqualTo(1));
+        Assert.That(ledger.Grants.Single().RemainingReleases, Is.EqualTo(1));
         Assert.That(((LedgerDecision.Denied)Charge(2, 2, 3)).Reason, Is.TypeOf<PrivacyRefusal.GrantExhausted>());
         Assert.That(Charge(3, 1, 1), Is.TypeOf<LedgerDecision.Allowed>());
 
@@ -101,5 +101,5 @@ public sealed class NoiseBudgetTests
         new JobContext(new JobTerms("job", new ParticipationRules()), new JobSettings()).With(privacy);
 
     private static double Measure(DpEvent release, double order) =>
-        RdpAccountant.Empty([order]).Compose(release).Spent(1e-9).Epsilon;
+        RdpAccountant.Empty([order]).Compose(release).ComputeSpent(1e-9).Epsilon;
 }

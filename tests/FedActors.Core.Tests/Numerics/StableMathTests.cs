@@ -34,9 +34,9 @@ public sealed class StableMathTests
     [Test]
     public void A_root_is_found_from_its_safe_side()
     {
-        var root = BracketedRoot.NotAbove(x => 2 - x * x, 0, 100, 1e-15);
+        var root = BracketedRoot.FindNonPositive(x => 2 - x * x, 0, 100, 1e-15);
         Assert.That(root, Is.EqualTo(Math.Sqrt(2)).Within(1e-14));
         Assert.That(root * root, Is.GreaterThanOrEqualTo(2));
-        Assert.Throws<ArgumentException>(() => BracketedRoot.NotAbove(x => x, 0, 1, 1e-15));
+        Assert.Throws<ArgumentException>(() => BracketedRoot.FindNonPositive(x => x, 0, 1, 1e-15));
     }
 }

@@ -14,8 +14,10 @@ public sealed class CalibrationTests
         foreach (var (epsilon, rate, steps) in targets)
         {
             double Spent(double noise) =>
-                RdpAccountant.Standard.Compose(new DpEvent.SampledGaussian(rate, noise, steps)).Spent(1e-6).Epsilon;
-            var (found, spent) = NoiseCalibration.Noise(RdpAccountant.Standard, epsilon, 1e-6, rate, steps);
+                RdpAccountant.Standard.Compose(new DpEvent.SampledGaussian(rate, noise, steps)).ComputeSpent(1e-6)
+                    .Epsilon;
+            var (found, spent) =
+                NoiseCalibration.FindNoiseMultiplier(RdpAccountant.Standard, epsilon, 1e-6, rate, steps);
 
             Assert.That(spent.Epsilon, Is.LessThanOrEqualTo(epsilon).And.EqualTo(Spent(found)));
             Assert.That(Spent(found * (1 - 2e-9)), Is.GreaterThan(epsilon));
@@ -28,7 +30,7 @@ public sealed class CalibrationTests
     {
         foreach (var row in ReferenceTable.Of("i_calibrated_sigma_rdp"))
             Assert.That(
-                NoiseCalibration.Noise(RdpAccountant.Standard, row["target_eps"], row["delta"], row["q"],
+                NoiseCalibration.FindNoiseMultiplier(RdpAccountant.Standard, row["target_eps"], row["delta"], row["q"],
                     row.Steps).NoiseMultiplier,
                 Is.LessThanOrEqualTo(row["sigma_dp_accounting_tol1e-6"] * (1 + 1e-5)), row.Line);
     }
@@ -40,11 +42,12 @@ public sealed class CalibrationTests
         foreach (var row in ReferenceTable.Of("dp_epsilon", "learning"))
             Assert.That(
                 RdpAccountant.Integer.Compose(new DpEvent.SampledGaussian(row["q"], row["sigma"], row.Steps))
-                    .Spent(row["delta"]).Epsilon,
+                    .ComputeSpent(row["delta"]).Epsilon,
                 Is.EqualTo(row["epsilon"]).Within(1e-9).Percent, row.Line);
         foreach (var row in ReferenceTable.Of("dp_sigma", "learning"))
             Assert.That(
-                NoiseCalibration.Noise(RdpAccountant.Integer, row["epsilon"], row["delta"], row["q"], row.Steps)
+                NoiseCalibration.FindNoiseMultiplier(
+                    RdpAccountant.Integer, row["epsilon"], row["delta"], row["q"], row.Steps)
                     .NoiseMultiplier,
                 Is.EqualTo(row["sigma"]).Within(1e-6).Percent, row.Line);
     }
@@ -55,24 +58,27 @@ public sealed class CalibrationTests
         var spent = RdpAccountant.Standard.Compose(new DpEvent.SampledGaussian(0.02, 1.4, 500));
 
         Assert.That(
-            NoiseCalibration.Noise(spent, 3, 1e-6, 0.02, 500).NoiseMultiplier,
-            Is.GreaterThan(NoiseCalibration.Noise(RdpAccountant.Standard, 3, 1e-6, 0.02, 500).NoiseMultiplier));
+            NoiseCalibration.FindNoiseMultiplier(spent, 3, 1e-6, 0.02, 500).NoiseMultiplier,
+            Is.GreaterThan(
+                NoiseCalibration.FindNoiseMultiplier(RdpAccountant.Standard, 3, 1e-6, 0.02, 500).NoiseMultiplier));
         Assert.That(
-            Assert.Throws<FaultException>(() => NoiseCalibration.Noise(spent, 0.5, 1e-6, 0.02, 1))!.Faults.Single()
+            Assert.Throws<FaultException>(() =>
+                NoiseCalibration.FindNoiseMultiplier(spent, 0.5, 1e-6, 0.02, 1))!.Faults.Single()
                 .Number,
             Is.EqualTo(PrivacyFaults.BudgetOutOfReach));
     }
 
     [Test]
     public void Where_no_noise_is_needed_the_least_is_given() =>
-        Assert.That(NoiseCalibration.Noise(RdpAccountant.Standard, 1e6, 1e-3, 0.5, 1).NoiseMultiplier,
+        Assert.That(NoiseCalibration.FindNoiseMultiplier(RdpAccountant.Standard, 1e6, 1e-3, 0.5, 1).NoiseMultiplier,
             Is.EqualTo(PrivacyRange.MinNoiseMultiplier));
 
     [Test]
     public void Every_bad_argument_is_reported() =>
         Assert.That(
             Assert.Throws<FaultException>(() =>
-                NoiseCalibration.Noise(RdpAccountant.Standard, 0, 1, 2, 0))!.Faults.Select(fault => fault.Number),
+                NoiseCalibration.FindNoiseMultiplier(RdpAccountant.Standard, 0, 1, 2, 0))!.Faults.Select(fault =>
+                    fault.Number),
             Is.EqualTo((FaultNumber[])
             [
                 PrivacyFaults.EpsilonOutOfRange, PrivacyFaults.DeltaOutOfRange, PrivacyFaults.SamplingRateOutOfRange,

@@ -18,7 +18,7 @@ public sealed class LoweredDeltaTests
 
         Assert.That(jobs, Is.InRange(1, CountAdmitted(First) - 1));
         var together = RdpAccountant.Integer.Compose(new DpEvent.SampledGaussian(1, 10, jobs));
-        Assert.That(together.Spent(Lowered.Delta).Epsilon, Is.InRange(3.9, Lowered.Epsilon));
+        Assert.That(together.ComputeSpent(Lowered.Delta).Epsilon, Is.InRange(3.9, Lowered.Epsilon));
     }
 
     private static int CountAdmitted(PrivacyBudget limit)

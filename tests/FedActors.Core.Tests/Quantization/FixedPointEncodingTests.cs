@@ -198,8 +198,8 @@ public sealed class FixedPointEncodingTests
         foreach (var (whole, weight) in (((long, long), long)[])[((5000, -70), 40), ((-9000, 1), 60), ((1, 2), 100)])
         {
             var residues = new byte[code.Bytes];
-            code.EncodeWhole(0, [whole.Item1], residues);
-            code.EncodeWhole(1, [whole.Item2], residues);
+            code.EncodeIntegers(0, [whole.Item1], residues);
+            code.EncodeIntegers(1, [whole.Item2], residues);
             code.WriteDetails(new UpdateDetails(weight), residues);
             sum.Add(residues);
         }
@@ -213,7 +213,7 @@ public sealed class FixedPointEncodingTests
     public void Whole_numbers_that_do_not_fit_the_code_are_refused()
     {
         var code = new FixedPointEncoding(32, 3, 100, 1, 2);
-        Assert.Throws<IndexOutOfRangeException>(() => code.EncodeWhole(0, [1, 2, 3], new byte[code.Bytes]));
+        Assert.Throws<IndexOutOfRangeException>(() => code.EncodeIntegers(0, [1, 2, 3], new byte[code.Bytes]));
         Assert.Throws<ArgumentException>(() => code.WriteDetails(new UpdateDetails(101), new byte[code.Bytes]));
         Assert.Throws<ArgumentException>(() => code.WriteDetails(new UpdateDetails(0), new byte[code.Bytes]));
     }

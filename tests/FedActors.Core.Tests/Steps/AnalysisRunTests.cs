@@ -30,7 +30,8 @@ public sealed class AnalysisRunTests
 
         var first = run.PlanRound(AnalysisState.Empty, Hospitals);
         var second = run.PlanRound(Update(first), Hospitals);
-        var charges = new[] { first.Price(new RoundId("job", 1, 1)), second.Price(new RoundId("job", 2, 1)) };
+        var charges = new[] { first.CreateChargeRequest(new RoundId("job", 1, 1)),
+            second.CreateChargeRequest(new RoundId("job", 2, 1)) };
 
         Assert.That(charges[0].PlanHash, Is.EqualTo(charges[1].PlanHash));
         Assert.That(charges.Select(charge => charge.Releases), Is.EqualTo([1, 3]));
@@ -106,7 +107,7 @@ public sealed class AnalysisRunTests
     [TestCase("""{"secure-aggregation":{"range":0}}""", "FA-1005", "job.secure-aggregation.range")]
     public void Settings_that_were_written_by_hand_are_checked(string settings, string code, string where)
     {
-        var refused = Assert.Throws<FaultException>(() => JobContext.Read(CompiledJob.Seal(Plain.Terms, settings)))!;
+        var refused = Assert.Throws<FaultException>(() => JobContext.Read(CompiledJob.Create(Plain.Terms, settings)))!;
 
         Assert.That((refused.Faults[0].Code, refused.Faults[0].Where), Is.EqualTo((code, where)));
     }

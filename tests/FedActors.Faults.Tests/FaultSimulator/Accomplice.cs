@@ -5,7 +5,6 @@ using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.SecureSum;
-using FedActors.TestKit;
 using static FedActors.Protocol.Messages.RoundProtocol;
 
 namespace FedActors.Faults.Tests.FaultSimulator;
@@ -69,7 +68,8 @@ internal sealed class Accomplice(FaultSimulator world)
         var vector = new byte[round.Encoding.Bytes];
         round.Encoding.Encode(new double[round.Encoding.Values], weight: MadeUpData.PatientsEach, vector);
         using var key = SecretKey.Copy(loot.Key);
-        var forged = SumForger.Forge(key, offer with { KeyId = key.Identify() }, history.GetSumShape(round), vector);
+        var forged =
+            SumForger.Forge(key, offer with { KeyId = key.ComputeKeyId() }, history.GetSumShape(round), vector);
         return offered with { Previous = forged };
     }
 

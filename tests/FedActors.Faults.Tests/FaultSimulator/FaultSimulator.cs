@@ -11,7 +11,6 @@ using FedActors.Protocol.Keys;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Payloads;
 using FedActors.Protocol.Studies;
-using FedActors.TestKit;
 
 namespace FedActors.Faults.Tests.FaultSimulator;
 
@@ -58,7 +57,7 @@ internal sealed class FaultSimulator : IDisposable
         var keys = Scenario.Hospitals.ToDictionary(hospital => hospital, _ => CreateKey());
         var members = keys.Select(pair => KeyValuePair.Create(pair.Key, pair.Value.Public));
         _researcher = CreateKey();
-        _reader = HybridKey.Draw(new SeededSource(Time.DrawSeed()));
+        _reader = HybridKey.Generate(new SeededSource(Time.DrawSeed()));
         var reader = RecipientKey.Sign(_reader.Public, _researcher);
         Person[] people = [new(Researcher, Role.Researcher, _researcher.Public) { Reader = reader }];
         Identity = new HubIdentity(hubKey, new Roster(hubKey.Public, members) { People = [.. people] });

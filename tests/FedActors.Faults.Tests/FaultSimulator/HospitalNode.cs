@@ -18,7 +18,6 @@ using FedActors.Protocol.Keys;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
-using FedActors.TestKit;
 
 namespace FedActors.Faults.Tests.FaultSimulator;
 
@@ -241,7 +240,7 @@ internal sealed class HospitalNode : Node, IJobHistoryCache
         private readonly StepExecutor _trainer = new(hospital._site, _ => { });
         private StepExecutor.RunStep? _task;
 
-        public bool RunsScript => _task is { AsksOnly: false, HasVector: false, Round.Run.Limits.RunsScript: true };
+        public bool RunsScript => _task is { IsDryRun: false, HasVector: false, Round.Run.Limits.RunsScript: true };
 
         protected override void Receive(object message, Mailbox? sender)
         {
@@ -256,7 +255,7 @@ internal sealed class HospitalNode : Node, IJobHistoryCache
             var charges = hospital.Ledger.Charges;
             var result = _trainer.RunAsync(task).AsTask().Result;
             charges = hospital.Ledger.Charges - charges;
-            Invariants.Require(charges == 0 || !task.AsksOnly, $"{hospital} paid for a question.");
+            Invariants.Require(charges == 0 || !task.IsDryRun, $"{hospital} paid for a question.");
             if (result is StepExecutor.Computed trained)
                 hospital.World.Invariants.CheckUpdate(hospital, task, trained.Update, charges);
             if (result is StepExecutor.Computed && hospital.World.DiesAtWrite())

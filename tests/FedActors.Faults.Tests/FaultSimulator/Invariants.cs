@@ -430,7 +430,8 @@ internal sealed class Invariants(FaultSimulator world)
         if (reason == PrivacyFaults.BudgetExhausted)
             return ledgers.Any(ledger => ledger.Spent.Epsilon + job.Privacy.Epsilon > world.Scenario.Budget.Epsilon);
         if (reason == PrivacyFaults.GrantExhausted)
-            return ledgers.Any(ledger => ledger.Grants.Any(grant => grant.Job == job.Name && grant.Left == 0));
+            return ledgers.Any(ledger =>
+                ledger.Grants.Any(grant => grant.Job == job.Name && grant.RemainingReleases == 0));
         // The disk has lost the withdrawal. Or the hospital had signed the result, and now takes the job for done.
         if (world.OldDisk.HasLost && reason.IsAnyOf(StudyFaults.ApprovalRefused, StudyFaults.JobRunsOnce))
             return true;

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Machines;
-using FedActors.TestKit;
 
 namespace FedActors.Faults.Tests.FaultSimulator;
 

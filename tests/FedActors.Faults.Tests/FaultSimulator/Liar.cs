@@ -94,6 +94,6 @@ internal sealed class Liar(FaultSimulator world)
         var bytes = original.Span.ToArray();
         var bit = (int)(Time.DrawSeed() % (ulong)(8 * bytes.Length));
         bytes[bit / 8] ^= (byte)(1 << bit % 8);
-        return ByteString.Own(bytes);
+        return ByteString.Wrap(bytes);
     }
 }

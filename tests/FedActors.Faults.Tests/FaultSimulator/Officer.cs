@@ -4,7 +4,6 @@ using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
-using FedActors.TestKit;
 
 namespace FedActors.Faults.Tests.FaultSimulator;
 

@@ -85,7 +85,8 @@ internal sealed class Request(SimulatedConnection connection, ConnectionMachine.
             return;
         _reached?.Post(new GatewayMachine.Disconnected(connection.Hospital.Id, ask.Question), null);
         connection.Hub = World.Cluster.FindOther(_hub);
-        End(new ConnectionMachine.NoAnswer(new Fault(RuntimeFaults.HubUnreachable, reason, "", ""), wasCut), null);
+        End(new ConnectionMachine.NoAnswer(new Fault(InfrastructureFaults.HubUnreachable, reason, "", ""), wasCut),
+            null);
     }
 
     private void End(object reply, Lead? lead)

@@ -9,7 +9,6 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Groups;
-using FedActors.TestKit;
 
 namespace FedActors.Faults.Tests.FaultSimulator;
 
@@ -203,7 +202,7 @@ internal sealed record Scenario(
           privacy { mode = patient-distributed, epsilon = 2 }
           participation.deadline = 10s, secure-aggregation.phase-deadline = 10s
         }
-        """, "job.conf", []).Compile().Within(ChooseStudy(name));
+        """, "job.conf", []).Compile().WithStudy(ChooseStudy(name));
 
     public static CompiledJob Forbidden(ImmutableArray<HospitalId> hospitals) =>
         RequireAll(Noisy(Refused, MaxRounds), hospitals);

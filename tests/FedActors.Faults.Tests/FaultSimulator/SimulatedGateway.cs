@@ -23,7 +23,7 @@ internal sealed class SimulatedGateway(HubNode hub) : SimulatedActor(
     {
         World.Invariants.HubView.Note(file.Bytes.Span);
         if (Lead!.Awaited.Remove((hospital, file.FileHash!.Value), out var awaited))
-            World.Network.PassUp(World.Hospitals[hospital], Find(awaited.Asker)!, awaited.Message.With(file));
+            World.Network.PassUp(World.Hospitals[hospital], Find(awaited.ReplyTo)!, awaited.Message.With(file));
     }
 
     protected override bool IsRoutine(object message) =>
@@ -54,7 +54,7 @@ internal sealed class SimulatedGateway(HubNode hub) : SimulatedActor(
         switch (effect)
         {
             case GatewayMachine.Watch watch:
-                var asker = Find(watch.Asker)!;
+                var asker = Find(watch.Requester)!;
                 Lead!.Askers[++_conversations] = asker;
                 asker.AddWatcher(this);
                 break;
@@ -70,9 +70,9 @@ internal sealed class SimulatedGateway(HubNode hub) : SimulatedActor(
                     World.Invariants.HubView.Note(payload.Bytes.Span);
                 break;
             case GatewayMachine.AwaitFile file:
-                Lead!.Up[file.Hospital].CheckArrival(Find(file.Asker)!, file.Message);
+                Lead!.Up[file.Hospital].CheckArrival(Find(file.ReplyTo)!, file.Message);
                 Lead.Awaited[(file.Hospital, file.Message.GetPayload().FileHash!.Value)] = file;
-                Lead.Down[file.Hospital].NoteSent(Find(file.Asker)!, new SessionProtocol.FileRequested(default));
+                Lead.Down[file.Hospital].NoteSent(Find(file.ReplyTo)!, new SessionProtocol.FileRequested(default));
                 AnswerAtOnce(new GatewayMachine.FileAwaited(file, IsAllowed: true));
                 break;
             case not (GatewayMachine.CloseJobFiles or GatewayMachine.CloseHospitalFiles

@@ -3,7 +3,6 @@ using FedActors.Hub.Cluster;
 using FedActors.Hub.Gateway;
 using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Machines;
-using FedActors.TestKit;
 
 namespace FedActors.Faults.Tests.FaultSimulator;
 

@@ -18,7 +18,6 @@ using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Studies;
-using FedActors.TestKit;
 using Microsoft.Extensions.Time.Testing;
 using static FedActors.Protocol.Messages.StudyProtocol;
 
@@ -102,13 +101,13 @@ public sealed class ApprovalTests : IDisposable
     {
         Relay(new StudyRelayed(_study));
         var job = Submit("planned", Describe);
-        Assert.That(Judge.Judge(job).Number, Is.EqualTo(JobFaults.ApprovalPending));
+        Assert.That(Judge.Evaluate(job).Number, Is.EqualTo(JobFaults.ApprovalPending));
 
         Approve();
-        Assert.That(Judge.Judge(job).Verdict, Is.EqualTo(Verdict.Approved));
+        Assert.That(Judge.Evaluate(job).Verdict, Is.EqualTo(Verdict.Approved));
 
         _studyLog.Add(new StudyEvent.StudyRefused(_clock.GetUtcNow(), "trial", "officer", "The vote has expired."));
-        Assert.That(Judge.Judge(job).Verdict, Is.EqualTo(Verdict.Withdrawn));
+        Assert.That(Judge.Evaluate(job).Verdict, Is.EqualTo(Verdict.Withdrawn));
     }
 
     [Test]
@@ -117,11 +116,11 @@ public sealed class ApprovalTests : IDisposable
         Approve();
         var job = Submit("planned", Describe);
         _clock.SetUtcNow(new DateTimeOffset(2027, 12, 31, 23, 59, 59, TimeSpan.Zero));
-        Assert.That(Judge.Judge(job).Verdict, Is.EqualTo(Verdict.Approved));
+        Assert.That(Judge.Evaluate(job).Verdict, Is.EqualTo(Verdict.Approved));
 
         _clock.Advance(TimeSpan.FromSeconds(1));
 
-        Assert.That(Judge.Judge(job).Number, Is.EqualTo(StudyFaults.StudyEnded));
+        Assert.That(Judge.Evaluate(job).Number, Is.EqualTo(StudyFaults.StudyEnded));
     }
 
     [Test]
@@ -156,7 +155,7 @@ public sealed class ApprovalTests : IDisposable
         Assert.That(Relay(new JobRelayed(signed.SignedBy(_keys["hub"]))),
             Is.EqualTo(JobFaults.SignerUnknown));
         // The study has planned this job, but nobody has asked to run it.
-        Assert.That(Judge.Judge(signed.Hash).Verdict, Is.EqualTo(Verdict.Unknown));
+        Assert.That(Judge.Evaluate(signed.Hash).Verdict, Is.EqualTo(Verdict.Unknown));
     }
 
     [Test]
@@ -168,7 +167,7 @@ public sealed class ApprovalTests : IDisposable
 
         Relay(new JobRelayed(job));
 
-        Assert.That(Judge.Judge(job.Hash).Number, Is.EqualTo(JobFaults.OfferNotSigned));
+        Assert.That(Judge.Evaluate(job.Hash).Number, Is.EqualTo(JobFaults.OfferNotSigned));
     }
 
     [Test]
@@ -239,7 +238,7 @@ public sealed class ApprovalTests : IDisposable
         _maximum = AccessLevel.Private;
 
         Assert.That(Ask(noisy).Number, Is.EqualTo(StudyFaults.AccessAbovePolicy));
-        Assert.That(Judge.JudgeRelease("trial.noisy").Verdict, Is.EqualTo(Verdict.Refused));
+        Assert.That(Judge.EvaluateRelease("trial.noisy").Verdict, Is.EqualTo(Verdict.Refused));
         Assert.That(Ask(_study.Hash).Reason,
             Does.Contain("planned is needed for answers without differential privacy (job planned)")
             .And.Contain("trusted is needed for exploring without differential privacy"));
@@ -338,7 +337,7 @@ public sealed class ApprovalTests : IDisposable
 
         _people = _people.RemoveAll(person => person.Name == "rita");
 
-        Assert.That(Judge.Judge(job).Number, Is.EqualTo(JobFaults.SignerUnknown));
+        Assert.That(Judge.Evaluate(job).Number, Is.EqualTo(JobFaults.SignerUnknown));
     }
 
     [Test]
@@ -351,8 +350,8 @@ public sealed class ApprovalTests : IDisposable
 
         Begin(first);
 
-        Assert.That(Judge.Judge(first).Verdict, Is.EqualTo(Verdict.Approved));
-        Assert.That(Judge.Judge(second).Number, Is.EqualTo(JobFaults.StudyBudgetSpent));
+        Assert.That(Judge.Evaluate(first).Verdict, Is.EqualTo(Verdict.Approved));
+        Assert.That(Judge.Evaluate(second).Number, Is.EqualTo(JobFaults.StudyBudgetSpent));
     }
 
     [TestCase(7, true)]
@@ -388,7 +387,7 @@ public sealed class ApprovalTests : IDisposable
 
         Approve(snapshot: Digest.Of("one more patient"u8));
 
-        Assert.That(Judge.Judge(job).Number, Is.EqualTo(StudyFaults.JobRunsOnce));
+        Assert.That(Judge.Evaluate(job).Number, Is.EqualTo(StudyFaults.JobRunsOnce));
     }
 
     [Test]
@@ -398,10 +397,10 @@ public sealed class ApprovalTests : IDisposable
         Begin(Submit("planned", Describe));
 
         var second = Submit("all-but-one", $"{Describe}, where = \"x < 10\"");
-        Assert.That(Judge.Judge(second).Number, Is.EqualTo(JobFaults.ApprovalPending));
+        Assert.That(Judge.Evaluate(second).Number, Is.EqualTo(JobFaults.ApprovalPending));
 
         ApproveJob("all-but-one");
-        Assert.That(Judge.Judge(second).Verdict, Is.EqualTo(Verdict.Approved));
+        Assert.That(Judge.Evaluate(second).Verdict, Is.EqualTo(Verdict.Approved));
     }
 
     [Test]
@@ -473,9 +472,9 @@ public sealed class ApprovalTests : IDisposable
 
         Begin(first);
 
-        Assert.That(Judge.Judge(first).Verdict, Is.EqualTo(Verdict.Approved));
-        Assert.That(Judge.Judge(second).Verdict, Is.EqualTo(Verdict.Pending));
-        Assert.That(Judge.Judge(planned).Verdict, Is.EqualTo(Verdict.Approved));
+        Assert.That(Judge.Evaluate(first).Verdict, Is.EqualTo(Verdict.Approved));
+        Assert.That(Judge.Evaluate(second).Verdict, Is.EqualTo(Verdict.Pending));
+        Assert.That(Judge.Evaluate(planned).Verdict, Is.EqualTo(Verdict.Approved));
     }
 
     [TestCase("formula = \"x ~ high * y\", population = many", null)]
@@ -625,10 +624,10 @@ public sealed class ApprovalTests : IDisposable
         Amend(plan => plan with { Jobs = plan.Jobs.Add(job) });
         var added = Submit(job);
 
-        Assert.That(Judge.Judge(added).Reason, Does.Contain("approved version 2"));
+        Assert.That(Judge.Evaluate(added).Reason, Does.Contain("approved version 2"));
         Assert.That(Ask(Submit("planned", Describe)).Verdict, Is.EqualTo(Verdict.Approved));
         Approve();
-        Assert.That(Judge.Judge(added).Verdict, Is.EqualTo(Verdict.Approved));
+        Assert.That(Judge.Evaluate(added).Verdict, Is.EqualTo(Verdict.Approved));
     }
 
     [Test]
@@ -638,7 +637,7 @@ public sealed class ApprovalTests : IDisposable
         var wider = _study;
 
         Amend(plan => plan with { Columns = ["x"], Jobs = [] });
-        Assert.That(Judge.Judge(_study.Hash).Verdict, Is.EqualTo(Verdict.Approved));
+        Assert.That(Judge.Evaluate(_study.Hash).Verdict, Is.EqualTo(Verdict.Approved));
 
         _study = wider;
         Relay(new StudyRelayed(wider));
@@ -709,7 +708,7 @@ public sealed class ApprovalTests : IDisposable
 
         Amend(plan => plan with { IsRetracted = true });
 
-        Assert.That(Judge.Judge(job).Number, Is.EqualTo(StudyFaults.StudyEnded));
+        Assert.That(Judge.Evaluate(job).Number, Is.EqualTo(StudyFaults.StudyEnded));
         Assert.That(Amend(plan => plan with { IsRetracted = false }), Is.EqualTo(StudyFaults.StudyEnded));
     }
 
@@ -720,11 +719,11 @@ public sealed class ApprovalTests : IDisposable
         Begin(Submit("planned", Describe));
         Begin(Submit("explored", Describe));
         var second = Submit("planned.run2", Describe);
-        Assert.That(Judge.Judge(second).Verdict, Is.EqualTo(Verdict.Pending));
+        Assert.That(Judge.Evaluate(second).Verdict, Is.EqualTo(Verdict.Pending));
 
         Approve(snapshot: Digest.Of("corrected"u8));
 
-        Assert.That(Judge.Judge(second).Verdict, Is.EqualTo(Verdict.Approved));
+        Assert.That(Judge.Evaluate(second).Verdict, Is.EqualTo(Verdict.Approved));
         Begin(second);
         Assert.That(Ask(Submit("planned.run3", Describe)).Reason, Does.Contain("Exploring waits"));
     }
@@ -752,7 +751,7 @@ public sealed class ApprovalTests : IDisposable
 
         Relay(new JobRelayed(second));
 
-        Assert.That(Judge.Judge(second.Hash).Verdict, Is.EqualTo(Verdict.Pending));
+        Assert.That(Judge.Evaluate(second.Hash).Verdict, Is.EqualTo(Verdict.Pending));
     }
 
     [TestCase("", Verdict.Pending)]
@@ -763,7 +762,7 @@ public sealed class ApprovalTests : IDisposable
 
         var job = Submit("other", keys);
 
-        Assert.That(Judge.Judge(job).Verdict, Is.EqualTo(verdict));
+        Assert.That(Judge.Evaluate(job).Verdict, Is.EqualTo(verdict));
     }
 
     [TestCase("", "FA-8132")]
@@ -801,12 +800,12 @@ public sealed class ApprovalTests : IDisposable
             ApproveJob(job);
         Assert.That(ListNumbers(reconciledAt: 7), Is.All.EqualTo(HospitalFaults.LedgerNotReconciled));
         Assert.That(ListNumbers(reconciledAt: 8), Is.All.Null);
-        Assert.That(Judge.Judge(done).Number, Is.EqualTo(StudyFaults.JobRunsOnce));
+        Assert.That(Judge.Evaluate(done).Number, Is.EqualTo(StudyFaults.JobRunsOnce));
 
         IEnumerable<FaultNumber?> ListNumbers(long reconciledAt)
         {
             var facts = Site.GatherFacts() with { LedgerReconciledAt = reconciledAt };
-            return jobs.Select(job => new JobAuthorizer(_reader, _studyLog.Read(), facts).Judge(job).Number);
+            return jobs.Select(job => new JobAuthorizer(_reader, _studyLog.Read(), facts).Evaluate(job).Number);
         }
     }
 
@@ -855,7 +854,7 @@ public sealed class ApprovalTests : IDisposable
 
         _studyLog.Add(new StudyEvent.Restored(_clock.GetUtcNow(), default, LedgerRecord: null, []));
 
-        Assert.That(Judge.Judge(_study.Hash).Verdict, Is.EqualTo(Verdict.Withdrawn));
+        Assert.That(Judge.Evaluate(_study.Hash).Verdict, Is.EqualTo(Verdict.Withdrawn));
     }
 
     [Test]
@@ -882,12 +881,13 @@ public sealed class ApprovalTests : IDisposable
 
         var judge = new JobAuthorizer(_reader, _studyLog.Read(), Site.GatherFacts() with { NominalPatients = nominal });
 
-        Assert.That(judge.Judge(job).Verdict, Is.EqualTo(nominal < 20 ? Verdict.Pending : Verdict.Approved));
+        Assert.That(judge.Evaluate(job).Verdict, Is.EqualTo(nominal < 20 ? Verdict.Pending : Verdict.Approved));
     }
 
     private static CompiledJob Write(string name, string keys) => Compile(SmallFederation.JobText(name, keys));
 
-    private static CompiledJob Compile(string text) => JobFile.FromText(text, "job.conf", []).Compile().Within("trial");
+    private static CompiledJob Compile(string text) =>
+        JobFile.FromText(text, "job.conf", []).Compile().WithStudy("trial");
 
     // Returns why the hospital has not kept the request.
     private FaultNumber? Relay(StudyProtocol.IStudyQuestion relayed) =>
@@ -922,7 +922,7 @@ public sealed class ApprovalTests : IDisposable
     private CompiledJob Regress(string keys, string name = "other") => JobFile.FromText($$"""
         job { name = {{name}}, analysis = regression, family = gaussian, {{keys}}
           dataset = ward, {{SmallFederation.Dictionary}} }
-        """, "job.conf", [], study: _study.Plan).Compile().Within("trial");
+        """, "job.conf", [], study: _study.Plan).Compile().WithStudy("trial");
 
     // As a researcher's client compiles it.
     private CompiledJob Prepare(string keys)
@@ -947,7 +947,7 @@ public sealed class ApprovalTests : IDisposable
     private void ApproveJob(string job) =>
         _studyLog.Add(new StudyEvent.JobDecided(_clock.GetUtcNow(), $"trial.{job}", "officer", IsApproved: true, ""));
 
-    private RequestVerdict Ask(Digest job) => Judge.Judge(job);
+    private RequestVerdict Ask(Digest job) => Judge.Evaluate(job);
 
     private void Run(Digest job)
     {

@@ -45,7 +45,7 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
         var (before, lost) =
             (Ledgers[Restored].Ledger.Head, new LedgerHead(9, Digest.Of([9]), new PrivacyBudget(0.1, 0)));
         using var present = SigningKey.Create(SecureRandomSource.Instance);
-        var head = SignedLedgerHead.By(former, Restored, "ward", lost);
+        var head = SignedLedgerHead.Sign(former, Restored, "ward", lost);
         LedgerDecision Witness() => Ledgers[Restored].Witness(head, present.Public, DateTimeOffset.UnixEpoch);
 
         Assert.That(((LedgerDecision.Denied)Witness()).Reason.What, Does.Contain($"{lost}"));

@@ -14,7 +14,6 @@ using FedActors.Protocol.Messages;
 using FedActors.Protocol.Randomness;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Federation;
-using FedActors.TestKit;
 using FedActors.TestKit.Tables;
 
 namespace FedActors.Faults.Tests.Rounds;
@@ -24,7 +23,7 @@ namespace FedActors.Faults.Tests.Rounds;
 public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon)
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-test-").FullName;
-    private readonly EphemeralKeys _keys = EphemeralKeys.Of(Participants);
+    private readonly EphemeralKeys _keys = EphemeralKeys.Create(Participants);
     private readonly Dictionary<HospitalId, MemoryJobStore> _stores = Participants.ToDictionary(
         one => one, _ => new MemoryJobStore());
     private JobAuthorization? _authorization;
@@ -108,9 +107,9 @@ public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon
     /// <param name="random">The source of the hospital's noise.</param>
     protected HospitalSite CreateSite(HospitalId hospital, PrivacyLedgerFile ledger, IRandomSource random)
     {
-        var policy = SimulatedPrivacy.PolicyOf(hospital, 12) with { Scope = "ward" };
+        var policy = SimulatedPrivacy.CreatePolicy(hospital, 12) with { Scope = "ward" };
         var data = Sites.Single(site => site.Hospital == hospital).ToData();
-        return new HospitalSite(hospital, data, _keys.SecurityOf(hospital), TestPlans.OnlyTraining)
+        return new HospitalSite(hospital, data, _keys.GetSecureAggregationOptions(hospital), TestPlans.OnlyTraining)
         {
             Privacy = new HospitalPrivacyOptions(policy, ledger, null, random, TimeProvider.System),
             FixedAuthorization = _authorization,

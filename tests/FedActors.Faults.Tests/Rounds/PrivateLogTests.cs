@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using Akka.Event;
-using FedActors.TestKit;
 
 namespace FedActors.Faults.Tests.Rounds;
 

@@ -210,7 +210,7 @@ public sealed class PrivateRoundTests : IDisposable
         public ValueTask<IJobData> OpenAsync(
             HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken cancellationToken) => new(this);
 
-        public Readiness Check(IQuestion question) => new(null, 1);
+        public Readiness CheckReadiness(IQuestion question) => new(null, 1);
 
         public ValueTask<IDisposable?> ReserveAsync(CancellationToken cancellationToken) => new(reserve());
 

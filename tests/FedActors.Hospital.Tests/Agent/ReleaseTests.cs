@@ -46,7 +46,7 @@ public sealed class ReleaseTests : IDisposable
     public async Task A_question_gets_no_entry_and_is_refused_if_the_record_is_damaged()
     {
         var task = CreateTask(TestPlans.Small());
-        task = task with { AsksOnly = true };
+        task = task with { IsDryRun = true };
         Assert.That(await RunAsync(task), Is.InstanceOf<StepExecutor.Prepared>());
         Assert.That(_releases.Entries, Is.Empty);
 

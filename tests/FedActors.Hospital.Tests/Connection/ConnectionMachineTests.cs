@@ -17,7 +17,8 @@ public sealed class ConnectionMachineTests : IDisposable
 {
     private static readonly HospitalId Berlin = new("berlin");
     private static readonly MadeUpStudy Members = new([Berlin]);
-    private static readonly NoAnswer Silence = new(new Fault(RuntimeFaults.HubUnreachable, "Away.", "", ""), false);
+    private static readonly NoAnswer Silence =
+        new(new Fault(InfrastructureFaults.HubUnreachable, "Away.", "", ""), false);
 
     private static readonly ConnectionMachine.InboxMessage Ready =
         new(1, new RoundProtocol.Ready(new("job", 1, 1), Berlin));
@@ -155,7 +156,7 @@ public sealed class ConnectionMachineTests : IDisposable
     private Effect[] Challenge(int term)
     {
         var challenge = new Challenge(Berlin, Last<SessionHello>().Nonce, Digest.Of([(byte)term]), term);
-        return Answer<SessionHello>(challenge with { Signature = Members.HubKey.Sign(challenge.Statement()) });
+        return Answer<SessionHello>(challenge with { Signature = Members.HubKey.Sign(challenge.ComputeHash()) });
     }
 
     private T Last<T>() => _effects.OfType<AskHub>().Select(ask => ask.Question).OfType<T>().Last();

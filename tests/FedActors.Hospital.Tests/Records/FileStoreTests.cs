@@ -53,7 +53,7 @@ public sealed class FileStoreTests : IDisposable
         var book = StudyLog.Empty;
         foreach (var (name, author) in new[] { ("a", "ada"), ("b", "ada"), ("c", "sam") })
         {
-            var job = (MadeUpStudy.Job with { Terms = MadeUpStudy.Job.Terms.Attach(Weights) }).Within(name);
+            var job = (MadeUpStudy.Job with { Terms = MadeUpStudy.Job.Terms.Attach(Weights) }).WithStudy(name);
             var plan = MadeUpStudy.Plan(MadeUpStudy.NameHospitals(3));
             plan = plan with { Name = name, Jobs = [job, job.Rename("twin")] };
             var signed = new SignedStudy(default, plan, author, default);

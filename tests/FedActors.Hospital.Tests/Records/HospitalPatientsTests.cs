@@ -24,7 +24,7 @@ public sealed class HospitalPatientsTests
     public void WriteNode()
     {
         Directory.Delete(_folder, recursive: true);
-        PrivateFile.MakeFolder(Data);
+        PrivateFile.EnsureFolder(Data);
         WritePatients(100);
     }
 
@@ -37,7 +37,7 @@ public sealed class HospitalPatientsTests
     public void The_shipped_hospital_files_let_no_patient_decide_about_another_one(string name)
     {
         var plan = Shipped(name);
-        HoldoutKeyFile.Write(HoldoutKeyFile.BesideLedger(plan.Settings.Privacy!.Ledger), HoldoutKeyFile.Draw());
+        HoldoutKeyFile.Write(HoldoutKeyFile.BesideLedger(plan.Settings.Privacy!.Ledger), HoldoutKeyFile.GenerateKey());
         var all = Trained(plan);
         Assert.That(all, Has.Count.InRange(50, 99), "some train and some are held out");
         foreach (var gone in (int[])[0, 17, 99])
@@ -72,7 +72,7 @@ public sealed class HospitalPatientsTests
         var kept = File.ReadAllText(key);
         File.Delete(key);
         Assert.That(() => Trained(plan), Refused("is missing", $"fedactors privacy holdout-key --file {key}"));
-        HoldoutKeyFile.Write(key, HoldoutKeyFile.Draw());
+        HoldoutKeyFile.Write(key, HoldoutKeyFile.GenerateKey());
         Assert.That(
             () => Trained(plan), Refused("differs from the key of the node's last start", "privacy new-population"));
         File.WriteAllText(key, "no key");
@@ -89,7 +89,7 @@ public sealed class HospitalPatientsTests
         Assert.That(() => Trained(plan), Refused("is missing", "'fedactors privacy create', which makes both"));
         File.WriteAllText(PathOf("ward.ledger"), "restored without its key");
         Assert.That(() => Trained(plan), Refused("is missing", $"'fedactors privacy holdout-key --file {key}'."));
-        HoldoutKeyFile.Write(key, HoldoutKeyFile.Draw());
+        HoldoutKeyFile.Write(key, HoldoutKeyFile.GenerateKey());
         Start(plan);
         Assert.That(Trained(plan), Has.Count.InRange(30, 99));
         Assert.That(File.Exists(PathOf("state", "holdout-key")), Is.False);
@@ -99,7 +99,7 @@ public sealed class HospitalPatientsTests
     public void With_a_ledger_no_patient_may_change_anothers_row()
     {
         const string Mixed = "SELECT *, age > (SELECT avg(age) FROM 'patients.csv') AS old FROM 'patients.csv'";
-        HoldoutKeyFile.Write(PathOf("ward.ledger.holdout-key"), HoldoutKeyFile.Draw());
+        HoldoutKeyFile.Write(PathOf("ward.ledger.holdout-key"), HoldoutKeyFile.GenerateKey());
         Assert.That(FaultsOf(NodeOf(Mixed, Privacy)), Does.Contain("FA-2040"));
         Assert.That(FaultsOf(NodeOf(Mixed)), Is.Empty);
     }

@@ -248,7 +248,7 @@ public sealed class PrivacyLedgerFileTests
     public void Acknowledged_records_survive_a_kill_at_any_point()
     {
         using var key = SigningKey.Create(SecureRandomSource.Instance);
-        var newer = SignedLedgerHead.By(
+        var newer = SignedLedgerHead.Sign(
             key, new HospitalId("berlin"), "ward", new LedgerHead(9, Digest.Of([1]), new PrivacyBudget(0.1, 0)));
         Func<PrivacyLedgerFile, LedgerDecision>[] script =
         [
@@ -338,7 +338,7 @@ public sealed class PrivacyLedgerFileTests
             Charge(ledger, "a", 1);
             File.Copy(Path, Path + ".backup");
             Charge(ledger, "b", 1);
-            newest = SignedLedgerHead.By(key, new HospitalId("berlin"), "ward", ledger.Ledger.Head);
+            newest = SignedLedgerHead.Sign(key, new HospitalId("berlin"), "ward", ledger.Ledger.Head);
         }
         File.Copy(Path + ".backup", Path, overwrite: true);
 
@@ -386,19 +386,19 @@ public sealed class PrivacyLedgerFileTests
         Charge(ledger, "a", 2);
         var made = old with { Sequence = 99 };
 
-        ledger.Witness(SignedLedgerHead.By(other, berlin, "ward", made), key.Public, Now);
-        ledger.Witness(SignedLedgerHead.By(key, berlin, "elsewhere", made), key.Public, Now);
-        ledger.Witness(SignedLedgerHead.By(key, berlin, "ward", old), key.Public, Now);
-        ledger.Witness(SignedLedgerHead.By(key, berlin, "ward", ledger.Ledger.Head), key.Public, Now);
+        ledger.Witness(SignedLedgerHead.Sign(other, berlin, "ward", made), key.Public, Now);
+        ledger.Witness(SignedLedgerHead.Sign(key, berlin, "elsewhere", made), key.Public, Now);
+        ledger.Witness(SignedLedgerHead.Sign(key, berlin, "ward", old), key.Public, Now);
+        ledger.Witness(SignedLedgerHead.Sign(key, berlin, "ward", ledger.Ledger.Head), key.Public, Now);
         Assert.That(ledger.Ledger.Contradiction, Is.Null);
 
-        ledger.Witness(SignedLedgerHead.By(key, berlin, "ward", old with { Hash = Digest.Of([1]) }), key.Public, Now);
+        ledger.Witness(SignedLedgerHead.Sign(key, berlin, "ward", old with { Hash = Digest.Of([1]) }), key.Public, Now);
         Assert.That(ledger.Ledger.Contradiction, Is.Not.Null, "a known sequence number with a different hash");
     }
 
     [Test]
     public void A_folder_that_cannot_be_flushed_is_reported() =>
-        Assert.That(() => FolderFlush.Of("/nowhere/at/all/ward.ledger"),
+        Assert.That(() => FolderFlush.FlushParent("/nowhere/at/all/ward.ledger"),
             Throws.InstanceOf<IOException>().With.Message.Contains("/nowhere/at/all"));
 
     [Test]

@@ -278,7 +278,8 @@ public sealed class OfferTests
         SmallJob[] jobs =
         [
             .. caps.Select(cap => small.WithSums(sums => sums with { WeightCap = cap })),
-            .. rates.Select(rate => small.WithTraining(settings => settings with { LearningRate = rate, LocalSteps = 30 })),
+            .. rates.Select(rate =>
+                small.WithTraining(settings => settings with { LearningRate = rate, LocalSteps = 30 })),
             small.WithModel(model => model with { Kind = ModelKind.Mlp, Hidden = [3] }),
             Noisy,
         ];

@@ -37,7 +37,7 @@ public sealed class ResultTests : IDisposable
 
         var released = _hub.Ask<Released>(Ids[0], WantRelease(result, verdicts));
 
-        using var key = released.Boxes.Single().Open(_hub.Study.Reader)!;
+        using var key = released.Boxes.Single().Unwrap(_hub.Study.Reader)!;
         var outcome = JobOutcome.Parse(ResultPart.Outcome.Decrypt(key, result.Content.Bytes))!;
         var claim = outcome.Claim(_hub.Authorization.Study, _hub.Authorization.SignedJob);
         Assert.That(
@@ -59,8 +59,8 @@ public sealed class ResultTests : IDisposable
         outcome = changesModel
             ? outcome with { Model = Digest.Of([1]) }
             : outcome with { Result = (JobResult.Parse(outcome.Result) with { MinimumCount = 77 }).ToBytes() };
-        var forged = SealedResult.Pack(
-            jobKey, history, key, outcome.ToBytes(), room: 0, hasFailed: false, SecureRandomSource.Instance);
+        var forged = SealedResult.Encrypt(
+            jobKey, history, key, outcome.ToBytes(), paddedLength: 0, hasFailed: false, SecureRandomSource.Instance);
 
         var verdicts = Sign(forged, Ids[..4]);
 
@@ -201,7 +201,7 @@ public sealed class ResultTests : IDisposable
 
         var letter = _hub[0].Said.OfType<Reported>().Single().Progress;
 
-        using var key = letter.Boxes.Single().Open(_hub.Study.Reader)!;
+        using var key = letter.Boxes.Single().Unwrap(_hub.Study.Reader)!;
         var text = letter.Read(key, _hub.Authorization.SignedJob.Hash, (_, _) => true);
         Assert.That(
             JobProgressReport.Parse(text)!.Rounds.Single().TotalWeight, Is.EqualTo(5 * MadeUpData.PatientsEach));

@@ -119,7 +119,7 @@ public sealed class UpdateTests : IDisposable
         for (var hospital = 0; hospital < 4; hospital++)
             _hub[hospital].Restart();
         _hub.BeginGeneration(Ids[..4]);
-        _hub.Sums.Add(Forge(offered.Offer with { KeyId = stolen.Identify() }, stolen));
+        _hub.Sums.Add(Forge(offered.Offer with { KeyId = stolen.ComputeKeyId() }, stolen));
 
         var answer = _hub.Ask<Declined>(Ids[0], _hub.MakeOffer(isGuarded: true, Ids[..4]));
 

@@ -18,7 +18,7 @@ namespace FedActors.Hub.Tests.Api;
 public sealed class OperatorHubTests : ActorTest
 {
     private static readonly SignedJob Signed = MadeUpHub.SignJob(new ParticipationRules());
-    private static readonly Fault Full = new(RuntimeFaults.DiskLow, "The disk is full.", "", "Free some space.");
+    private static readonly Fault Full = new(InfrastructureFaults.DiskLow, "The disk is full.", "", "Free some space.");
 
     [Test]
     [Category("Slow")]

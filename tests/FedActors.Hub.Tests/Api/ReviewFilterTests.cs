@@ -16,7 +16,8 @@ public sealed class ReviewFilterTests
 
         var view = ReviewFilter.Apply(failed);
 
-        string[] texts = [view.Scheduled.Reason, $"{view.Scheduled.Fault}", ReviewFilter.Apply(waiting).Scheduled.Reason];
+        string[] texts =
+            [view.Scheduled.Reason, $"{view.Scheduled.Fault}", ReviewFilter.Apply(waiting).Scheduled.Reason];
         Assert.That(texts, Has.None.Contain("seventh"));
         Assert.That(view.Scheduled.Fault!.Number, Is.EqualTo(JobFaults.JobFailed));
         Assert.That(view.Progress ?? view.Scheduled.Progress, Is.Null);

@@ -20,7 +20,7 @@ public sealed class RoundReportTests
     private static readonly HospitalId Berlin = new("berlin"), Paris = new("paris");
 
     private static readonly Fault Full =
-        new(RuntimeFaults.DiskLow, "The disk of the hub's database is full.", "", "Free it.");
+        new(InfrastructureFaults.DiskLow, "The disk of the hub's database is full.", "", "Free it.");
 
     [Test]
     public void The_command_writes_the_warning_about_a_start_from_an_unfinished_job()

@@ -58,7 +58,7 @@ public sealed class AggregatorHostTests : ActorTest
 
         other.Send(_host, attach);
 
-        other.Send(_host, new SessionProtocol.SessionHello(AggregatorHost.LineName, Nonce));
+        other.Send(_host, new SessionProtocol.SessionHello(AggregatorHost.SessionName, Nonce));
         other.ExpectMsg<SessionProtocol.Challenge>();
         other.ExpectNoMsg(TimeSpan.FromMilliseconds(20));
     }
@@ -95,7 +95,7 @@ public sealed class AggregatorHostTests : ActorTest
             payload => end.Seal(0, ControlSerializer.Manifest, payload)))
             _caller.Send(seat, piece);
 
-        _caller.FishForMessage<SessionProtocol.Heartbeat>(heartbeat => heartbeat.Heard == end.Sent);
+        _caller.FishForMessage<SessionProtocol.Heartbeat>(heartbeat => heartbeat.Heard == end.LastSent);
         Assert.That(HostilePayloads.Gadget.Effects, Is.Zero);
     }
 
@@ -103,8 +103,8 @@ public sealed class AggregatorHostTests : ActorTest
     public void A_leader_of_another_version_gets_no_challenge()
     {
         _caller.Send(
-            _host, new SessionProtocol.SessionHello(AggregatorHost.LineName, Digest.Of([9])) { Protocol = null });
-        _caller.Send(_host, new SessionProtocol.SessionHello(AggregatorHost.LineName, Nonce));
+            _host, new SessionProtocol.SessionHello(AggregatorHost.SessionName, Digest.Of([9])) { Protocol = null });
+        _caller.Send(_host, new SessionProtocol.SessionHello(AggregatorHost.SessionName, Nonce));
 
         Assert.That(_caller.ExpectMsg<SessionProtocol.Challenge>().Nonce, Is.EqualTo(Nonce));
     }
@@ -119,10 +119,10 @@ public sealed class AggregatorHostTests : ActorTest
 
     private Digest Call()
     {
-        _caller.Send(_host, new SessionProtocol.SessionHello(AggregatorHost.LineName, Nonce));
+        _caller.Send(_host, new SessionProtocol.SessionHello(AggregatorHost.SessionName, Nonce));
         var challenge = _caller.ExpectMsg<SessionProtocol.Challenge>();
-        Assert.That(_hub.Key.Public.Verifies(challenge.Statement(), challenge.Signature), Is.True);
-        return SessionProtocol.ComputeSessionId(AggregatorHost.LineName, Nonce, challenge.HubNonce);
+        Assert.That(_hub.Key.Public.Verify(challenge.ComputeHash(), challenge.Signature), Is.True);
+        return SessionProtocol.ComputeSessionId(AggregatorHost.SessionName, Nonce, challenge.HubNonce);
     }
 
     // When the host answers a call, it has handled all earlier messages.
@@ -133,7 +133,7 @@ public sealed class AggregatorHostTests : ActorTest
     }
 
     private static SessionEndpoint EndOf(Digest session, SigningKey key) =>
-        new(session, AggregatorHost.LineName, isHospital: true, key, key.Public, 1 << 20);
+        new(session, AggregatorHost.SessionName, isHospital: true, key, key.Public, 1 << 20);
 
     private static SessionProtocol.Envelope Attach(Digest session, SigningKey key)
     {

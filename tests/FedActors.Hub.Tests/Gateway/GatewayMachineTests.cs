@@ -93,7 +93,7 @@ public sealed class GatewayMachineTests : IDisposable
     public void A_large_payload_is_offered_as_a_file_before_its_message_leaves_without_it()
     {
         Handle(WantMail(heard: 0));
-        var model = Payload.Of(ByteString.Own(new byte[Payload.MaxSmall + 1]));
+        var model = Payload.Of(ByteString.Wrap(new byte[Payload.MaxInlineBytes + 1]));
 
         var effects =
             Handle(new SendToHospital(Berlin, new RoundProtocol.StartSent(new RoundId("job", 1, 1), model)), Asker);
@@ -126,7 +126,7 @@ public sealed class GatewayMachineTests : IDisposable
         var offer =
             new RoundOffer(new RoundId("job", 1, 1), default, default, Serial: 1, isGuarded, [Berlin], [Berlin]);
         Handle(new SendToHospital(Berlin, new RoundProtocol.Offered(offer, OfferStage.Usual)), Asker);
-        var vector = MadeUpHub.Fill(1, 2 * Payload.MaxSmall);
+        var vector = MadeUpHub.Fill(1, 2 * Payload.MaxInlineBytes);
         var upload = new RoundProtocol.Upload(offer.Id, default, MadeUpHub.Contribute(Berlin), vector)
             .WithChunkChecksums();
         var named = upload.With(upload.Vector.Words.WithoutBytes());
@@ -171,7 +171,7 @@ public sealed class GatewayMachineTests : IDisposable
     private MailRequested WantMail(long heard)
     {
         var wanted = new MailRequested(Berlin, _berlin.Session, heard, TimeSpan.FromSeconds(15));
-        return wanted with { Signature = Key.Sign(wanted.Statement()) };
+        return wanted with { Signature = Key.Sign(wanted.ComputeHash()) };
     }
 
     private Effect[] Handle(object input, Peer? sender = null) =>

@@ -12,7 +12,7 @@ namespace FedActors.Hub.Tests.Gateway;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class HospitalFilesTests
 {
-    private const int Bytes = 2 * Payload.MaxSmall;
+    private const int Bytes = 2 * Payload.MaxInlineBytes;
 
     private static readonly HospitalId Berlin = new("berlin"), Paris = new("paris");
 

@@ -42,7 +42,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
         _gateway.Tell(new GatewayMachine.SendToHospital(Berlin, new WitnessProtocol.LedgersAsked([])), TestActor);
         var wanted = new MailRequested(Berlin, _berlin.Session, 0, TimeSpan.FromTicks(ticks));
 
-        var mail = Ask<Mail>(wanted with { Signature = Key.Sign(wanted.Statement()) });
+        var mail = Ask<Mail>(wanted with { Signature = Key.Sign(wanted.ComputeHash()) });
 
         Assert.That(mail.Messages, Has.Length.EqualTo(1));
     }

@@ -165,7 +165,7 @@ public sealed class SupervisorMachineTests : IDisposable
     {
         Open(isGuarded: false);
 
-        Handle(CreateUpload(Ids[0]) with { Vector = MadeUpHub.Fill(1, isLarge ? 2 * Payload.MaxSmall : 8) });
+        Handle(CreateUpload(Ids[0]) with { Vector = MadeUpHub.Fill(1, isLarge ? 2 * Payload.MaxInlineBytes : 8) });
 
         Assert.That(_effects.OfType<StartAggregator>().Single().MayBeRemote, Is.EqualTo(!isLarge));
     }

@@ -27,7 +27,7 @@ public sealed class ModelRetentionTests : IDisposable
         var plan = MadeUpStudy.Plan(hospitals) with { Ends = ToDate(LastDay) };
         _study = new SignedStudy(default, plan, "ada", default);
         var terms = MadeUpStudy.Job.Terms with { Study = plan.Name, Files = [Network] };
-        var job = MadeUpStudy.Wrap(CompiledJob.Seal(terms, "{}"), _study.Hash);
+        var job = MadeUpStudy.Wrap(CompiledJob.Create(terms, "{}"), _study.Hash);
         _scheduler.Apply(new SchedulerEvent.StudyProposed(LastDay.AddDays(-200), _study));
         _scheduler.Apply(new SchedulerEvent.JobSubmitted(LastDay.AddDays(-200), Job, job));
     }

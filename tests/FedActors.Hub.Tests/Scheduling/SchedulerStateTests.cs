@@ -177,7 +177,7 @@ public sealed class SchedulerStateTests
             _ => null,
         });
         var study = new SignedStudy(default, MadeUpStudy.Plan([]), "ada", default);
-        var other = new SchedulerEvent.JobSubmitted(Now, "other", MadeUpStudy.Wrap(MadeUpStudy.Job.Within("other")));
+        var other = new SchedulerEvent.JobSubmitted(Now, "other", MadeUpStudy.Wrap(MadeUpStudy.Job.WithStudy("other")));
         var before = With(Submit("a")).Apply(other).Apply(new SchedulerEvent.StudyProposed(Now, study));
 
         var after = before.DecideReader(study.Hash, key, [.. answers], Now)
@@ -194,7 +194,7 @@ public sealed class SchedulerStateTests
     private static Func<SchedulerState, Decision<SchedulerEvent>> End(string job, JobStage stage, string reason) =>
         _ => Decision<SchedulerEvent>.Accept(new SchedulerEvent.JobEnded(Now, job, stage, reason));
 
-    private static SignedJob Sign(string text) => MadeUpStudy.Wrap(CompiledJob.Seal(MadeUpStudy.Job.Terms, text));
+    private static SignedJob Sign(string text) => MadeUpStudy.Wrap(CompiledJob.Create(MadeUpStudy.Job.Terms, text));
 
     private static SchedulerState With(params Func<SchedulerState, Decision<SchedulerEvent>>[] steps) =>
         steps.Aggregate(SchedulerState.Empty, Then);

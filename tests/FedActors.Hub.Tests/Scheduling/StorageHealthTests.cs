@@ -19,7 +19,7 @@ public sealed class StorageHealthTests : ActorTest
         Assert.That(StorageHealth.CreateFault(Full).ToString(),
             Does.Contain("disk").And.Contain("full").And.Contain("Free"));
         Assert.That(StorageHealth.CreateFault(new IOException("No space left on device")).Number,
-            Is.EqualTo(RuntimeFaults.DiskLow));
+            Is.EqualTo(InfrastructureFaults.DiskLow));
         Assert.That(StorageHealth.CreateFault(new System.Net.Sockets.SocketException(111)).ToString(),
             Does.Contain("does not answer").And.Contain("Start the database"));
         Assert.That(StorageHealth.CreateFault(new SqliteException("attempt to write a readonly database", 8)).What,
@@ -44,7 +44,7 @@ public sealed class StorageHealthTests : ActorTest
         trouble.RecordFailure(Full);
         trouble.RecordFailure(new OpenCircuitException("Circuit Breaker is open; calls are failing fast"));
         trouble.RecordSuccessfulRead();
-        Assert.That(trouble.CurrentFault?.Number, Is.EqualTo(RuntimeFaults.DiskLow), "A full disk can be read.");
+        Assert.That(trouble.CurrentFault?.Number, Is.EqualTo(InfrastructureFaults.DiskLow), "A full disk can be read.");
         trouble.RecordSuccessfulWrite();
         Assert.That(trouble.CurrentFault, Is.Null);
     }
@@ -64,7 +64,7 @@ public sealed class StorageHealthTests : ActorTest
 }
 
 /// <summary>Tests a journal that is slow, as on a busy machine.</summary>
-public sealed class SlowJournalTests() : VirtualTimeTest(StateDatabase.Patient
+public sealed class SlowJournalTests() : VirtualTimeTest(StateDatabase.LongTimeoutsConfig
     + "fedactors.tests.faulty-journal.circuit-breaker.call-timeout = 1h")
 {
     [Test]

@@ -20,7 +20,7 @@ public sealed class OutboxTests
         for (var i = 1; i <= 4; i++)
             _hospital.Add(1, Say(i));
         Resend(_hospital);
-        _hospital.Heard(2);
+        _hospital.Acknowledge(2);
 
         Assert.That(Resend(_hospital), Is.EqualTo((long[])[3, 4]));
     }
@@ -44,7 +44,7 @@ public sealed class OutboxTests
         _hub.Add(2, Say(2));
         _hub.Add(2, Say(3));
         Resend(_hub);
-        _hub.Heard(3);
+        _hub.Acknowledge(3);
 
         Assert.That(Resend(_hub), Is.EqualTo((long[])[1, 3]));
     }
@@ -55,11 +55,11 @@ public sealed class OutboxTests
         _hub.Add(1, Say(1));
         _hub.Add(1, Say(2));
         Resend(_hub);
-        _hub.Heard(1);
+        _hub.Acknowledge(1);
         _hub.Close(1);
 
         Assert.That(Resend(_hub), Is.EqualTo((long[])[2]));
-        _hub.Heard(1);
+        _hub.Acknowledge(1);
         Assert.That(_hub.Count, Is.Zero);
     }
 
@@ -81,7 +81,7 @@ public sealed class OutboxTests
     public void Messages_sent_while_disconnected_are_queued()
     {
         _hub.Add(1, Say(1));
-        _hub.Heard(1_000_000);
+        _hub.Acknowledge(1_000_000);
 
         Assert.That(Resend(_hub), Is.EqualTo((long[])[1]));
     }
@@ -102,10 +102,10 @@ public sealed class OutboxTests
         for (var i = 0; i < 100; i++)
         {
             _hub.Add(1, CreateMessage(60_000));
-            Assert.That(_hub.Batch().Single().Number, Is.EqualTo(1));
+            Assert.That(_hub.GetBatch().Single().Number, Is.EqualTo(1));
         }
 
-        Assert.That((_hub.End!.Sent, _hub.Count), Is.EqualTo((2, 5)));
+        Assert.That((_hub.Endpoint!.LastSent, _hub.Count), Is.EqualTo((2, 5)));
     }
 
     [Test]
@@ -113,15 +113,15 @@ public sealed class OutboxTests
     {
         Resend(_hub);
         _hub.Add(1, CreateMessage(2 * SessionProtocol.MaxChunkBytes));
-        _hub.Batch();
+        _hub.GetBatch();
         for (var i = 1; i <= 7; i++)
             _hub.Add(1, Say(i));
 
         var numbers = new List<long>();
-        while (_hub.Batch() is { IsEmpty: false } pieces)
+        while (_hub.GetBatch() is { IsEmpty: false } pieces)
         {
             numbers.AddRange(pieces.Select(piece => piece.Number));
-            _hub.Heard(numbers[^1]);
+            _hub.Acknowledge(numbers[^1]);
         }
 
         Assert.That(numbers, Is.EqualTo(Enumerable.Range(1, 3 + 5)));
@@ -133,7 +133,7 @@ public sealed class OutboxTests
     private static long[] Resend(Outbox outbox)
     {
         outbox.Restart(new SessionEndpoint(default, new HospitalId("berlin"), isHospital: false, Key, Key.Public, 0));
-        return [.. outbox.Batch().Select(piece =>
+        return [.. outbox.GetBatch().Select(piece =>
             ((SessionProtocol.Heartbeat)WireSerializer.Read(piece.Manifest, piece.Bytes.Span.ToArray())).Heard)];
     }
 

@@ -38,12 +38,12 @@ public sealed class SessionEndpointTests
                 var message = Message(length);
                 var pieces = from.Seal(index, "kind", message);
                 var steps = pieces.Select(to.Open).ToArray();
-                Assert.That(steps[..^1], Is.All.InstanceOf<SessionStep.Known>());
+                Assert.That(steps[..^1], Is.All.InstanceOf<SessionStep.NoMessage>());
                 Assert.That(
-                    steps[^1] is SessionStep.Whole whole && whole.Conversation == index && whole.Manifest == "kind"
+                    steps[^1] is SessionStep.Complete whole && whole.Conversation == index && whole.Manifest == "kind"
                     && whole.Bytes.SequenceEqual(message));
             }
-            Assert.That(to.Heard, Is.EqualTo(from.Sent));
+            Assert.That(to.LastReceived, Is.EqualTo(from.LastSent));
         }, iter: 20);
 
     [Test]
@@ -51,8 +51,8 @@ public sealed class SessionEndpointTests
     {
         var piece = _hospital.Seal(1, "kind", [1]).Single();
 
-        Assert.That(_hub.Open(piece), Is.InstanceOf<SessionStep.Whole>());
-        Assert.That(_hub.Open(piece), Is.InstanceOf<SessionStep.Known>());
+        Assert.That(_hub.Open(piece), Is.InstanceOf<SessionStep.Complete>());
+        Assert.That(_hub.Open(piece), Is.InstanceOf<SessionStep.NoMessage>());
     }
 
     [Test]
@@ -61,7 +61,7 @@ public sealed class SessionEndpointTests
         _hospital.Seal(1, "kind", [1]);
 
         Assert.That(_hub.Open(_hospital.Seal(1, "kind", [2]).Single()), Is.InstanceOf<SessionStep.SessionBroken>());
-        Assert.That(_hub.Heard, Is.Zero);
+        Assert.That(_hub.LastReceived, Is.Zero);
     }
 
     [Test]
@@ -82,7 +82,7 @@ public sealed class SessionEndpointTests
         };
 
         Assert.That(_hub.Open(altered), Is.InstanceOf<SessionStep.SessionRefused>());
-        Assert.That(_hub.Open(piece), Is.InstanceOf<SessionStep.Whole>(), "A forgery must not disturb the session.");
+        Assert.That(_hub.Open(piece), Is.InstanceOf<SessionStep.Complete>(), "A forgery must not disturb the session.");
     }
 
     [Test]

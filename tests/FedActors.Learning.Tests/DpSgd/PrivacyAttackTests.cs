@@ -39,7 +39,8 @@ public sealed class PrivacyAttackTests
             var others = Only(patients, [.. Enumerable.Range(0, 50).Where(row => row != 31)]);
             var parameters = MadeUpPatients.Normals(new SplitMix64(trial), Features + 1);
             var (update, known) = (new double[Features + 1], new double[Features + 1]);
-            TabularClientUpdate.Run((LocalSgdSettings)training, 50, model, parameters, patients, 1, update, new TrainingScratch());
+            TabularClientUpdate.Run(
+                (LocalSgdSettings)training, 50, model, parameters, patients, 1, update, new TrainingScratch());
             model.LossAndGradient(parameters, PatientBatch.All(others), known);
             var left = update.Select((u, k) => -50 * u - 49 * known[k]).ToArray();
             Assert.That(left[..^1].Select(value => value / left[^1]),
@@ -55,10 +56,10 @@ public sealed class PrivacyAttackTests
     [Category("Slow")]
     public void With_the_default_noise_an_attacker_identifies_a_patient_no_more_often_than_the_bound()
     {
-        var noise = NoiseCalibration.Noise(RdpAccountant.Integer, Epsilon, Delta, rate: 1, Rounds * Steps)
+        var noise = NoiseCalibration.FindNoiseMultiplier(RdpAccountant.Integer, Epsilon, Delta, rate: 1, Rounds * Steps)
             .NoiseMultiplier;
         // Without the victim, each candidate is picked with probability 1 / Candidates. That is the false alarm rate.
-        var bound = MembershipInferenceBound.Found(
+        var bound = MembershipInferenceBound.ComputeMaxTruePositiveRate(
             RdpAccountant.Integer.Compose(new DpEvent.SampledGaussian(1, noise, Rounds * Steps)), 1.0 / Candidates);
         var most = bound + 3 * Math.Sqrt(bound * (1 - bound) / Attempts);
 
@@ -75,7 +76,8 @@ public sealed class PrivacyAttackTests
         const int Patients = 500, Wide = 300, Sets = 6;
         const double Loose = 1;
         var model = new LinearModel(OutcomeKind.Binary, Wide);
-        var noise = NoiseCalibration.Noise(RdpAccountant.Integer, Loose, Delta, rate: 1, steps: 30).NoiseMultiplier;
+        var noise = NoiseCalibration.FindNoiseMultiplier(RdpAccountant.Integer, Loose, Delta, rate: 1, steps: 30)
+            .NoiseMultiplier;
         var plan = PrivatePlans.Of(Wide, noise: noise, l2: 0, learningRate: 4, steps: 30, patients: Patients).Bind();
         var grid = new QuantizationGrid(
             Wide + 2, plan.Privacy.Clip, noise, 1, QuantizationGrid.GetMaxBits(noise),
@@ -85,7 +87,8 @@ public sealed class PrivacyAttackTests
         {
             var (members, strangers) = (Coins(Patients, Wide, 2 * set), Coins(Patients, Wide, 2 * set + 1));
             var update = new double[Wide + 1];
-            TabularClientUpdate.Run(plan.LocalSgd with { LearningRate = 0.5 }, Patients, model, new double[Wide + 1], members,
+            TabularClientUpdate.Run(
+                plan.LocalSgd with { LearningRate = 0.5 }, Patients, model, new double[Wide + 1], members,
                 1, update, new TrainingScratch());
             clear += Advantage(model, update, members, strangers) / Sets;
             Releases.Local(plan, grid, model, new double[Wide + 1], members, Patients, new SeededSource(set),
@@ -144,7 +147,7 @@ public sealed class PrivacyAttackTests
     {
         double[] Losses(PatientTable patients) =>
             [.. Enumerable.Range(0, patients.Rows)
-                .Select(row => model.Loss(parameters, PatientBatch.Of(patients, [row])))];
+                .Select(row => model.Loss(parameters, PatientBatch.FromRows(patients, [row])))];
         var scores = Losses(members).Concat(Losses(strangers)).Select(loss => Math.Exp(-loss)).ToArray();
         return Ranks.ComputeAuroc(scores,
             [.. Enumerable.Repeat(1.0, members.Rows), .. Enumerable.Repeat(0.0, strangers.Rows)]);

@@ -55,7 +55,7 @@ internal static class MadeUpModel
         }.With(PlainForm.Create([.. Inputs], target));
         var weights = GlobalModel.Of(MadeUpPatients.Normals(new SplitMix64(5), plan.Layout.Length));
         return new TrainedModel(
-            "made-up", plan, weights, $"{ModelHash.Of(plan, weights.As(plan.Layout).ParametersHash)}")
+            "made-up", plan, weights, $"{ModelHash.Compute(plan, weights.As(plan.Layout).ParametersHash)}")
         {
             Threshold = outcome == OutcomeKind.Binary ? 0.35 : null,
         };

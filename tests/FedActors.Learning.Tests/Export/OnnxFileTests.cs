@@ -79,7 +79,7 @@ public class OnnxFileTests
 
     private static double[] Answers(TrainedModel model, Table patients)
     {
-        using var session = new InferenceSession(OnnxFile.Of(model));
+        using var session = new InferenceSession(OnnxFile.Export(model));
         Assert.That(session.InputMetadata.Keys, Is.EquivalentTo(model.Design.Columns.Select(column => column.Name)));
         using var results = session.Run([.. model.Design.Columns.Select(input =>
         {

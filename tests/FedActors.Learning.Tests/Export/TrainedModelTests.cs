@@ -56,7 +56,7 @@ public class TrainedModelTests
     {
         var plan = Logistic with { Kind = ModelKind.Mlp, Hidden = [400, 400] };
         var weights = GlobalModel.Of(plan.Layout.CreateInitialParameters(1).AsSpan());
-        var model = new TrainedModel("wide", plan, weights, $"{ModelHash.Of(plan, weights.ParametersHash)}");
+        var model = new TrainedModel("wide", plan, weights, $"{ModelHash.Compute(plan, weights.ParametersHash)}");
         File.WriteAllBytes(Path.Combine(_folder, "model.json"), model.ToJson());
         using (var file = File.Create(Path.Combine(_folder, "model.safetensors")))
             model.WriteSafetensors(file);

@@ -50,7 +50,8 @@ public class LocalTrainingTests
         var (update, model) = (new double[3], new LinearModel(OutcomeKind.Real, 2));
 
         var outcome =
-            TabularClientUpdate.Run(SameSteps.Take(1, localSteps: 5, learningRate: 0.5, batch, l2: 1).AsLocal(algorithm),
+            TabularClientUpdate.Run(
+                SameSteps.Take(1, localSteps: 5, learningRate: 0.5, batch, l2: 1).AsLocal(algorithm),
             100, model, new double[3], children, 3, update, new TrainingScratch());
 
         var before = model.Loss(new double[3], PatientBatch.All(children));
@@ -79,7 +80,8 @@ public class LocalTrainingTests
         var gradient = new double[Features + 1];
         foreach (var (from, count) in new[] { (0, 10), (10, 10), (20, 3), (23, 10), (33, 10), (43, 3) })
         {
-            Model.LossAndGradient(expected, PatientBatch.Of(Patients, seen.GetRange(from, count).ToArray()), gradient);
+            Model.LossAndGradient(
+                expected, PatientBatch.FromRows(Patients, seen.GetRange(from, count).ToArray()), gradient);
             for (var k = 0; k <= Features; k++)
                 expected[k] -= 0.1 * (gradient[k] + (k < Features ? 1.0 / 100 * expected[k] : 0));
         }
@@ -162,7 +164,8 @@ public class LocalTrainingTests
         {
             double[] update = [.. Enumerable.Repeat(1.0, Model.Layout.Length)];
             Assert.That(
-                TabularClientUpdate.RunToLastFinite(settings, 100, Model, start, huge, 1, update, new TrainingScratch()),
+                TabularClientUpdate.RunToLastFinite(
+                    settings, 100, Model, start, huge, 1, update, new TrainingScratch()),
                 Is.EqualTo(new TrainingResult(huge.Rows, double.PositiveInfinity, HasFailed: true)));
             Assert.That(update, Is.All.Zero);
         }
@@ -205,8 +208,8 @@ public class LocalTrainingTests
     {
         var (berlin, paris) = (new HospitalId("berlin"), new HospitalId("paris"));
         ulong[] seeds = [
-            RoundSeed.Of(1, berlin, 1), RoundSeed.Of(2, berlin, 1),
-            RoundSeed.Of(1, paris, 1), RoundSeed.Of(1, berlin, 2)];
+            RoundSeed.Derive(1, berlin, 1), RoundSeed.Derive(2, berlin, 1),
+            RoundSeed.Derive(1, paris, 1), RoundSeed.Derive(1, berlin, 2)];
         Assert.That(seeds, Is.Unique);
         // The value comes from an independent SHA-256. It must not change, so that runs repeat across machines and
         // versions.
@@ -268,6 +271,7 @@ public class LocalTrainingTests
         ulong batchSeed = 1)
     {
         var update = new double[Model.Layout.Length];
-        return (TabularClientUpdate.Run(settings, 100, Model, start, patients, batchSeed, update, new TrainingScratch()), update);
+        return (TabularClientUpdate.Run(
+            settings, 100, Model, start, patients, batchSeed, update, new TrainingScratch()), update);
     }
 }

@@ -91,7 +91,7 @@ public class StrategyOracleTests
         {
             var strategy = Plan(algorithm).CreateServerOptimizer();
             var state = new double[strategy.CreateInitialState(D).Length + 1];
-            Assert.That(() => strategy.Next(new double[D], state, new AggregatedUpdate(new double[D], 10, 2)),
+            Assert.That(() => strategy.Apply(new double[D], state, new AggregatedUpdate(new double[D], 10, 2)),
                 Throws.ArgumentException, $"{algorithm}");
         }
     }
@@ -171,7 +171,8 @@ public class StrategyOracleTests
             var mean = new double[D];
             foreach (var hospital in Hospitals)
             {
-                TabularClientUpdate.Run(settings, patients, Model, model.Parameters, hospital, 1, update, new TrainingScratch());
+                TabularClientUpdate.Run(
+                    settings, patients, Model, model.Parameters, hospital, 1, update, new TrainingScratch());
                 for (var i = 0; i < D; i++)
                     mean[i] += (double)hospital.Rows / patients * update[i];
             }

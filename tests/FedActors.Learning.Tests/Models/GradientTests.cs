@@ -22,7 +22,7 @@ public class GradientTests
             var patients = MadeUpOutcomes.Patients(model, rows, features, seed);
             var at = MadeUpOutcomes.Parameters(model, seed);
             int[] chosen = [.. Enumerable.Range(0, rows).Where(row => row % 3 != 1)];
-            PatientBatch Batch() => all ? PatientBatch.All(patients) : PatientBatch.Of(patients, chosen);
+            PatientBatch Batch() => all ? PatientBatch.All(patients) : PatientBatch.FromRows(patients, chosen);
             var gradient = new double[model.Layout.Length];
             var loss = model.LossAndGradient(at, Batch(), gradient);
             Assert.That(loss, Is.EqualTo(model.Loss(at, Batch())).Within(1e-12));
@@ -93,7 +93,7 @@ public class GradientTests
         void Steps()
         {
             model.LossAndGradient(parameters, PatientBatch.All(patients), gradient);
-            model.LossAndGradient(parameters, PatientBatch.Of(patients, rows), gradient);
+            model.LossAndGradient(parameters, PatientBatch.FromRows(patients, rows), gradient);
             model.Loss(parameters, PatientBatch.All(patients));
         }
         for (var warm = 0; warm < 50; warm++)
@@ -122,7 +122,7 @@ public class GradientTests
             Assert.That(() => model.LossAndGradient(at, PatientBatch.All(other), gradient), Throws.ArgumentException);
             Assert.That(() => model.LossAndGradient(at, PatientBatch.All(wider), gradient), Throws.ArgumentException);
             Assert.That(() =>
-                model.LossAndGradient(at, PatientBatch.Of(MadeUpOutcomes.Patients(model, 6, 4, 1), []), gradient),
+                model.LossAndGradient(at, PatientBatch.FromRows(MadeUpOutcomes.Patients(model, 6, 4, 1), []), gradient),
                 Throws.ArgumentException);
         });
     }

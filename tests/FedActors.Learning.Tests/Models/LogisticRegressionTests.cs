@@ -19,7 +19,7 @@ public class LogisticRegressionTests
         var source = new SplitMix64(2);
         var chosen = all ? [.. Enumerable.Range(0, rows)]
             : Enumerable.Range(0, rows + 3).Select(_ => (int)(source.NextUniform() * rows)).ToArray();
-        var batch = all ? PatientBatch.All(patients) : PatientBatch.Of(patients, chosen);
+        var batch = all ? PatientBatch.All(patients) : PatientBatch.FromRows(patients, chosen);
         var model = new LinearModel(OutcomeKind.Binary, features);
         var parameters = MadeUpPatients.Normals(source, features + 1);
         var (loss, gradient) = Plain(parameters, patients, chosen);
@@ -71,8 +71,8 @@ public class LogisticRegressionTests
         Assert.That(() => model.Loss(new double[3], PatientBatch.All(patients)), Throws.ArgumentException);
         Assert.That(() => model.Loss(new double[4], PatientBatch.All(MadeUpPatients.Of(5, 2))),
             Throws.ArgumentException);
-        Assert.That(() => model.Loss(new double[4], PatientBatch.Of(patients, [])), Throws.ArgumentException);
-        Assert.That(() => model.Loss(new double[4], PatientBatch.Of(patients, [5])),
+        Assert.That(() => model.Loss(new double[4], PatientBatch.FromRows(patients, [])), Throws.ArgumentException);
+        Assert.That(() => model.Loss(new double[4], PatientBatch.FromRows(patients, [5])),
             Throws.InstanceOf<ArgumentException>());
         Assert.That(() => model.LossAndGradient(new double[4], PatientBatch.All(patients), new double[3]),
             Throws.ArgumentException);

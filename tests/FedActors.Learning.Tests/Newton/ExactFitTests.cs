@@ -163,7 +163,8 @@ public sealed class ExactFitTests
         var plan = PlanJob(Sick, SameSteps.Take(1, 1, 1, null, l2: 0));
 
         var result =
-            await RunAsync(new AnalysisSequence(new GivenWeights(weights), new TrainedRegression(plan, _ => plan)), Sick);
+            await RunAsync(
+                new AnalysisSequence(new GivenWeights(weights), new TrainedRegression(plan, _ => plan)), Sick);
 
         Assert.That(result.Converged, Is.EqualTo(isReached));
         Assert.That(result.Terms.Select(term => term.P.HasValue), Is.All.EqualTo(isReached));
@@ -201,7 +202,7 @@ public sealed class ExactFitTests
     [Test]
     public void A_sum_keeps_a_tiny_number_between_two_huge_ones()
     {
-        var totals = new double[MultiWordEncoding.Measure(1)];
+        var totals = new double[MultiWordEncoding.GetLength(1)];
         foreach (var number in (double[])[1e39, -Math.PI * 1e-20, -1e39])
         {
             var answer = new double[totals.Length];

@@ -43,7 +43,7 @@ public class ModelRulesTests
         Assert.That(Job.Inherit(earlier), Is.Not.Null);
         Assert.That(scaled.Inherit(earlier), Does.Contain("design"), "It takes the earlier scale.");
         Assert.That(TestPlans.Small(features: 2).Bind().Inherit(earlier), Is.Null);
-        Assert.That(scaled.Identify(default), Is.Not.EqualTo(Job.Identify(default)));
+        Assert.That(scaled.ComputeHash(default), Is.Not.EqualTo(Job.ComputeHash(default)));
     }
 
     private static TrainingPlan PlanJob(ModelKind kind, OutcomeKind outcome)

@@ -37,14 +37,14 @@ public class ModelSelectionTests
     [TestCase(0, false, new[] { 0.9, 0.1, 0.1, 0.1 })]
     public void A_job_stops_when_the_evaluations_without_improvement_reach_its_patience(
         int patience, bool stops, double[] values) =>
-        Assert.That(Select(Plan, values).IsExhausted(Plan with { Patience = patience }), Is.EqualTo(stops));
+        Assert.That(Select(Plan, values).ShouldStopEarly(Plan with { Patience = patience }), Is.EqualTo(stops));
 
     [Test]
     public void An_evaluation_without_some_patients_neither_wins_nor_uses_up_the_patience()
     {
         var best = Select(Plan, 0.1, 0.5)
-            .After(2, 0.9, cases: 30, Metric.Auroc, Plan.Keep)
-            .After(3, 0.2, cases: 30, Metric.Auroc, Plan.Keep);
+            .Update(2, 0.9, cases: 30, Metric.Auroc, Plan.Keep)
+            .Update(3, 0.2, cases: 30, Metric.Auroc, Plan.Keep);
 
         Assert.That((best.Round, best.Worse, best.Incomplete), Is.EqualTo((1, 0, 2)));
     }
@@ -52,7 +52,7 @@ public class ModelSelectionTests
     [Test]
     public void An_evaluation_with_more_patients_replaces_a_better_figure_of_fewer()
     {
-        var best = Select(Plan, 0.1, 0.9, 0.8).After(3, 0.6, cases: 50, Metric.Auroc, Plan.Keep);
+        var best = Select(Plan, 0.1, 0.9, 0.8).Update(3, 0.6, cases: 50, Metric.Auroc, Plan.Keep);
 
         Assert.That((best.Round, best.Worse, best.Incomplete), Is.EqualTo((3, 0, 2)));
     }
@@ -61,6 +61,6 @@ public class ModelSelectionTests
     {
         var metric = Metric.BuiltIn.Single(one => one.Name == plan.Metric);
         return values.Index().Aggregate(
-            ModelSelection.None, (best, next) => best.After(next.Index, next.Item, cases: 40, metric, plan.Keep));
+            ModelSelection.None, (best, next) => best.Update(next.Index, next.Item, cases: 40, metric, plan.Keep));
     }
 }

@@ -14,7 +14,8 @@ internal sealed class TestRound(TrainingPlan plan, ITrainer trainer, int hospita
     public const int DefaultPatients = 12;
 
     public TrainingStep Step { get; } =
-        TestPlans.CreateStep(plan, round: 1, GlobalModel.Of(new double[plan.Model.Layout.Length], element: plan.Model.Element));
+        TestPlans.CreateStep(
+            plan, round: 1, GlobalModel.Of(new double[plan.Model.Layout.Length], element: plan.Model.Element));
 
     public FixedPointEncoding Code => Step.ChooseEncoding(hospitals);
 

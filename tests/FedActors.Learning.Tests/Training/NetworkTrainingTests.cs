@@ -178,7 +178,7 @@ public sealed class NetworkTrainingTests
                     weights[i] += (float)steps[i];
                 return 1;
             });
-            expected = strategy.Next(expected, state, new AggregatedUpdate(steps, 32, 3));
+            expected = strategy.Apply(expected, state, new AggregatedUpdate(steps, 32, 3));
         }
 
         Assert.That(federation.Model.Parameters.ToArray(), Is.EqualTo(expected).Within(1e-5));

@@ -17,11 +17,11 @@ public sealed class PrivacyForecastTests
     public void Signal_and_noise_are_those_of_one_step_over_all_hospitals()
     {
         // 100 patients of clip 1 against ten noises of 2 in 25 coordinates each: 100 / (2 * 5 * sqrt(10)).
-        Assert.That(PrivacyForecast.Of(Plan.Open(), Size).SignalToNoise,
+        Assert.That(PrivacyForecast.Compute(Plan.Open(), Size).SignalToNoise,
             Is.EqualTo(100 / (10 * Math.Sqrt(10))).Within(1e-12));
 
         // Eight shares make up the full noise, and the sum contains ten.
-        Assert.That(PrivacyForecast.Of(Shared.Open(), Size).SignalToNoise,
+        Assert.That(PrivacyForecast.Compute(Shared.Open(), Size).SignalToNoise,
             Is.EqualTo(100 / (10 * Math.Sqrt(10 / 8.0))).Within(1e-7));
     }
 
@@ -29,7 +29,7 @@ public sealed class PrivacyForecastTests
     [Category("Slow")]
     public void A_round_with_too_few_hospitals_left_has_no_sum()
     {
-        var dropouts = PrivacyForecast.Of(Plan.Open(), Size).Dropouts;
+        var dropouts = PrivacyForecast.Compute(Plan.Open(), Size).Dropouts;
         Assert.That(dropouts.Select(dropout => dropout.Hospitals), Is.EqualTo(new[] { 9, 8, 7 }));
         Assert.That(dropouts.Select(dropout => dropout.SignalToNoise is null),
             Is.EqualTo(new[] { false, false, true }));
@@ -39,7 +39,7 @@ public sealed class PrivacyForecastTests
     public void A_secure_sum_needs_its_quorum_even_if_the_job_allows_fewer_hospitals()
     {
         var plan = Plan.WithParticipants(cohort => cohort with { Minimum = 3 });
-        Assert.That(PrivacyForecast.Of(plan.Open(), Size with { Hospitals = 5 }).Dropouts
+        Assert.That(PrivacyForecast.Compute(plan.Open(), Size with { Hospitals = 5 }).Dropouts
             .Select(dropout => (dropout.Hospitals, dropout.SignalToNoise is null)),
             Is.EqualTo(new[] { (4, false), (4, false), (3, true) }));
     }
@@ -49,15 +49,16 @@ public sealed class PrivacyForecastTests
     {
         var shared = Shared.WithParticipants(cohort => cohort with { Minimum = 3 });
         // Eight honest shares now, seven among eight hospitals, six among seven.
-        Assert.That(PrivacyForecast.Of(shared.Open(), Size).Dropouts.Select(dropout => dropout.MoreNoise),
+        Assert.That(PrivacyForecast.Compute(shared.Open(), Size).Dropouts.Select(dropout => dropout.MoreNoise),
             Is.EqualTo(new double?[] { null, Math.Sqrt(8 / 7.0), Math.Sqrt(8 / 6.0) }));
-        Assert.That(PrivacyForecast.Of(Plan.Open(), Size).Dropouts.Select(dropout => dropout.MoreNoise), Is.All.Null);
+        Assert.That(
+            PrivacyForecast.Compute(Plan.Open(), Size).Dropouts.Select(dropout => dropout.MoreNoise), Is.All.Null);
     }
 
     [Test]
     public void Epsilon_grows_to_the_enforced_value()
     {
-        var forecast = PrivacyForecast.Of(Plan.Open(), null);
+        var forecast = PrivacyForecast.Compute(Plan.Open(), null);
         Assert.That(forecast.EpsilonByRound.Select(point => point.Rounds), Is.EqualTo(new[] { 1, 5, 10, 20, 22 }));
         Assert.That(forecast.EpsilonByRound.Select(point => point.Epsilon), Is.Ordered);
         Assert.That(forecast.EpsilonByRound[^1].Epsilon, Is.EqualTo(forecast.Enforced.Epsilon));

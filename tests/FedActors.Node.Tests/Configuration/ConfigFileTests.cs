@@ -31,7 +31,7 @@ public sealed class ConfigFileTests : IDisposable
 
         Assert.That(Faults(), Is.EquivalentTo((FaultNumber[])
             [InputFaults.UnknownKey, InputFaults.UnknownKey, InputFaults.WrongType,
-                RuntimeFaults.EndpointNotProtected]));
+                InfrastructureFaults.EndpointNotProtected]));
     }
 
     [TestCase("", "FA-1060")]

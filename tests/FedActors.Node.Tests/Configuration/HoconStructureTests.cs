@@ -45,7 +45,8 @@ public sealed class HoconStructureTests
             Assert.Throws<FaultException>(() => JobFile.FromText(Hostile[name], "job.conf", []))!.Faults.Single();
 
         Assert.That(fault.Number, Is.AnyOf(
-            RuntimeFaults.ConfigTooLarge, RuntimeFaults.ConfigRefers, RuntimeFaults.JobFileUnreadable));
+            InfrastructureFaults.ConfigTooLarge, InfrastructureFaults.ConfigRefers,
+            InfrastructureFaults.JobFileUnreadable));
         Assert.That(fault.Where, Does.StartWith("job.conf, line "));
     }
 

@@ -31,7 +31,7 @@ public sealed class JournalFormatTests
         var fault = Assert.Throws<FaultException>(() => SqliteDatabase.Open(Journal))!.Faults.Single();
         Assert.Throws<FaultException>(() => SimulationStorage.In(_folder));
 
-        Assert.That(fault.Number, Is.EqualTo(RuntimeFaults.JournalOfAnotherVersion));
+        Assert.That(fault.Number, Is.EqualTo(InfrastructureFaults.JournalOfAnotherVersion));
         Assert.That(fault.What, Does.Contain(says));
         Assert.That(File.ReadAllBytes(Journal), Is.EqualTo(before));
         Assert.That(Directory.GetFiles(_folder), Has.Length.EqualTo(1));
@@ -51,7 +51,7 @@ public sealed class JournalFormatTests
 
         var fault = Assert.Throws<FaultException>(() => SqliteDatabase.Open(Journal))!.Faults.Single();
 
-        Assert.That(fault.Number, Is.EqualTo(RuntimeFaults.JournalOfAnotherVersion));
+        Assert.That(fault.Number, Is.EqualTo(InfrastructureFaults.JournalOfAnotherVersion));
         Assert.That(files.Select(File.ReadAllBytes), Is.EqualTo(before));
     }
 

@@ -157,7 +157,7 @@ public sealed class JournalSerializerTests : ActorTest
     public void An_event_without_its_seal_is_refused([ValueSource(nameof(Lines))] int index)
     {
         var (@event, manifest) = Golden[index];
-        var unsealed = Write(@event)[..^JournalSerializer.SealBytes];
+        var unsealed = Write(@event)[..^JournalSerializer.ChecksumBytes];
 
         Assert.That(() => Read(unsealed, manifest),
             Throws.TypeOf<SerializationException>().With.Message.Contains("was changed"));

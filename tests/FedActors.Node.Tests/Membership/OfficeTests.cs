@@ -70,7 +70,7 @@ public sealed class OfficeTests : IDisposable
             _ => text.Replace("127.0.0.1", "10.0.0.1"),
         };
 
-        AssertRefusedAtBerlin(Encoding.UTF8.GetBytes(changed), RuntimeFaults.MembersFileForged);
+        AssertRefusedAtBerlin(Encoding.UTF8.GetBytes(changed), InfrastructureFaults.MembersFileForged);
     }
 
     [Test]
@@ -87,7 +87,7 @@ public sealed class OfficeTests : IDisposable
         var changed = Encoding.UTF8.GetBytes(text.Replace("\"DE\"", "\"FR\""));
 
         Assert.That(MembersFile.Open(mailed, Authority.Fingerprint, "").Id, Is.EqualTo(usual.Id));
-        AssertRefusedAtBerlin(changed, RuntimeFaults.MembersFileForged);
+        AssertRefusedAtBerlin(changed, InfrastructureFaults.MembersFileForged);
     }
 
     [Test]
@@ -97,8 +97,9 @@ public sealed class OfficeTests : IDisposable
         using var ownRoot = Certificates.CreateRoot("demo office", _thief, _clock.GetUtcNow(), Lifetime);
         using var berlin = _office.Open("berlin");
 
-        AssertRefusedAtBerlin(MembersFile.Sign(list, ownRoot, _thief), RuntimeFaults.MembersFileForged);
-        AssertRefusedAtBerlin(MembersFile.Sign(list, berlin.Members.Root, _thief), RuntimeFaults.MembersFileForged);
+        AssertRefusedAtBerlin(MembersFile.Sign(list, ownRoot, _thief), InfrastructureFaults.MembersFileForged);
+        AssertRefusedAtBerlin(
+            MembersFile.Sign(list, berlin.Members.Root, _thief), InfrastructureFaults.MembersFileForged);
     }
 
     [Test]
@@ -108,7 +109,7 @@ public sealed class OfficeTests : IDisposable
         Authority.Revoke("paris");
         _office.Local.Publish("berlin");
 
-        AssertRefusedAtBerlin(old, RuntimeFaults.MembersFileOlder);
+        AssertRefusedAtBerlin(old, InfrastructureFaults.MembersFileOlder);
     }
 
     [Test]
@@ -122,7 +123,7 @@ public sealed class OfficeTests : IDisposable
 
         File.WriteAllBytes(hub.Folder.MembersPath, old);
 
-        Assert.That(FindFault(() => plan.OpenIdentity(_clock)), Is.EqualTo(RuntimeFaults.MembersFileOlder));
+        Assert.That(FindFault(() => plan.OpenIdentity(_clock)), Is.EqualTo(InfrastructureFaults.MembersFileOlder));
     }
 
     [Test]
@@ -138,7 +139,7 @@ public sealed class OfficeTests : IDisposable
         oldCopy.Issue(Lifetime);
         File.WriteAllBytes(hub.Folder.MembersPath, oldCopy.Issue(Lifetime));
 
-        Assert.That(FindFault(() => plan.OpenIdentity(_clock)), Is.EqualTo(RuntimeFaults.MembersFileForks));
+        Assert.That(FindFault(() => plan.OpenIdentity(_clock)), Is.EqualTo(InfrastructureFaults.MembersFileForks));
     }
 
     [Test]
@@ -150,7 +151,7 @@ public sealed class OfficeTests : IDisposable
         _office.Local.Publish("berlin");
 
         for (var file = 0; file < 3; file++)
-            AssertRefusedAtBerlin(oldCopy.Issue(Lifetime), RuntimeFaults.MembersFileForks);
+            AssertRefusedAtBerlin(oldCopy.Issue(Lifetime), InfrastructureFaults.MembersFileForks);
     }
 
     [Test]
@@ -163,7 +164,8 @@ public sealed class OfficeTests : IDisposable
         using var berlin = _office.Open("berlin");
         using var rootKey = PrivateFile.Read(_office.PathOf("office", CertificateAuthority.RootKeyName));
 
-        AssertRefusedAtBerlin(MembersFile.Sign(list, berlin.Members.Root, rootKey), RuntimeFaults.MembersFileForged);
+        AssertRefusedAtBerlin(
+            MembersFile.Sign(list, berlin.Members.Root, rootKey), InfrastructureFaults.MembersFileForged);
     }
 
     [Test]
@@ -178,7 +180,8 @@ public sealed class OfficeTests : IDisposable
         Authority.Revoke("rome");
         oldCopy.CatchUp(berlin.Members);
 
-        Assert.That(oldCopy.Admit([request]).Single().Refusal?.Number, Is.EqualTo(RuntimeFaults.InvitationUnusable));
+        Assert.That(
+            oldCopy.Admit([request]).Single().Refusal?.Number, Is.EqualTo(InfrastructureFaults.InvitationUnusable));
     }
 
     [Test]
@@ -239,7 +242,7 @@ public sealed class OfficeTests : IDisposable
         _clock.Advance(TimeSpan.FromDays(15));
 
         Assert.That(Admit(late), Is.EqualTo("FA-7203"));
-        Assert.That(FindFault(() => Join(invitation)), Is.EqualTo(RuntimeFaults.InvitationUnusable));
+        Assert.That(FindFault(() => Join(invitation)), Is.EqualTo(InfrastructureFaults.InvitationUnusable));
     }
 
     [Test]
@@ -248,7 +251,7 @@ public sealed class OfficeTests : IDisposable
         Authority.Revoke("paris");
         _office.Local.Publish("paris");
 
-        Assert.That(FindFault(() => _office.Open("paris")), Is.EqualTo(RuntimeFaults.CertificateRevoked));
+        Assert.That(FindFault(() => _office.Open("paris")), Is.EqualTo(InfrastructureFaults.CertificateRevoked));
         Assert.That(Admit(Join(Invite("paris"))), Is.EqualTo("FA-7017"));
     }
 
@@ -290,7 +293,7 @@ public sealed class OfficeTests : IDisposable
 
         var fault = FindFault(() => berlin.Accept(Authority.Issue(Lifetime), "office"));
 
-        Assert.That(fault, Is.EqualTo(RuntimeFaults.MembersFileNotStored));
+        Assert.That(fault, Is.EqualTo(InfrastructureFaults.MembersFileNotStored));
         Assert.That(berlin.Roster.Contains(new("paris")), Is.False);
     }
 
@@ -300,11 +303,11 @@ public sealed class OfficeTests : IDisposable
         FaultNumber InviteAs(string name, Role role) =>
             FindFault(() => Authority.Invite(name, role, _office.Folder, Lifetime));
 
-        Assert.That(InviteAs("berlin", Role.Operator), Is.EqualTo(RuntimeFaults.NameTaken));
-        Assert.That(InviteAs("hub-2", Role.Hub), Is.EqualTo(RuntimeFaults.NameTaken));
+        Assert.That(InviteAs("berlin", Role.Operator), Is.EqualTo(InfrastructureFaults.NameTaken));
+        Assert.That(InviteAs("hub-2", Role.Hub), Is.EqualTo(InfrastructureFaults.NameTaken));
         Assert.That(InviteAs("../rome", Role.Hospital), Is.EqualTo(InputFaults.ValueOutOfRange));
-        Assert.That(FindFault(() => Authority.Revoke("rome")), Is.EqualTo(RuntimeFaults.UnknownMember));
-        Assert.That(FindFault(() => Authority.Revoke("hub")), Is.EqualTo(RuntimeFaults.UnknownMember));
+        Assert.That(FindFault(() => Authority.Revoke("rome")), Is.EqualTo(InfrastructureFaults.UnknownMember));
+        Assert.That(FindFault(() => Authority.Revoke("hub")), Is.EqualTo(InfrastructureFaults.UnknownMember));
     }
 
     [Test]
@@ -313,8 +316,9 @@ public sealed class OfficeTests : IDisposable
         var folder = new IdentityFolder(_office.IdentityOf("berlin"));
 
         Assert.That(
-            FindFault(() => folder.Join(Invite("rome"), _clock.GetUtcNow())), Is.EqualTo(RuntimeFaults.FolderTaken));
-        Assert.That(FindFault(() => _office.Open("nobody")), Is.EqualTo(RuntimeFaults.IdentityUnreadable));
+            FindFault(() => folder.Join(Invite("rome"), _clock.GetUtcNow())),
+            Is.EqualTo(InfrastructureFaults.FolderTaken));
+        Assert.That(FindFault(() => _office.Open("nobody")), Is.EqualTo(InfrastructureFaults.IdentityUnreadable));
     }
 
     [Test]
@@ -325,7 +329,7 @@ public sealed class OfficeTests : IDisposable
         var fault = Certificates.Validate(
             berlin.Certificate, berlin.Members.Root, Certificates.ServerUsage, _clock.GetUtcNow(), "");
 
-        Assert.That(fault!.Number, Is.EqualTo(RuntimeFaults.CertificateWrongUsage));
+        Assert.That(fault!.Number, Is.EqualTo(InfrastructureFaults.CertificateWrongUsage));
     }
 
     [Test]
@@ -336,7 +340,7 @@ public sealed class OfficeTests : IDisposable
 
         var fault = FindFault(() => CertificateAuthority.Open(folder, () => "sesame", _clock));
 
-        Assert.That(fault, Is.EqualTo(RuntimeFaults.PassphraseWrong));
+        Assert.That(fault, Is.EqualTo(InfrastructureFaults.PassphraseWrong));
         Assert.That(CertificateAuthority.Open(folder, () => "open sesame", _clock).Fingerprint,
             Is.EqualTo(created.Fingerprint));
     }

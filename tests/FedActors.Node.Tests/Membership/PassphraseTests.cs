@@ -137,5 +137,6 @@ public sealed class PassphraseTests : IAsyncDisposable
     private static string Hex(string text) => Convert.ToHexString(System.Text.Encoding.ASCII.GetBytes(text));
 
     private static void AssertRefused(Action open) =>
-        Assert.That(Assert.Throws<FaultException>(open)!.Faults[0].Number, Is.EqualTo(RuntimeFaults.PassphraseWrong));
+        Assert.That(
+            Assert.Throws<FaultException>(open)!.Faults[0].Number, Is.EqualTo(InfrastructureFaults.PassphraseWrong));
 }

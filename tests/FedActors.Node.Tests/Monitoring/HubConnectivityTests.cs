@@ -17,12 +17,12 @@ public sealed class HubConnectivityTests
         var now = DateTimeOffset.UnixEpoch.AddYears(57);
         var ofNode = new HubConnectivity(_folder.FullName);
         var ofDoctor = new HubConnectivity(_folder.FullName);
-        ofNode.MarkHeard(now);
+        ofNode.RecordContact(now);
 
-        ofNode.MarkProblem(new Fault(RuntimeFaults.HubUnreachable, "No answer.", "", ""));
+        ofNode.RecordProblem(new Fault(InfrastructureFaults.HubUnreachable, "No answer.", "", ""));
         Assert.That(ofNode.FindFault(now)!.What, Does.StartWith(ofDoctor.FindFault(now)!.What));
 
-        ofNode.MarkProblem(null);
+        ofNode.RecordProblem(null);
         Assert.That(ofNode.FindFault(now) ?? ofDoctor.FindFault(now), Is.Null);
     }
 }

@@ -20,7 +20,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
     [SetUp]
     public void Start()
     {
-        var identity = EphemeralKeys.Of([new("a"), new("b"), new("c")]).Hub;
+        var identity = EphemeralKeys.Create([new("a"), new("b"), new("c")]).Hub;
         var database = new WatchedDatabase(() =>
         {
             Interlocked.Increment(ref _claims);

@@ -18,7 +18,7 @@ public sealed class JobSchedulerTests : ActorTest
     private static readonly ImmutableArray<HospitalId> Hospitals =
         [.. SmallFederation.Hospitals.Select(name => new HospitalId(name))];
 
-    private readonly PaperStudy _study = new(EphemeralKeys.Of(Hospitals).Hub);
+    private readonly PaperStudy _study = new(EphemeralKeys.Create(Hospitals).Hub);
     private TestProbe _gateway = null!;
     private IActorRef _scheduler = ActorRefs.Nobody;
     private Func<IActorRef> _open = null!;

@@ -18,7 +18,7 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
     private static readonly ImmutableArray<HospitalId> Hospitals =
         [.. SmallFederation.Hospitals.Select(name => new HospitalId(name))];
 
-    private readonly EphemeralKeys _keys = EphemeralKeys.Of(Hospitals);
+    private readonly EphemeralKeys _keys = EphemeralKeys.Create(Hospitals);
     private TestProbe _gateway = null!;
     private IActorRef _scheduler = ActorRefs.Nobody;
 
@@ -94,7 +94,7 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
     private TMessage Told<TMessage>(HospitalId hospital) =>
         (TMessage)_gateway.ExpectMsg<GatewayMachine.SendToHospital>(say => say.Hospital == hospital).Message;
 
-    private SignedLedgerHead HeadOf(HospitalId hospital, long record) => SignedLedgerHead.By(
-        _keys.SecurityOf(hospital).Key, hospital, "ward",
+    private SignedLedgerHead HeadOf(HospitalId hospital, long record) => SignedLedgerHead.Sign(
+        _keys.GetSecureAggregationOptions(hospital).Key, hospital, "ward",
         new LedgerHead(record, Digest.Of(BitConverter.GetBytes(record)), default));
 }

@@ -30,7 +30,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
     {
         _gateway = Sys.ActorOf(
             ApprovingGateway.Props(ActorRefs.Nobody, (say, approval) => _answer(say.Hospital, approval)));
-        _study = new PaperStudy(EphemeralKeys.Of(_members).Hub);
+        _study = new PaperStudy(EphemeralKeys.Create(_members).Hub);
         _hospitals = new RemoteHospitals(() => _members, Timeout, Clock);
         _hospitals.Open(_gateway);
         Receive();

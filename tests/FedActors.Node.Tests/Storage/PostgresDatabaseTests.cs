@@ -57,7 +57,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         using var folder = new Folder();
 
         Assert.That(() => PostgresDatabase.Open(Plan with { PasswordFile = folder.Private("wrong") }),
-            Refused(RuntimeFaults.DatabaseLoginRefused, "password-file", ExitCode.BadInput));
+            Refused(InfrastructureFaults.DatabaseLoginRefused, "password-file", ExitCode.BadInput));
     }
 
     [Test]
@@ -71,7 +71,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         other.Start();
 
         Assert.That(() => federation.StartHub("", storage),
-            Refused(RuntimeFaults.DatabaseLoginRefused, "password-file", ExitCode.BadInput));
+            Refused(InfrastructureFaults.DatabaseLoginRefused, "password-file", ExitCode.BadInput));
     }
 
     [TestCase("CREATE TABLE journal (message bytea)")]
@@ -82,7 +82,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         connection.Execute($"DROP TABLE journal_format, blobs, models; {sql}");
 
         Assert.That(() => PostgresDatabase.Open(Plan),
-            Refused(RuntimeFaults.JournalOfAnotherVersion, "database", ExitCode.BadInput));
+            Refused(InfrastructureFaults.JournalOfAnotherVersion, "database", ExitCode.BadInput));
 
         using var tables = connection.Command("SELECT count(*) FROM pg_tables WHERE schemaname = current_schema()");
         Assert.That(tables.ExecuteScalar(), Is.EqualTo(1));
@@ -91,17 +91,17 @@ public sealed class PostgresDatabaseTests : ActorTest
     [Test]
     public void A_missing_password_is_reported_as_a_refused_login() => Assert.That(
         () => PostgresDatabase.Open(Plan with { PasswordFile = "" }),
-        Refused(RuntimeFaults.DatabaseLoginRefused, "user", ExitCode.BadInput));
+        Refused(InfrastructureFaults.DatabaseLoginRefused, "user", ExitCode.BadInput));
 
     [Test]
     public void An_unknown_user_is_reported_as_a_refused_login() => Assert.That(
         () => PostgresDatabase.Open(Plan with { User = "nobody" }),
-        Refused(RuntimeFaults.DatabaseLoginRefused, "password-file", ExitCode.BadInput));
+        Refused(InfrastructureFaults.DatabaseLoginRefused, "password-file", ExitCode.BadInput));
 
     [Test]
     public void A_database_that_does_not_exist_is_named() => Assert.That(
         () => PostgresDatabase.Open(Plan with { Database = "fedactor" }),
-        Refused(RuntimeFaults.DatabaseMissing, "database", ExitCode.BadInput));
+        Refused(InfrastructureFaults.DatabaseMissing, "database", ExitCode.BadInput));
 
     [Test]
     public void A_closed_port_is_reported_as_an_unreachable_database()
@@ -133,7 +133,7 @@ public sealed class PostgresDatabaseTests : ActorTest
     [Test]
     public void A_server_without_TLS_is_refused_where_TLS_is_asked_for() => Assert.That(
         () => PostgresDatabase.Open(Plan with { Tls = true }),
-        Refused(RuntimeFaults.DatabaseTlsFailed, "tls", ExitCode.CannotConnect));
+        Refused(InfrastructureFaults.DatabaseTlsFailed, "tls", ExitCode.CannotConnect));
 
     [Test]
     public void A_user_who_may_not_create_tables_is_reported_as_lacking_rights()
@@ -141,7 +141,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         _server.Execute(_database, $"CREATE ROLE \"{_database}\" LOGIN PASSWORD '{Postgres.Password}'");
 
         Assert.That(() => PostgresDatabase.Open(Plan with { User = _database }),
-            Refused(RuntimeFaults.DatabaseRightsMissing, "user", ExitCode.BadInput));
+            Refused(InfrastructureFaults.DatabaseRightsMissing, "user", ExitCode.BadInput));
     }
 
     [Test]
@@ -150,7 +150,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         _server.Execute("postgres", $"ALTER DATABASE \"{_database}\" SET default_transaction_read_only = on");
 
         Assert.That(() => PostgresDatabase.Open(Plan),
-            Refused(RuntimeFaults.DatabaseFailed, "host", ExitCode.CannotConnect));
+            Refused(InfrastructureFaults.DatabaseFailed, "host", ExitCode.CannotConnect));
     }
 
     [Test]
@@ -160,7 +160,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         try
         {
             Assert.That(() => PostgresDatabase.Open(Plan),
-                Refused(RuntimeFaults.DatabaseNotDurable, "host", ExitCode.BadInput));
+                Refused(InfrastructureFaults.DatabaseNotDurable, "host", ExitCode.BadInput));
         }
         finally
         {
@@ -185,7 +185,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead);
 
         Assert.That(() => PostgresDatabase.Open(Plan with { PasswordFile = file }),
-            Refused(RuntimeFaults.PasswordUnreadable, file, ExitCode.BadInput));
+            Refused(InfrastructureFaults.PasswordUnreadable, file, ExitCode.BadInput));
     }
 
     [Test]

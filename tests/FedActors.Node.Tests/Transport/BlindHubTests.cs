@@ -115,7 +115,7 @@ public sealed class BlindHubTests : IAsyncDisposable
             return offered;
         var words = sum.Vector.Words.TakeBytes();
         words[0] ^= 1;
-        return offered with { Previous = sum.With(Payload.Of(ByteString.Own(words))) };
+        return offered with { Previous = sum.With(Payload.Of(ByteString.Wrap(words))) };
     }
 
     private static List<string> FindHolders(Dictionary<string, byte[]> seen, byte[] secret)

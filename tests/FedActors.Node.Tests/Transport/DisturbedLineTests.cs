@@ -40,7 +40,7 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
         plan = plan with { Train = plan.Train with { Model = Large } };
         var sites = TestPlans.Sites(3);
         ImmutableArray<HospitalId> cohort = [.. sites.Select(site => site.Hospital)];
-        var consortium = EphemeralKeys.Of(cohort);
+        var consortium = EphemeralKeys.Create(cohort);
         var hospitals = new RemoteHospitals(() => cohort, Timeout, Clock);
         var files = new HospitalFiles(Path.GetTempPath());
         var gateway = Sys.ActorOf(HospitalGateway.Props(consortium.Hub, Clock, files), "hospitals");
@@ -55,7 +55,7 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
         var disturbed = new int[3];
         foreach (var (site, index) in sites.Select((site, index) => (site, index)))
         {
-            var security = consortium.SecurityOf(site.Hospital);
+            var security = consortium.GetSecureAggregationOptions(site.Hospital);
             var own =
                 new HospitalSite(
                     site.Hospital, site.ToData(), security, TestPlans.OnlyTraining)

@@ -85,7 +85,7 @@ public sealed class HubPortTests : ActorTest
     [Test]
     public void A_node_that_does_not_lead_survives_a_revocation()
     {
-        var hub = EphemeralKeys.Of([new("a"), new("b"), new("c")]).Hub;
+        var hub = EphemeralKeys.Create([new("a"), new("b"), new("c")]).Hub;
         var gateway = ActorOfAsTestActorRef<HospitalGateway>(HospitalGateway.Props(hub, TimeProvider.System, _files));
 
         Assert.That(() => gateway.Receive(new MembersFileWatcher.Changed([new HospitalId("a")])), Throws.Nothing);
@@ -107,7 +107,7 @@ public sealed class HubPortTests : ActorTest
         var logged = $"{(await errors.ExpectMsgAsync<Error>()).Message}";
         Assert.That(logged, Does.Contain("berlin: InvalidOperationException").And.Not.Contain("secret"));
         var refusal = Assert.ThrowsAsync<HubException>(() => answer)!;
-        Assert.That(refusal.Fault.Number, Is.EqualTo(RuntimeFaults.EndpointFailed));
+        Assert.That(refusal.Fault.Number, Is.EqualTo(InfrastructureFaults.EndpointFailed));
     }
 
     [TestCase("POST /v1/messages", "Message: hello/1\r\nContent-Length: 3", "abc", "400")]
@@ -155,11 +155,12 @@ public sealed class HubPortTests : ActorTest
     [Test]
     public async Task A_revoked_hospital_gets_no_more_of_a_model_that_is_on_its_way_and_no_other_answer()
     {
-        var model = Payload.Of(ByteString.Own(new byte[32_000_000])).WithHash();
+        var model = Payload.Of(ByteString.Wrap(new byte[32_000_000])).WithHash();
         _files.Offer(new HospitalId("berlin"), new RoundProtocol.StartSent(new RoundId("small", 1, 1), model));
         await using SslStream reading = await Connect("berlin"), waiting = await Connect("berlin");
         await AssertServed(waiting);
-        await reading.WriteAsync(Encoding.ASCII.GetBytes($"GET /v1/files/{model.FileHash} HTTP/1.1\r\nHost: hub\r\n\r\n"));
+        await reading.WriteAsync(
+            Encoding.ASCII.GetBytes($"GET /v1/files/{model.FileHash} HTTP/1.1\r\nHost: hub\r\n\r\n"));
         Assert.That(await ReadSome(reading), Does.StartWith("HTTP/1.1 206"));
 
         _office.Federation.Revoke("berlin");

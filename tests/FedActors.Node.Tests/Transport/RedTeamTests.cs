@@ -142,7 +142,7 @@ public sealed class RedTeamTests : IAsyncDisposable
     {
         yield return ("a message signed by the wrong hospital", attacker =>
         {
-            using var key = SigningKey.Own(ECDsa.Create(ECCurve.NamedCurves.nistP256));
+            using var key = SigningKey.Wrap(ECDsa.Create(ECCurve.NamedCurves.nistP256));
             var forger = new SessionEndpoint(madrid.Sent[0].Session, Madrid, isHospital: true, key, key.Public,
                 1 << 20);
             IWireMessage[] forged =

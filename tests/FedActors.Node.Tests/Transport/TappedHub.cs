@@ -75,7 +75,7 @@ internal sealed class TappedHub : IAsyncDisposable
         if (Read(piece) is not RoundProtocol.Offered offered)
             return piece;
         var changed = piece with { Bytes = new(WireSerializer.Write(Change(offered))) };
-        return changed with { Signature = _identity.SiteKey.Sign(changed.Statement()) };
+        return changed with { Signature = _identity.SiteKey.Sign(changed.ComputeHash()) };
     }
 
     private sealed class Relay : ReceiveActor

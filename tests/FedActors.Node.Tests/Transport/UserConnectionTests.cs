@@ -39,7 +39,7 @@ public sealed class UserConnectionTests : IAsyncDisposable
         Assert.That(ListPorts(), Has.Count.EqualTo(1).And.EqualTo(first));
 
         var refusal = await FailAsync(Office.Researcher, new OperatorRequest.PullRequests());
-        Assert.That(refusal, Is.EqualTo(RuntimeFaults.RoleRefused));
+        Assert.That(refusal, Is.EqualTo(InfrastructureFaults.RoleRefused));
         var second = ListPorts().Except(first).ToList();
 
         Office.Local.Publish("researcher-1");
@@ -85,7 +85,7 @@ public sealed class UserConnectionTests : IAsyncDisposable
         Office.Local.Publish("researcher-1");
 
         var refusal = await FailAsync(Office.Researcher, new OperatorRequest.ListHospitals());
-        Assert.That(refusal, Is.EqualTo(RuntimeFaults.EndpointUnreachable));
+        Assert.That(refusal, Is.EqualTo(InfrastructureFaults.EndpointUnreachable));
     }
 
     [Test]

@@ -10,6 +10,6 @@ public sealed class OwnedBytesTests
     {
         var bytes = new byte[8];
 
-        Assert.That(ByteString.Own(bytes).Span.Overlaps(bytes));
+        Assert.That(ByteString.Wrap(bytes).Span.Overlaps(bytes));
     }
 }

@@ -20,8 +20,8 @@ public class SigningKeyTests
         Assert.That(SigningPublicKey.TryParse(Convert.FromHexString(PublicX + PublicY), out var key), Is.True);
         var signature = new Signature(Convert.FromHexString(R + S));
 
-        Assert.That(key!.Verifies(Digest.Of("sample"u8), signature), Is.True);
-        Assert.That(key.Verifies(Digest.Of("simple"u8), signature), Is.False);
+        Assert.That(key!.Verify(Digest.Of("sample"u8), signature), Is.True);
+        Assert.That(key.Verify(Digest.Of("simple"u8), signature), Is.False);
     }
 
     [Test]
@@ -29,7 +29,7 @@ public class SigningKeyTests
     {
         using var key = SigningKey.FromScalar(Convert.FromHexString(PrivateKey));
         Assert.That(Convert.ToHexString(key.Public.Point.Span), Is.EqualTo(PublicX + PublicY));
-        Assert.That(key.Public.Verifies(Digest.Of("x"u8), key.Sign(Digest.Of("x"u8))), Is.True);
+        Assert.That(key.Public.Verify(Digest.Of("x"u8), key.Sign(Digest.Of("x"u8))), Is.True);
     }
 
     [Test]
@@ -42,9 +42,9 @@ public class SigningKeyTests
         {
             var changed = (byte[])signature.Clone();
             changed[bit / 8] ^= (byte)(1 << bit % 8);
-            Assert.That(key.Public.Verifies(statement, new Signature(changed)), Is.False, $"bit {bit}");
+            Assert.That(key.Public.Verify(statement, new Signature(changed)), Is.False, $"bit {bit}");
         }
-        Assert.That(key.Public.Verifies(statement, default), Is.False, "no signature at all");
+        Assert.That(key.Public.Verify(statement, default), Is.False, "no signature at all");
     }
 
     [TestCase("0000000000000000000000000000000000000000000000000000000000000000")]
@@ -59,7 +59,7 @@ public class SigningKeyTests
     public void The_ends_of_the_range_are_keys(string scalar)
     {
         using var key = SigningKey.FromScalar(Convert.FromHexString(scalar));
-        Assert.That(key.Public.Verifies(Digest.Of("x"u8), key.Sign(Digest.Of("x"u8))), Is.True);
+        Assert.That(key.Public.Verify(Digest.Of("x"u8), key.Sign(Digest.Of("x"u8))), Is.True);
     }
 
     [Test]
@@ -71,7 +71,7 @@ public class SigningKeyTests
         var failures = 0;
         Parallel.For(0, 200, _ =>
         {
-            if (!key.Public.Verifies(statement, signature) || !key.Public.Verifies(statement, key.Sign(statement)))
+            if (!key.Public.Verify(statement, signature) || !key.Public.Verify(statement, key.Sign(statement)))
                 Interlocked.Increment(ref failures);
         });
         Assert.That(failures, Is.Zero);
@@ -90,7 +90,7 @@ public class SigningKeyTests
     public void A_key_of_another_curve_is_refused()
     {
         using var other = ECDsa.Create(ECCurve.NamedCurves.nistP384);
-        Assert.That(() => SigningKey.Own(other), Throws.ArgumentException);
+        Assert.That(() => SigningKey.Wrap(other), Throws.ArgumentException);
     }
 
     [Test]
@@ -100,9 +100,9 @@ public class SigningKeyTests
         var (statement, other) = (Digest.Of("one"u8), Digest.Of("two"u8));
         var (signature, another) = (key.Sign(statement), key.Sign(other));
 
-        Assert.That(key.Public.Verifies(statement, signature), Is.True);
-        Assert.That(key.Public.Verifies(other, another), Is.True);
-        Assert.That(key.Public.Verifies(other, signature), Is.False);
-        Assert.That(key.Public.Verifies(statement, another), Is.False);
+        Assert.That(key.Public.Verify(statement, signature), Is.True);
+        Assert.That(key.Public.Verify(other, another), Is.True);
+        Assert.That(key.Public.Verify(other, signature), Is.False);
+        Assert.That(key.Public.Verify(statement, another), Is.False);
     }
 }

@@ -12,7 +12,7 @@ public sealed class MlKemTests
     public void A_seed_gives_the_public_key_of_NIST()
     {
         foreach (var parts in Read("keyGen"))
-            Assert.That(MlKem.DerivePublicKey([.. parts[0], .. parts[1]]), Is.EqualTo(ByteString.Own(parts[2])));
+            Assert.That(MlKem.DerivePublicKey([.. parts[0], .. parts[1]]), Is.EqualTo(ByteString.Wrap(parts[2])));
     }
 
     [Test]
@@ -20,9 +20,9 @@ public sealed class MlKemTests
     {
         foreach (var parts in Read("encapsulation"))
         {
-            var (ciphertext, secret) = MlKem.Encapsulate(ByteString.Own(parts[0]), new Given(parts[1]));
+            var (ciphertext, secret) = MlKem.Encapsulate(ByteString.Wrap(parts[0]), new Given(parts[1]));
 
-            Assert.That(ciphertext, Is.EqualTo(ByteString.Own(parts[2])));
+            Assert.That(ciphertext, Is.EqualTo(ByteString.Wrap(parts[2])));
             Assert.That(secret.Span.ToArray(), Is.EqualTo(parts[3]));
         }
     }
@@ -34,7 +34,7 @@ public sealed class MlKemTests
         {
             var key = MLKemPrivateKeyParameters.FromEncoding(MLKemParameters.ml_kem_768, parts[0]);
 
-            Assert.That(MlKem.Decapsulate(key, ByteString.Own(parts[1])).Span.ToArray(), Is.EqualTo(parts[2]));
+            Assert.That(MlKem.Decapsulate(key, ByteString.Wrap(parts[1])).Span.ToArray(), Is.EqualTo(parts[2]));
         }
     }
 

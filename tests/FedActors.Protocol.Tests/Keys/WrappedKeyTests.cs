@@ -10,7 +10,7 @@ public sealed class WrappedKeyTests : IDisposable
     private static readonly IRandomSource Random = SecureRandomSource.Instance;
 
     private readonly MadeUpStudy _study = new(MadeUpStudy.NameHospitals(2));
-    private readonly SecretKey _content = SecretKey.Draw(Random);
+    private readonly SecretKey _content = SecretKey.Generate(Random);
 
     public void Dispose()
     {
@@ -21,22 +21,22 @@ public sealed class WrappedKeyTests : IDisposable
     [Test]
     public void A_box_needs_both_halves_of_its_readers_key([Values] bool keepsCurve)
     {
-        var box = WrappedKey.PackForAll(_content, _study.Roster.People, Random).Single();
+        var box = WrappedKey.WrapForAll(_content, _study.Roster.People, Random).Single();
         var seed = _study.Reader.Seed.ToArray();
         seed[keepsCurve ? 40 : 20] ^= 1;
         using var half = new HybridKey(seed);
 
-        Assert.That(box.Open(_study.Reader)?.Identify(), Is.EqualTo(_content.Identify()));
-        Assert.That(box.Open(half), Is.Null);
+        Assert.That(box.Unwrap(_study.Reader)?.ComputeKeyId(), Is.EqualTo(_content.ComputeKeyId()));
+        Assert.That(box.Unwrap(half), Is.Null);
     }
 
     [Test]
     public void Nobody_encrypts_to_a_key_that_its_person_has_not_signed()
     {
-        using var own = HybridKey.Draw(Random);
+        using var own = HybridKey.Generate(Random);
         var swapped = _study.Roster.People[0] with { Reader = RecipientKey.Sign(own.Public, _study.HubKey) };
 
-        Assert.That(WrappedKey.PackForAll(_content, [swapped], Random), Is.Empty);
+        Assert.That(WrappedKey.WrapForAll(_content, [swapped], Random), Is.Empty);
     }
 
     [Test]
@@ -57,8 +57,8 @@ public sealed class WrappedKeyTests : IDisposable
 
     private byte[]? Read(EncryptedProgress progress, Digest job)
     {
-        using var key = progress.Boxes.Single().Open(_study.Reader)!;
+        using var key = progress.Boxes.Single().Unwrap(_study.Reader)!;
         return progress.Read(
-            key, job, (statement, signed) => _study.Roster.KeyOf(progress.Hospital)!.Verifies(statement, signed));
+            key, job, (statement, signed) => _study.Roster.KeyOf(progress.Hospital)!.Verify(statement, signed));
     }
 }

@@ -140,7 +140,7 @@ public sealed class AllLiesTests
             var both = Cipher.Decrypt(key, FindEnvelope(id, Colluder))!.Span.ToArray();
             _shares.AddRange([(id, true, Colluder, both[..32]), (id, false, Colluder, both[32..])]);
 
-            var sets = GuardedAttempt.DescribeSets(_guardedKeys.Seal.View, story.Dealers, story.Survivors);
+            var sets = GuardedAttempt.ComputeConsistencyHash(_guardedKeys.Seal.View, story.Dealers, story.Survivors);
             var forged = new Consistency(_guarded.Id, Colluder, _consortium.Signers[Colluder].Key.Sign(sets));
             var request = new UnmaskRequest(_guarded.Id, [forged, .. signatures]);
             var released = Refusal.Catch(() => _attempts[id].Answer(request, _consortium.Roster))?.Shares ?? [];
@@ -151,12 +151,12 @@ public sealed class AllLiesTests
         private byte[] RemoveKnownMasks(Story story)
         {
             var id = story.Hospital;
-            var together = Masks.Name(story.Dealers);
+            var together = Masks.HashHospitals(story.Dealers);
             var keys = story.IsGuarded ? _guardedKeys : _directKeys;
             using var masks = new Masks();
             masks.Subtract(keys.Seal.DerivePad(_uploads[id].Contribution));
             if (story.IsGuarded && Recover(id, isSeed: true) is { } own)
-                masks.Subtract(Masks.DeriveOwn(own, together));
+                masks.Subtract(Masks.DeriveSelfMaskKey(own, together));
             foreach (var other in story.Dealers.Remove(id))
             {
                 if ((other == Colluder ? keys.GetSeed(id) : RecoverPair(story, other)) is { } seed)

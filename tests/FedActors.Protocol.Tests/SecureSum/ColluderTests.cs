@@ -63,7 +63,7 @@ public sealed class ColluderTests : IDisposable
     {
         var play = UploadAll();
         var signed = Ids[..3].Select(id => play.Sign(id, Ids[..4])).ToList();
-        var sets = GuardedAttempt.DescribeSets(play.Attempts[Ids[0]].Deal.View, Ids, Ids[..4]);
+        var sets = GuardedAttempt.ComputeConsistencyHash(play.Attempts[Ids[0]].Deal.View, Ids, Ids[..4]);
         var ofDropout = new Consistency(play.Offer.Id, Ids[4], _consortium.Signers[Ids[4]].Key.Sign(sets));
 
         foreach (var fourth in (Consistency[])[signed[1], ofDropout, play.Sign(Ids[3], Ids)])
@@ -115,7 +115,7 @@ public sealed class ColluderTests : IDisposable
 
         bool Releases(ImmutableArray<HospitalId> half, ImmutableArray<HospitalId> survivors)
         {
-            var sets = GuardedAttempt.DescribeSets(play.Attempts[half[0]].Deal.View, six.Ids, survivors);
+            var sets = GuardedAttempt.ComputeConsistencyHash(play.Attempts[half[0]].Deal.View, six.Ids, survivors);
             var forged = six.Ids[4..].Select(id => new Consistency(play.Offer.Id, id, six.Signers[id].Key.Sign(sets)));
             var signatures = half.Select(id => play.Sign(id, survivors)).Concat(forged).ToList();
             return Refusal.Catch(() => play.Release(half[0], signatures)) is not null;

@@ -100,7 +100,7 @@ public sealed class ForgedSumTests : IDisposable
         var offer = _consortium.MakeOffer();
         var head = new LedgerHead(7, Digest.Of([7]), new PrivacyBudget(1, 1e-6));
         var uploads = Ids.Select(id =>
-            _consortium.Mask(id, offer, note: SignedLedgerHead.By(_consortium.Signers[id].Key, id, "ward", head)));
+            _consortium.Mask(id, offer, note: SignedLedgerHead.Sign(_consortium.Signers[id].Key, id, "ward", head)));
         var sum = _consortium.Add(offer, [.. uploads]);
         var silent = sum.Contributions.SetItem(2, sum.Contributions[2] with { Note = null });
 
@@ -150,7 +150,7 @@ public sealed class ForgedSumTests : IDisposable
         {
             var changed = bytes.Span.ToArray();
             changed[bit / 8] ^= (byte)(1 << (bit % 8));
-            yield return ByteString.Own(changed);
+            yield return ByteString.Wrap(changed);
         }
     }
 }

@@ -28,7 +28,7 @@ public sealed class KeyExchangeTests : IDisposable
     [Test]
     public void A_key_that_the_hub_has_swapped_is_refused([Values] bool isCurve)
     {
-        using var own = HybridKey.Draw(SecureRandomSource.Instance);
+        using var own = HybridKey.Generate(SecureRandomSource.Instance);
         var key = Announcements[0].Key;
         key = isCurve ? key with { Curve = own.Public.Curve } : key with { Lattice = own.Public.Lattice };
 
@@ -132,12 +132,12 @@ public sealed class KeyExchangeTests : IDisposable
         using var pair = new KeyExchange.Pair(Draw(curve), Draw(sent)) { Received = Draw(received) };
         return
         [
-            pair.DeriveLink(Consortium.Job, isFirst: true).Identify(),
-            pair.DeriveBoxKey(Consortium.Job, pair.Sent, Ids[0], Ids[1]).Identify(),
-            pair.DeriveBoxKey(Consortium.Job, pair.Received, Ids[1], Ids[0]).Identify(),
+            pair.DeriveLink(Consortium.Job, isFirst: true).ComputeKeyId(),
+            pair.DeriveEnvelopeKey(Consortium.Job, pair.Sent, Ids[0], Ids[1]).ComputeKeyId(),
+            pair.DeriveEnvelopeKey(Consortium.Job, pair.Received, Ids[1], Ids[0]).ComputeKeyId(),
         ];
 
-        static SecretKey Draw(int seed) => SecretKey.Draw(new TestRandom(seed));
+        static SecretKey Draw(int seed) => SecretKey.Generate(new TestRandom(seed));
     }
 
     // The second hospital is the victim.

@@ -34,7 +34,7 @@ public sealed class LedgerWitnessTests
     {
         var forged = Head(3) with { Head = Head(9).Head };
         Assert.That(forged.IsSignedBy(Key.Public), Is.False);
-        var stranger = SignedLedgerHead.By(Key, new HospitalId("rome"), "ward", Head(9).Head);
+        var stranger = SignedLedgerHead.Sign(Key, new HospitalId("rome"), "ward", Head(9).Head);
         var witness = LedgerWitness.Empty.Remember(Head(3));
         Assert.That(witness.SelectNewVerifiedHeads([forged, Head(2), Fork(3), Head(4), stranger], Roster).Single().Head,
             Is.EqualTo(Head(4).Head));
@@ -45,7 +45,7 @@ public sealed class LedgerWitnessTests
     [TestCase(SignedLedgerHead.MaxScopeLength, ExpectedResult = 1)]
     [TestCase(SignedLedgerHead.MaxScopeLength + 1, ExpectedResult = 0)]
     public int A_head_counts_only_if_a_ledger_can_have_its_scope(int letters) => LedgerWitness.Empty
-        .SelectNewVerifiedHeads([SignedLedgerHead.By(Key, Berlin, new string('a', letters), Head(1).Head)], Roster)
+        .SelectNewVerifiedHeads([SignedLedgerHead.Sign(Key, Berlin, new string('a', letters), Head(1).Head)], Roster)
         .Length;
 
     [Test]
@@ -94,9 +94,9 @@ public sealed class LedgerWitnessTests
             "a hospital without a known head needs none");
     }
 
-    private static SignedLedgerHead Fork(long sequence) => SignedLedgerHead.By(
+    private static SignedLedgerHead Fork(long sequence) => SignedLedgerHead.Sign(
         Key, Berlin, "ward", new LedgerHead(sequence, Digest.Of("another record"u8), default));
 
-    private static SignedLedgerHead Head(long sequence, string scope = "ward") => SignedLedgerHead.By(
+    private static SignedLedgerHead Head(long sequence, string scope = "ward") => SignedLedgerHead.Sign(
         Key, Berlin, scope, new LedgerHead(sequence, Digest.Of([(byte)sequence]), new PrivacyBudget(sequence, 1e-6)));
 }

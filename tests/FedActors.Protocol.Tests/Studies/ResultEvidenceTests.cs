@@ -16,7 +16,8 @@ public sealed class ResultEvidenceTests : IDisposable
     private readonly ResultClaim _claim;
 
     public ResultEvidenceTests() =>
-        _claim = new ResultClaim(_study.Authorization.Study, _study.Authorization.SignedJob, Digest.Of([1]), Digest.Of([2]));
+        _claim = new ResultClaim(
+            _study.Authorization.Study, _study.Authorization.SignedJob, Digest.Of([1]), Digest.Of([2]));
 
     public void Dispose() => _study.Dispose();
 
@@ -56,7 +57,7 @@ public sealed class ResultEvidenceTests : IDisposable
         var answer = signed.Answers[0];
         var otherStudy = SignedStudy.Sign(
             study.Federation, study.Plan with { Purpose = "?" }, "ada", _study.Researcher);
-        var otherJob = MadeUpStudy.Wrap(CompiledJob.Seal(MadeUpStudy.Job.Terms, "{ }"), study.Hash);
+        var otherJob = MadeUpStudy.Wrap(CompiledJob.Create(MadeUpStudy.Job.Terms, "{ }"), study.Hash);
         ResultClaim[] claims =
         [
             _claim with { Result = Digest.Of([3]) },

@@ -18,6 +18,6 @@ public sealed class NumberTextTests
         Gen.Double[1e-300, 1e300].Sample(value =>
         {
             Assert.That(double.Parse(NumberText.Of(value)), Is.EqualTo(value));
-            Assert.That(double.Parse(NumberText.Above(value, 4)), Is.InRange(value, value * 1.001001));
+            Assert.That(double.Parse(NumberText.RoundUp(value, 4)), Is.InRange(value, value * 1.001001));
         });
 }

@@ -237,7 +237,8 @@ public sealed class SeveralJobsTests
     private async Task<JobPatients> OpenAsync(
         HospitalDatasets node, TrainingPlan plan, CancellationToken cancellationToken)
     {
-        var rows = _disk.Query($"SELECT range AS age FROM range({(plan.Context.Settings.Dataset == "small" ? 20 : 50)})");
+        var rows =
+            _disk.Query($"SELECT range AS age FROM range({(plan.Context.Settings.Dataset == "small" ? 20 : 50)})");
         var study = MadeUpStudy.Plan(MadeUpStudy.NameHospitals(3));
         using var draft = Snapshots.Write(Snapshot.Take(study, DatasetRows.Read(rows, Dictionary), new byte[32]));
         draft.Publish();

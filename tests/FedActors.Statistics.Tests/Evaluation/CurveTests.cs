@@ -16,7 +16,7 @@ public sealed class CurveTests
     [Test]
     public void The_area_under_a_ROC_curve_is_the_AUROC() => Judged.Sample((scores, labels) =>
     {
-        var points = RocCurve.Of(scores, labels).Points;
+        var points = RocCurve.Compute(scores, labels).Points;
         var area = points.Zip(points.Skip(1), (one, next) =>
             (one.Specificity - next.Specificity) * (one.Sensitivity + next.Sensitivity) / 2).Sum();
         return Math.Abs(area - Ranks.ComputeAuroc(scores, labels)) < 1e-12
@@ -26,7 +26,7 @@ public sealed class CurveTests
     [Test]
     public void A_threshold_reproduces_its_sensitivity_and_specificity() => Judged.Sample((scores, labels) =>
     {
-        var point = RocCurve.Of(scores, labels).At(specificity: 0.8);
+        var point = RocCurve.Compute(scores, labels).FindAtSpecificity(specificity: 0.8);
         var metrics = Evaluator.Score(new Predictions(scores, Outcomes.Binary(labels)), point.Threshold);
         return point.Specificity >= 0.8 && Math.Abs(metrics.Sensitivity!.Value - point.Sensitivity) < 1e-12
             && Math.Abs(metrics.Specificity!.Value - point.Specificity) < 1e-12;
@@ -38,6 +38,7 @@ public sealed class CurveTests
     {
         double[] scores = [.. Enumerable.Repeat(lower, 93), .. Enumerable.Repeat(0.367537, 8)];
         Assert.That(
-            RocCurve.Of(scores, [.. new double[100], 1]).At(0.93), Is.EqualTo(new RocPoint(threshold, 1, 0.93)));
+            RocCurve.Compute(scores, [.. new double[100], 1])
+                .FindAtSpecificity(0.93), Is.EqualTo(new RocPoint(threshold, 1, 0.93)));
     }
 }

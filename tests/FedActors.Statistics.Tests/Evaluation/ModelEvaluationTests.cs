@@ -75,7 +75,7 @@ public class ModelEvaluationTests
             default, Outcomes.None(0))
         { CustomMetricSums = [MetricSums.FromValues(dice, [0.5, 0.75, 1])] };
 
-        var test = LocalEvaluation.Measure("weights", rows, isHeldOut: true);
+        var test = LocalEvaluation.Compute("weights", rows, isHeldOut: true);
 
         Assert.That(test.Patients, Is.EqualTo(3));
         Assert.That(test.Figures.Single().Value, Is.EqualTo(0.75));

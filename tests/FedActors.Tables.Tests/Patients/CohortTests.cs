@@ -109,7 +109,7 @@ public class CohortTests
                 new("cy", null, 70, "M")];
         var cohort = CohortOf(visits, hasId: true, hasHeldOut: true);
         Assert.That(cohort.Hospitals.Select(one => $"{one.Hospital}"), Is.EqualTo(new[] { "berlin" }));
-        Assert.That(cohort.OfNoHospital.Count, Is.EqualTo(2));
+        Assert.That(cohort.UnassignedRecords.Count, Is.EqualTo(2));
         Assert.That(cohort.Notes.Single(), Does.Contain("paris does not train"));
     }
 
@@ -232,7 +232,7 @@ public class CohortTests
         return
         [
             .. cohort.Hospitals.SelectMany(one => Of("train", one.Train).Concat(Of("test", one.Test))),
-            .. Of("test", cohort.OfNoHospital),
+            .. Of("test", cohort.UnassignedRecords),
         ];
 
         IEnumerable<Place> Of(string side, PatientRecords records) =>

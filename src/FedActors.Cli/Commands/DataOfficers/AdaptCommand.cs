@@ -38,17 +38,17 @@ internal static class AdaptCommand
             var folder = new AdaptationFolder(path);
             var patients = DataCommands.Predict(
                 model, parsed.GetValue(data) ?? [], parsed.GetValue(query), readsTarget: true, cancellationToken);
-            terminal.Notes(patients.Notes);
+            terminal.WriteNotes(patients.Notes);
 
             var summary = folder.Adapt(model, patients, parsed.GetValue(participant));
-            terminal.Notes(summary.Notes);
+            terminal.WriteNotes(summary.Notes);
             var recommended = summary.Recommended switch
             {
                 RecommendedModel.Federated => origin,
                 RecommendedModel.Own => folder.Own,
                 _ => path,
             };
-            terminal.Answer(parsed.GetValue(json), AdaptationFolder.Describe(summary),
+            terminal.WriteResult(parsed.GetValue(json), AdaptationFolder.Describe(summary),
                 () => Print(terminal.Output, summary, recommended, folder));
             return Task.CompletedTask;
         });

@@ -7,8 +7,8 @@ using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.DataOfficers;
 
-/// <summary><c>fedactors findings</c>: shows a data officer what the checks have found in her hospital's data, and lets
-/// her mark a finding as checked.</summary>
+/// <summary><c>fedactors findings</c>: shows a data officer what the checks have found in their hospital's data, and
+/// lets them mark a finding as checked.</summary>
 internal sealed class FindingCommands(Terminal terminal, Option<bool> json)
 {
     private readonly Option<string> _config = Required("--config", "NODE.conf", "The hospital's node file.");
@@ -83,7 +83,7 @@ internal sealed class FindingCommands(Terminal terminal, Option<bool> json)
         });
         var passages = entries.Select(entry => $"{Describe(entry, parsed.GetValue(_config)!)}");
         var text = string.Join("\n\n", passages.DefaultIfEmpty("The checks have found nothing."));
-        terminal.Answer(parsed.GetValue(json), new { Findings = findings.ToList() }, text);
+        terminal.WriteResult(parsed.GetValue(json), new { Findings = findings.ToList() }, text);
     }
 
     private static PageSection Describe(Entry entry, string config)

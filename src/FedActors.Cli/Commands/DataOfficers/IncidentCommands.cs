@@ -71,7 +71,7 @@ internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
             incident.Acknowledgement,
         });
         var document = new { Incidents = incidents.ToList(), Interruptions = log.Interruptions.ConvertAll(ToDocument) };
-        terminal.Answer(parsed.GetValue(json), document, text);
+        terminal.WriteResult(parsed.GetValue(json), document, text);
     }
 
     private static object ToDocument(StudyEvent.ReadingFailed failure) =>

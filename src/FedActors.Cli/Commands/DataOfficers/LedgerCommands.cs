@@ -157,7 +157,7 @@ internal static class LedgerCommands
         Terminal terminal, bool isJson, PrivacyLedger ledger, PrivacyBudget? policy, PrivacyRefusal? refusal = null)
     {
         var cap = policy ?? ledger.Limit;
-        terminal.Answer(isJson, ToJson(ledger, cap, refusal),
+        terminal.WriteResult(isJson, ToJson(ledger, cap, refusal),
             () => Print(terminal.OutputText, ledger, cap, policy is null));
     }
 
@@ -167,7 +167,7 @@ internal static class LedgerCommands
         ["spent"] = BudgetToJson(ledger.SpentUnder(cap)),
         ["cap"] = BudgetToJson(cap),
         ["left"] = BudgetToJson(GetRemainingBudget(ledger, cap)),
-        ["roundsLeft"] = ledger.Grants.Any() ? ledger.Grants.Sum(grant => grant.Left) : null,
+        ["roundsLeft"] = ledger.Grants.Any() ? ledger.Grants.Sum(grant => grant.RemainingReleases) : null,
         ["headHash"] = ledger.Head.Hash.ToString(),
         ["headSequence"] = ledger.Head.Sequence,
         ["head"] = $"{ledger.Head}",
@@ -177,11 +177,11 @@ internal static class LedgerCommands
             ["job"] = grant.Job,
             ["planHash"] = grant.PlanHash.ToString(),
             ["granted"] = grant.At.ToString("O", CultureInfo.InvariantCulture),
-            ["epsilon"] = grant.Counts ? grant.Terms.Cost.Epsilon : 0,
-            ["delta"] = grant.Counts ? grant.Terms.Cost.Delta : 0,
+            ["epsilon"] = grant.CountsAgainstLimit ? grant.Terms.Cost.Epsilon : 0,
+            ["delta"] = grant.CountsAgainstLimit ? grant.Terms.Cost.Delta : 0,
             ["declaredOnly"] = grant.Terms.Release is DpEvent.DeclaredGaussian,
             ["charged"] = grant.Charged,
-            ["roundsLeft"] = grant.Left,
+            ["roundsLeft"] = grant.RemainingReleases,
             ["lastRound"] = grant.Round,
         })]),
         ["reconciled"] = new JsonArray([.. ledger.Reconciliations.Select(BudgetToJson)]),
@@ -215,14 +215,14 @@ internal static class LedgerCommands
                 "No new job with differential privacy runs until the data officer raises epsilon-lifetime or "
                 + "delta-lifetime above the spent amount.");
         PrintLine("rounds left", ledger.Grants.Any()
-            ? ledger.Grants.Sum(grant => grant.Left).ToString(CultureInfo.InvariantCulture)
+            ? ledger.Grants.Sum(grant => grant.RemainingReleases).ToString(CultureInfo.InvariantCulture)
             : "no job has used this ledger yet");
         PrintLine("head", $"{ledger.Head}");
         foreach (var grant in ledger.Grants)
         {
             var cost = grant switch
             {
-                { Counts: false } => "given back",
+                { CountsAgainstLimit: false } => "given back",
                 { Terms.Release: DpEvent.DeclaredGaussian } =>
                     $"{grant.Terms.Cost} ({DpEvent.DeclaredGaussian.Caveat})",
                 _ => $"{grant.Terms.Cost}",

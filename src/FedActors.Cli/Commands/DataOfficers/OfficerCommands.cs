@@ -73,7 +73,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         {
             var (study, name) = (parsed.GetValue(_study)!, parsed.GetValue(job)!);
             CreateDataOfficer(parsed).Decisions.Release(study, name);
-            terminal.Answer(parsed.GetValue(json), new { Study = study, Job = name, Released = true },
+            terminal.WriteResult(parsed.GetValue(json), new { Study = study, Job = name, Released = true },
                 $"This hospital signs the result of job {name}. It leaves when all reviewing hospitals have done so.");
         });
         return command;
@@ -106,7 +106,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         {
             var study = parsed.GetValue(_study)!;
             CreateDataOfficer(parsed).Retention.Close(study, SnapshotRetention.ReadDate(parsed.GetValue(today)!));
-            terminal.Answer(parsed.GetValue(json), new { Study = study, Verdict = EnumText.Of(Verdict.Ended) },
+            terminal.WriteResult(parsed.GetValue(json), new { Study = study, Verdict = EnumText.Of(Verdict.Ended) },
                 $"Study {study} has ended, and has no snapshot here.");
         });
         return command;
@@ -132,7 +132,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         command.SetAction(parsed =>
         {
             var population = CreateDataOfficer(parsed).RecordScope(RequireText(parsed, reason));
-            terminal.Answer(parsed.GetValue(json), new { population.Scope },
+            terminal.WriteResult(parsed.GetValue(json), new { population.Scope },
                 $"It is recorded that '{population.Scope}' is a new population.");
         });
         return command;
@@ -160,7 +160,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
                 document.Snapshot,
                 Invariant($"{document.Ends:yyyy-MM-dd}"),
                 string.Join(", ", document.WaitingJobs.Concat(document.WaitingResults.Select(NameResult)))]);
-        terminal.Answer(isJson, new { Studies = documents }, studies.IsEmpty
+        terminal.WriteResult(isJson, new { Studies = documents }, studies.IsEmpty
             ? "No study has arrived. Studies arrive while the node runs and reaches the hub."
             : TerminalTable.Of(
                 ["STUDY", "HERE", "ACCESS", "BY", "DATASET", "SNAPSHOT", "ENDS", "WAITS FOR YOU"], rows));
@@ -179,7 +179,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         if (job is null)
         {
             var page = ApprovalPage.Create(Open(config, officer: "").Review(study));
-            terminal.Answer(isJson, page, $"{page}");
+            terminal.WriteResult(isJson, page, $"{page}");
             return;
         }
         var review = Open(config, officer: "").Review(study);
@@ -197,7 +197,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             Failure = failure,
             WaitsForRelease = isHeld,
         };
-        terminal.Answer(isJson, document, () =>
+        terminal.WriteResult(isJson, document, () =>
         {
             terminal.OutputText.WriteLine(string.Join("\n\n", ApprovalPage.Describe(review, review.Read(job))));
             if (review.StudyLog.FindJob($"{study}.{job}") is { } entry && review.Study.IsOutdated(entry))
@@ -248,14 +248,14 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
                 && CreateDataOfficer(parsed).Decisions.RefuseAmendment(study, RequireText(parsed, reason)))
             {
                 AwaitWitness(parsed);
-                terminal.Answer(parsed.GetValue(json),
+                terminal.WriteResult(parsed.GetValue(json),
                     new { Study = study, Verdict = EnumText.Of(Verdict.Refused), Amendment = true },
                     $"The amendment is refused. The earlier version stays approved. To leave study {study}, withdraw.");
                 return;
             }
             var verdict = CreateDataOfficer(parsed).Decisions.Refuse(study, RequireText(parsed, reason));
             AwaitWitness(parsed);
-            terminal.Answer(parsed.GetValue(json), new { Study = study, Verdict = EnumText.Of(verdict) },
+            terminal.WriteResult(parsed.GetValue(json), new { Study = study, Verdict = EnumText.Of(verdict) },
                 verdict == Verdict.Withdrawn
                     ? $"This hospital has left study {study}. Nothing more leaves for it, and its snapshot is deleted."
                     : $"Study {study} is refused.");
@@ -272,7 +272,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         else
             AwaitWitness(parsed);
         var verdict = EnumText.Of(isApproved ? Verdict.Approved : Verdict.Refused);
-        terminal.Answer(parsed.GetValue(json), new { Study = study, Job = job, Verdict = verdict },
+        terminal.WriteResult(parsed.GetValue(json), new { Study = study, Job = job, Verdict = verdict },
             $"Job {job} of study {study} is {verdict}.");
     }
 
@@ -288,7 +288,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         var name = review.Plan.Name;
         var warnings = PrintWarnings(review);
         var waiting = ListWaitingJobs(review);
-        terminal.Notes(waiting.Select(job => $"The job {job} still waits. To approve it, add --job {job}."));
+        terminal.WriteNotes(waiting.Select(job => $"The job {job} still waits. To approve it, add --job {job}."));
         var text = Invariant(
             $"Version {review.Plan.Version} of study {name} is approved until {review.Plan.Ends:yyyy-MM-dd}. ")
             + $"Its access level is {EnumText.Of(review.Level)}. "
@@ -307,7 +307,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             WaitingJobs = waiting,
             Warnings = warnings,
         };
-        terminal.Answer(parsed.GetValue(json), document, text);
+        terminal.WriteResult(parsed.GetValue(json), document, text);
     }
 
     private List<string> PrintWarnings(StudyReview review)
@@ -326,7 +326,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     private DataOfficer Open(string config, string officer) =>
         new(HospitalNode.Read(config), officer, terminal.Clock) { Log = PrintNote };
 
-    private void PrintNote(string text) => terminal.Notes([text]);
+    private void PrintNote(string text) => terminal.WriteNotes([text]);
 
     public static string RequireText(ParseResult parsed, Option<string> option) =>
         parsed.GetValue(option)?.Trim() is { Length: > 0 and <= 1000 } text ? text : throw new FaultException(new Fault(

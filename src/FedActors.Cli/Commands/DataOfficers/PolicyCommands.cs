@@ -54,9 +54,9 @@ internal static class PolicyCommands
                 ResolvedModel = sizedJob.Decided,
                 Ledger = parsed.GetValue(ledger),
             };
-            var verdicts = test.Judge(terminal.Clock.GetUtcNow());
+            var verdicts = test.Evaluate(terminal.Clock.GetUtcNow());
             var isAllowed = verdicts.All(verdict => verdict.Refusal is null);
-            terminal.Answer(parsed.GetValue(json), ToJson(rules, plan, test.Access, isAllowed, verdicts),
+            terminal.WriteResult(parsed.GetValue(json), ToJson(rules, plan, test.Access, isAllowed, verdicts),
                 () => Print(terminal.OutputText, rules, plan, isAllowed, verdicts));
             return Task.FromResult((int)(isAllowed ? ExitCode.Done : ExitCode.Refused));
         });
@@ -83,7 +83,7 @@ internal static class PolicyCommands
         var verdict = refusal is null
             ? $"The data officer of '{rules.Scope}' could approve study '{plan.Name}'."
             : $"Nobody at '{rules.Scope}' can approve study '{plan.Name}'. {refusal}";
-        terminal.Answer(isJson, document, $"{access}\n{verdict}");
+        terminal.WriteResult(isJson, document, $"{access}\n{verdict}");
         terminal.Warn(warnings);
         return refusal is null ? ExitCode.Done : ExitCode.Refused;
     }

@@ -31,11 +31,11 @@ internal static class PrivacyCommands
     private static readonly Parameter[] Parameters =
     [
         new("sampling-rate", "Probability that a patient takes part in a step, above 0 and at most 1.",
-            PrivacyRange.SamplingRate),
+            PrivacyRange.CheckSamplingRate),
         new("noise-multiplier", "Standard deviation of the noise, divided by the clipping norm. Above 0.",
-            PrivacyRange.NoiseMultiplier),
-        new("steps", "Number of noisy sums, at least 1.", PrivacyRange.Steps),
-        new("delta", "Probability that the epsilon bound fails, above 0 and below 1.", PrivacyRange.Delta),
+            PrivacyRange.CheckNoiseMultiplier),
+        new("steps", "Number of noisy sums, at least 1.", PrivacyRange.CheckSteps),
+        new("delta", "Probability that the epsilon bound fails, above 0 and below 1.", PrivacyRange.CheckDelta),
     ];
 
     private static readonly string[] ResultColumns = ["epsilon", AccountantKey, "order"];
@@ -70,7 +70,7 @@ internal static class PrivacyCommands
     {
         var spent = Accountants[row.Accountant]
             .Compose(new DpEvent.SampledGaussian(row["sampling-rate"], row["noise-multiplier"], row.Steps))
-            .Spent(row["delta"]);
+            .ComputeSpent(row["delta"]);
         return new()
         {
             ["epsilon"] = spent.Epsilon,
@@ -109,7 +109,7 @@ internal static class PrivacyCommands
                 if (faults.Count > 0)
                     throw new FaultException(faults);
                 var epsilonResults = rows.AsParallel().AsOrdered().Select(ComputeEpsilon).ToArray();
-                terminal.Answer(parsed.GetValue(json), new JsonArray([.. epsilonResults]),
+                terminal.WriteResult(parsed.GetValue(json), new JsonArray([.. epsilonResults]),
                     () => table.Write(terminal.OutputText, epsilonResults));
                 return;
             }
@@ -165,7 +165,7 @@ internal static class PrivacyCommands
         {
             try
             {
-                var rows = CsvFile.Rows(file, ',').ToArray();
+                var rows = CsvFile.ReadRows(file, ',').ToArray();
                 if (rows.Length > 0)
                     return new InputTable(file, [.. rows[0].Fields], rows[1..]);
                 throw new FaultException(new Fault(CommandFaults.RowMalformed, "The file is empty.",

@@ -42,7 +42,7 @@ internal static class ReleaseCommands
             listing.Read(file);
             if (parsed.GetValue(csv) is { } path)
                 WriteCsv(path, listing, terminal);
-            terminal.Answer(parsed.GetValue(json), listing.ToDocument(), () => listing.Print(terminal.OutputText));
+            terminal.WriteResult(parsed.GetValue(json), listing.ToDocument(), () => listing.Print(terminal.OutputText));
         });
         return command;
     }
@@ -79,6 +79,6 @@ internal static class ReleaseCommands
             throw new FaultException(new Fault(FileFaults.OutputUnwritable,
                 $"The file cannot be written: {e.Message.TrimEnd('.')}.", path, "Give another file with --csv."));
         }
-        terminal.Notes([$"The entries are in {path}."]);
+        terminal.WriteNotes([$"The entries are in {path}."]);
     }
 }

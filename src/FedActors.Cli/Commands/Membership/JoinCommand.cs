@@ -78,7 +78,7 @@ internal static class JoinCommand
                 Request = folder.RequestFile,
                 Config = Enrolment.IsNode(invitation) ? files.NodeFile : null,
             };
-            terminal.Answer(parsed.GetValue(json), document, $"""
+            terminal.WriteResult(parsed.GetValue(json), document, $"""
                 {DescribeProgress(stage, invitation, folder)}
                 Compare this code with the office by telephone: {code}
                 {DescribeNextSteps(invitation, folder, files)}
@@ -117,7 +117,7 @@ internal static class JoinCommand
             return null;
         if (Uri.TryCreate(text, UriKind.Absolute, out var address) && address is { Scheme: "http", UserInfo: "" })
             return address;
-        throw new FaultException(new Fault(RuntimeFaults.AddressMalformed, "This is not the address of a proxy.",
+        throw new FaultException(new Fault(InfrastructureFaults.AddressMalformed, "This is not the address of a proxy.",
             "--proxy", "Write an address such as http://proxy.example.org:3128. A login belongs in the node file."));
     }
 

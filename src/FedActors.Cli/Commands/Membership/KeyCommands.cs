@@ -38,7 +38,7 @@ internal static class KeyCommands
                 else
                     CertificateAuthority.SetPassphrase(path, keys, Choose);
             });
-            terminal.Answer(parsed.GetValue(json), new { Folder = path, HasPassphrase = !isRemoved }, isRemoved
+            terminal.WriteResult(parsed.GetValue(json), new { Folder = path, HasPassphrase = !isRemoved }, isRemoved
                 ? $"The key in {path} has no passphrase now."
                 : $"The key in {path} has its new passphrase. Nobody can recover it, so keep it in a safe place.");
 

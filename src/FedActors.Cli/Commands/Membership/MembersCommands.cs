@@ -52,7 +52,7 @@ internal static class MembersCommands
             var text = names.Count == 0
                 ? $"No request waits for the office. {path} has an empty list."
                 : $"{path} has the requests of {string.Join(", ", names)}. Carry it to the office.";
-            terminal.Answer(parsed.GetValue(json), new { File = path, Requests = names }, text);
+            terminal.WriteResult(parsed.GetValue(json), new { File = path, Requests = names }, text);
         });
         return command;
     }
@@ -70,7 +70,7 @@ internal static class MembersCommands
             var folder = new IdentityFolder(ChooseFolder(parsed.GetValue(identity), terminal));
             var members = MembersFileTransfer.Import(parsed.GetValue(file)!, folder, terminal.ToProgress());
             var name = folder.ReadOwner().Name;
-            terminal.Answer(parsed.GetValue(json), new { Name = name, members.Version },
+            terminal.WriteResult(parsed.GetValue(json), new { Name = name, members.Version },
                 $"'{name}' now has the members file of version {members.Version}.");
         });
         return command;

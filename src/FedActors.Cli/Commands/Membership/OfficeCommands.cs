@@ -50,7 +50,7 @@ internal static class OfficeCommands
                 Fingerprint = $"{authority.Fingerprint}",
                 Invitation = invitation,
             };
-            terminal.Answer(parsed.GetValue(json), document, $"""
+            terminal.WriteResult(parsed.GetValue(json), document, $"""
                 The federation is created in {folder}. Keep this folder off the network, and away from the hub.
                 Fingerprint: {authority.Fingerprint}
                 Next, carry {invitation} to the hub's machine, and run there: fedactors join {HubName}.invite
@@ -82,7 +82,7 @@ internal static class OfficeCommands
             var identity = new RealIdentity(parsed.GetValue(fullName)!.Trim(), parsed.GetValue(institution)!.Trim());
             var files = authority.Invite(parsed.GetValue(names)!, chosenRole, parsed.GetValue(output)!,
                 parsed.GetValue(days), identity is ("", "") ? null : identity);
-            terminal.Answer(parsed.GetValue(json), new { Invitations = files }, $"""
+            terminal.WriteResult(parsed.GetValue(json), new { Invitations = files }, $"""
                 {string.Join('\n', files)}
                 Each invitation is a secret. Send it directly to its member, never through the hub's operator.
                 """);
@@ -138,7 +138,7 @@ internal static class OfficeCommands
             authority.Revoke(revoked);
             var path = membersFile.Write(parsed, authority);
             var document = new { Revoked = revoked, File = path, authority.Members.Version };
-            terminal.Answer(parsed.GetValue(json), document,
+            terminal.WriteResult(parsed.GetValue(json), document,
                 $"'{revoked}' is revoked as soon as the hub has the new file.\n{DescribeFile(path, authority)}");
         });
         return command;
@@ -172,7 +172,7 @@ internal static class OfficeCommands
                 authority.Members.Version,
             };
             var lines = DescribeCatchUp(report).Append(DescribeFile(path, authority));
-            terminal.Answer(parsed.GetValue(json), document, string.Join('\n', lines));
+            terminal.WriteResult(parsed.GetValue(json), document, string.Join('\n', lines));
         });
         return command;
     }
@@ -212,7 +212,7 @@ internal static class OfficeCommands
         if (admitted.Count > 0)
             lines.Add("Compare each code with its member by telephone. If one differs, revoke that member.");
         lines.Add(DescribeFile(path, authority));
-        terminal.Answer(isJson, document, string.Join('\n', lines));
+        terminal.WriteResult(isJson, document, string.Join('\n', lines));
     }
 
     private static string DescribeFile(string path, FederationOffice authority)

@@ -69,7 +69,8 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
             var study = new RemoteStudy(endpoint, Progress);
             var submitted = await study.SubmitAsync(request, cancellationToken);
             return ToDocument(
-                await ResearcherCommands.AwaitHubWorkAsync(submitted.Job, study.FetchAsync(submitted, request, cancellationToken)));
+                await ResearcherCommands.AwaitHubWorkAsync(
+                    submitted.Job, study.FetchAsync(submitted, request, cancellationToken)));
         });
     }
 
@@ -198,7 +199,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
     private static object ToDocument(NotebookResult result)
     {
         using var text = new StringWriter();
-        var console = Terminal.ConsoleOn(text, plain: true, colours: false);
+        var console = Terminal.CreateConsole(text, plain: true, colours: false);
         // As in the report, the simulation's own test set comes first.
         if (result.Summary is { Federated.Failed: null } summary)
         {
@@ -208,7 +209,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
             console.WriteLine("Only a simulation has the exact figures above. Real hospitals would report this:");
         }
         ResultTablePrinter.Print(console, result.Result, explains: true);
-        ResultTablePrinter.PrintTables(console, TrainingTables.ListTests(result.Result), explains: true);
+        ResultTablePrinter.PrintTables(console, TrainingTables.ListEvaluationTables(result.Result), explains: true);
         var lines = $"{text}".TrimEnd().Split('\n').Select(line => line.TrimEnd());
         return result.ToDocument(string.Join('\n', lines));
     }
@@ -225,7 +226,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
             var file = parsed.GetValue(_request);
             await using var json = file is null ? OpenInput() : File.OpenRead(file);
             var request = await NotebookRequest.ReadAsync(json, cancellationToken);
-            terminal.Answer(isJson: true, await handler(request, parsed, cancellationToken), text: "");
+            terminal.WriteResult(isJson: true, await handler(request, parsed, cancellationToken), text: "");
         });
         return command;
     }

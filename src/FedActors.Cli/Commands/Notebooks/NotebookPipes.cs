@@ -39,7 +39,7 @@ internal sealed class NotebookPipes(Stream input, Stream output)
         return new Call(header.Arguments, header.Folder, request, header.Passphrase);
     }
 
-    public void SayBegun() => Write(new { Kind = "begun" });
+    public void SendBegun() => Write(new { Kind = "begun" });
 
     /// <summary>Standard error of one call. After its disposal, it says nothing more.</summary>
     public TextWriter OpenProgress() => TextWriter.Synchronized(new ProgressWriter(this));

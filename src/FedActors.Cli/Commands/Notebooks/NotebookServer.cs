@@ -61,7 +61,7 @@ internal sealed class NotebookServer(Terminal terminal, Simulate simulate, Noteb
     // Returns whether the program stays.
     private async Task<bool> AnswerAsync(NotebookPipes.Call call, Task abandoned, CancellationToken cancellationToken)
     {
-        pipes.SayBegun();
+        pipes.SendBegun();
         using var output = new StringWriter();
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var token = stop.Token;
@@ -85,8 +85,8 @@ internal sealed class NotebookServer(Terminal terminal, Simulate simulate, Noteb
         using var request = new MemoryStream(call.Request);
         var streams = terminal with
         {
-            Output = Terminal.ConsoleOn(output, plain: true, colours: false),
-            Progress = Terminal.ConsoleOn(progress, plain: true, colours: false),
+            Output = Terminal.CreateConsole(output, plain: true, colours: false),
+            Progress = Terminal.CreateConsole(progress, plain: true, colours: false),
             IsLive = false,
         };
         try

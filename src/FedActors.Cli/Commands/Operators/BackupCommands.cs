@@ -31,7 +31,7 @@ internal static class BackupCommands
                 file = Path.Combine(file, NameFile(node, terminal.Clock.GetUtcNow()));
             var backup = NodeBackup.Write(node, file, ChoosePassphrase(terminal), terminal.Clock);
             var bytes = new FileInfo(file).Length;
-            terminal.Answer(
+            terminal.WriteResult(
                 parsed.GetValue(json), new { backup.Owner.Name, File = file, Bytes = bytes, backup.TakenAt },
                 Invariant($"The backup of {backup.Owner.Name} is in {file} ({bytes:#,0} bytes). ")
                     + "Keep it on another machine, and the passphrase in a third place. "
@@ -70,9 +70,9 @@ internal static class BackupCommands
     {
         var backup = report.Backup;
         var steps = (report.Node.Hospital is null ? ListHubSteps(report) : ListHospitalSteps(report)).ToList();
-        terminal.Notes(report.Notes);
+        terminal.WriteNotes(report.Notes);
         var document = new { backup.Owner.Name, backup.TakenAt, report.LedgerRecord, report.Notes, NextSteps = steps };
-        terminal.Answer(isJson, document,
+        terminal.WriteResult(isJson, document,
             Invariant($"{backup.Owner.Name} is restored from its backup of {backup.TakenAt:u}. ")
             + $"Next:\n{string.Join('\n', steps.Select((step, index) => $"{index + 1}. {step}"))}");
     }
@@ -109,12 +109,12 @@ internal static class BackupCommands
     private static string ChoosePassphrase(Terminal terminal)
     {
         var passphrase = Passphrase.Choose(terminal, isWanted: !Console.IsInputRedirected);
-        return passphrase?.Length >= Passphrase.Shortest
+        return passphrase?.Length >= Passphrase.MinLength
             ? passphrase
-            : throw RefusePassphrase($"A backup needs a passphrase of at least {Passphrase.Shortest} characters.");
+            : throw RefusePassphrase($"A backup needs a passphrase of at least {Passphrase.MinLength} characters.");
     }
 
     private static FaultException RefusePassphrase(string what) => new(new Fault(
-        RuntimeFaults.PassphraseWrong, what, "",
+        InfrastructureFaults.PassphraseWrong, what, "",
         $"Type it at a terminal, or set {Passphrase.Variable} or {Passphrase.FileVariable}."));
 }

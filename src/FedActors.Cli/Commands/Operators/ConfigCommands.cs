@@ -13,10 +13,10 @@ namespace FedActors.Cli.Commands.Operators;
 /// <summary><c>fedactors config validate</c> and <c>fedactors doctor</c>: find problems before a node starts.</summary>
 internal static class ConfigCommands
 {
-    public static Command Config(Terminal terminal, Option<bool> json) =>
+    public static Command CreateConfig(Terminal terminal, Option<bool> json) =>
         new("config", "Checks configuration files.") { Validate(terminal, json) };
 
-    public static Command Doctor(Terminal terminal, Option<bool> json)
+    public static Command CreateDoctor(Terminal terminal, Option<bool> json)
     {
         var config = Required("--config", "FILE.conf", "The node's HOCON file.");
         var set = Optional<string[]>("--set", "KEY=VALUE", "Overrides a key, as it does for fedactors-node.");
@@ -31,8 +31,8 @@ internal static class ConfigCommands
                 .ExamineAsync(parsed.GetValue(config)!, parsed.GetValue(set) ?? []);
             var isReady = findings.All(finding => finding.Health != Health.Fail);
             var shown = findings.Select(finding =>
-                new { finding.Check, Health = Word(finding.Health), finding.What, finding.Code, finding.Fix });
-            terminal.Answer(parsed.GetValue(json), new { Ready = isReady, Findings = shown },
+                new { finding.Check, Health = FormatHealth(finding.Health), finding.What, finding.Code, finding.Fix });
+            terminal.WriteResult(parsed.GetValue(json), new { Ready = isReady, Findings = shown },
                 () => Print(terminal.OutputText, findings, isReady));
             return (int)(isReady ? ExitCode.Done : ExitCode.NotReady);
         });
@@ -55,7 +55,7 @@ internal static class ConfigCommands
                 JobFile.Open(path, []).Validate();
             else if (kind == StudyFile.Key)
                 StudyFile.Read(path);
-            terminal.Answer(parsed.GetValue(json), new { File = path, Kind = kind, Valid = true },
+            terminal.WriteResult(parsed.GetValue(json), new { File = path, Kind = kind, Valid = true },
                 $"{path} is a valid {kind} file.");
         });
         return command;
@@ -67,14 +67,15 @@ internal static class ConfigCommands
         foreach (var finding in findings)
         {
             output.WriteLine(
-                $"{Word(finding.Health),-4}  {finding.Check.PadRight(width)}  {Prefix(finding.Code)}{finding.What}");
+                $"{FormatHealth(finding.Health),-4}  {finding.Check.PadRight(width)}  "
+                    + $"{Prefix(finding.Code)}{finding.What}");
             if (finding.Fix.Length > 0)
                 output.WriteLine($"{new string(' ', 6 + width + 2)}fix: {finding.Fix}");
         }
         output.WriteLine();
         if (!isReady)
             output.WriteLine("Not ready.");
-        else if (findings.Any(finding => finding.Code == RuntimeFaults.HubUnreachable.Code()))
+        else if (findings.Any(finding => finding.Code == InfrastructureFaults.HubUnreachable.Code()))
             output.WriteLine("Ready to start, but the hub did not answer. See the warning above.");
         else if (findings.All(finding => finding.Check != Node.Diagnostics.Doctor.RunningNode))
             output.WriteLine("Ready to start. The node is not running.");
@@ -84,5 +85,5 @@ internal static class ConfigCommands
 
     private static string Prefix(string code) => code.Length == 0 ? "" : code + "  ";
 
-    private static string Word(Health health) => health.ToString().ToLowerInvariant();
+    private static string FormatHealth(Health health) => health.ToString().ToLowerInvariant();
 }

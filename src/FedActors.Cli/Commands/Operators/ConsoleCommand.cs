@@ -35,17 +35,19 @@ internal static class ConsoleCommand
             if (parsed.GetValue(config) is { } file)
             {
                 var link = OfficerLoginLink.Issue(ReadHospital(file), parsed.GetValue(officer)!, terminal.Clock);
-                terminal.Answer(parsed.GetValue(json), new { Link = link }, $"{link}");
-                terminal.Notes([Invariant($"The link works once, within {LoginLinks.Lifetime.TotalMinutes} minutes.")]);
+                terminal.WriteResult(parsed.GetValue(json), new { Link = link }, $"{link}");
+                terminal.WriteNotes(
+                    [Invariant($"The link works once, within {LoginLinks.Lifetime.TotalMinutes} minutes.")]);
                 return;
             }
             var user = new ConsoleUser(await hub.ConnectAsync(parsed, terminal, cancellationToken));
             await using var console = await RunningConsole.StartAsync(user, parsed.GetValue(port), terminal.Clock);
-            terminal.Notes(["Open the link in your browser. It works once. Enter prints a new one, and Ctrl+C ends."]);
+            terminal.WriteNotes(
+                ["Open the link in your browser. It works once. Enter prints a new one, and Ctrl+C ends."]);
             await ServeAsync(() =>
             {
                 var link = console.IssueLink();
-                terminal.Answer(parsed.GetValue(json), new { Link = link }, $"{link}");
+                terminal.WriteResult(parsed.GetValue(json), new { Link = link }, $"{link}");
             }, cancellationToken);
         });
         return command;

@@ -9,7 +9,7 @@ internal static class CsvFile
     /// <summary>Streams the file's rows, including the header.</summary>
     /// <exception cref="IOException">The file cannot be read.</exception>
     /// <exception cref="UnauthorizedAccessException">The file may not be read.</exception>
-    public static IEnumerable<RawRow> Rows(string path, char separator)
+    public static IEnumerable<RawRow> ReadRows(string path, char separator)
     {
         string? problem = null;
         using var reader = CsvReader.FromFile(path, new CsvReaderOptions

@@ -18,7 +18,7 @@ internal sealed class JobFileOptions(Terminal terminal)
         var overrides = SimulateCommand.ParseOverrides(parsed.GetValue(Set) ?? []);
         var options = new SimulationOptions(job, parsed.GetValue(Data), null, overrides, Fresh: false);
         var file = options.OpenFile();
-        terminal.Notes(file.ListNotes());
+        terminal.WriteNotes(file.ListNotes());
         return SizedJob.Read(file, options, cancellationToken);
     }
 }

@@ -15,7 +15,7 @@ internal static class Passphrase
     public const string NewVariable = "FEDACTORS_NEW_PASSPHRASE";
 
     /// <summary>In characters. A key with a shorter passphrase gets a warning, and a backup is refused.</summary>
-    public const int Shortest = 12;
+    public const int MinLength = 12;
 
     private const string FileEnding = "_FILE";
 
@@ -36,7 +36,8 @@ internal static class Passphrase
     public static bool IsInEnvironment(Terminal terminal) => ReadVariables(terminal, Variable) is not null;
 
     /// <summary>The passphrase of an existing key. Null if there is neither a variable nor a keyboard.</summary>
-    public static string? Read(Terminal terminal) => ReadVariables(terminal, Variable) ?? Ask(terminal, "Passphrase: ");
+    public static string? Read(Terminal terminal) =>
+        ReadVariables(terminal, Variable) ?? Prompt(terminal, "Passphrase: ");
 
     /// <summary>The passphrase of a new key; null for none.</summary>
     /// <param name="isWanted">Whether to ask if the environment has no passphrase.</param>
@@ -52,8 +53,8 @@ internal static class Passphrase
     private static string Choose(Terminal terminal, string variable)
     {
         var passphrase = ReadNew(terminal, variable);
-        if (passphrase.Length < Shortest)
-            terminal.Warn([$"A thief of the file can guess a passphrase of fewer than {Shortest} characters."]);
+        if (passphrase.Length < MinLength)
+            terminal.Warn([$"A thief of the file can guess a passphrase of fewer than {MinLength} characters."]);
         return passphrase;
     }
 
@@ -61,9 +62,9 @@ internal static class Passphrase
     {
         if (ReadVariables(terminal, variable) is { } known)
             return known;
-        if (Ask(terminal, "New passphrase: ") is { Length: > 0 } typed && Ask(terminal, "Repeat it: ") == typed)
+        if (Prompt(terminal, "New passphrase: ") is { Length: > 0 } typed && Prompt(terminal, "Repeat it: ") == typed)
             return typed;
-        throw new FaultException(new Fault(RuntimeFaults.PassphraseWrong,
+        throw new FaultException(new Fault(InfrastructureFaults.PassphraseWrong,
             "The new passphrase is empty, or its repetition differs.", "",
             $"Type it twice at a terminal, or set {variable} or {variable}{FileEnding}."));
     }
@@ -75,7 +76,7 @@ internal static class Passphrase
         return terminal.Variable(variable + FileEnding) is { Length: > 0 } file ? PrivateFile.ReadPassword(file) : null;
     }
 
-    private static string? Ask(Terminal terminal, string prompt)
+    private static string? Prompt(Terminal terminal, string prompt)
     {
         if (Console.IsInputRedirected)
             return null;

@@ -22,8 +22,8 @@ internal static class DataCommands
     public static Command CreateData(Terminal terminal, Option<bool> json) =>
         new("data", "Looks at tables of patients.")
         {
-            CreateDescribe(terminal, json), DictionaryCommands.Check(terminal, json),
-            DictionaryCommands.Mock(terminal, json),
+            CreateDescribe(terminal, json), DictionaryCommands.CreateCheck(terminal, json),
+            DictionaryCommands.CreateMock(terminal, json),
         };
 
     private static CommandWithExample CreateDescribe(Terminal terminal, Option<bool> json)
@@ -54,7 +54,7 @@ internal static class DataCommands
             if (profile.MissingMarkersNotice is { } notice)
                 terminal.ProgressText.WriteLine(notice);
             var table = profile.Table;
-            terminal.Notes(table.Notes);
+            terminal.WriteNotes(table.Notes);
             var profiles = profile.ListProfiles();
             // The table helps a person to answer the draft's questions. JSON has one document: the table or a fault.
             if (!parsed.GetValue(json))
@@ -64,7 +64,7 @@ internal static class DataCommands
                 var outcome = TargetDraft.Read(table, parsed.GetValue(target), parsed.GetValue(time));
                 JobDraft.Write(path, profile, outcome, terminal.ToProgress());
             }
-            terminal.Answer(parsed.GetValue(json), new { table.Rows, Columns = profiles }, () => { });
+            terminal.WriteResult(parsed.GetValue(json), new { table.Rows, Columns = profiles }, () => { });
             return Task.FromResult((int)ExitCode.Done);
         });
         return command;
@@ -121,7 +121,7 @@ internal static class DataCommands
                     file.Write(html);
                 terminal.ProgressText.WriteLine($"Report: {reportPath}");
             }
-            terminal.Notes(predictor.Notes);
+            terminal.WriteNotes(predictor.Notes);
             var path = parsed.GetValue(output);
             if (path is not null)
             {
@@ -130,7 +130,7 @@ internal static class DataCommands
                     Invariant($"{predictor.Table.Rows:#,0} rows and their predictions are in {path}."));
             }
             if (predictor.Network is { Masks: [_, ..] })
-                terminal.Notes([$"A prediction is the share of pixels inside the mask. {DescribeMasks(path)}"]);
+                terminal.WriteNotes([$"A prediction is the share of pixels inside the mask. {DescribeMasks(path)}"]);
             if (parsed.GetValue(json))
                 terminal.OutputText.WriteLine(ToJson(model, predictor));
             else if (path is null)

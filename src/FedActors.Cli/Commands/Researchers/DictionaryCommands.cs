@@ -15,7 +15,7 @@ namespace FedActors.Cli.Commands.Researchers;
 /// <summary><c>fedactors data check</c> and <c>fedactors data mock</c>.</summary>
 internal static class DictionaryCommands
 {
-    public static Command Check(Terminal terminal, Option<bool> json)
+    public static Command CreateCheck(Terminal terminal, Option<bool> json)
     {
         var config = Required("--config", "NODE.conf", "The hospital's node file.");
         var command = new CommandWithExample(
@@ -32,19 +32,19 @@ internal static class DictionaryCommands
                 Invariant(
                     $"Dataset {datasetCheck.Name}: all {datasetCheck.Rows:#,0} rows of {datasetCheck.Patients:#,0} ")
                     + "patients follow the dictionary."));
-            terminal.Notes(
+            terminal.WriteNotes(
                 findings.SelectMany(finding => finding.Notes.Select(note => $"Dataset {finding.Name}: {note}")));
             if (passed.Count < findings.Count)
             {
                 terminal.ProgressText.WriteLine(text);
                 throw new FaultException(findings.SelectMany(finding => finding.Faults));
             }
-            terminal.Answer(parsed.GetValue(json), new { Datasets = findings }, text);
+            terminal.WriteResult(parsed.GetValue(json), new { Datasets = findings }, text);
         });
         return command;
     }
 
-    public static Command Mock(Terminal terminal, Option<bool> json)
+    public static Command CreateMock(Terminal terminal, Option<bool> json)
     {
         var file = new Argument<string>("DICTIONARY") { Description = "A dictionary file." };
         var output = Required("--out", "FILE.csv", "A new file for the patients.");
@@ -64,7 +64,7 @@ internal static class DictionaryCommands
                 foreach (var cells in MockPatients.GenerateRows(dictionary, count, hospitals))
                     csv.WriteRecord(cells.ToArray());
             }
-            terminal.Answer(parsed.GetValue(json), new { File = path, Patients = count },
+            terminal.WriteResult(parsed.GetValue(json), new { File = path, Patients = count },
                 Invariant($"{count:#,0} made-up patients are in {path}."));
         });
         return command;

@@ -42,8 +42,9 @@ internal static class PrivacyPlanCommand
                     $"{file}: job.privacy.mode",
                     "Give the job an epsilon, for example with --set job.privacy.epsilon=2, and remove any "
                         + "mode = off."));
-            var forecast = PrivacyForecast.Of(plan, size) with { RequiredSampleSize = sizedJob.Need };
-            terminal.Answer(parsed.GetValue(json), ToJson(plan, size, forecast),
+            var forecast =
+                PrivacyForecast.Compute(plan, size) with { RequiredSampleSize = sizedJob.RequiredSampleSize };
+            terminal.WriteResult(parsed.GetValue(json), ToJson(plan, size, forecast),
                 () => Print(terminal.OutputText, plan, size, forecast));
             return Task.FromResult((int)ExitCode.Done);
         });
@@ -69,12 +70,13 @@ internal static class PrivacyPlanCommand
         ["epsilonAfter"] = new JsonArray([.. forecast.EpsilonByRound.Select(point =>
             new JsonObject { ["rounds"] = point.Rounds, ["epsilon"] = point.Epsilon })]),
         ["hospitals"] = size?.Hospitals,
-        ["mayBeMissing"] = size is { } known ? plan.Quorum.CountMayBeMissing(known.Hospitals) : null,
+        ["mayBeMissing"] = size is { } known ? plan.Quorum.GetMaxDropouts(known.Hospitals) : null,
         ["patients"] = size?.Patients,
         ["parameters"] = size?.Parameters,
         ["signalToNoise"] = forecast.SignalToNoise,
         ["patientsSuffice"] = forecast.Sufficiency is { } verdict ? EnumNames.Of(verdict) : null,
-        ["patientsNeeded"] = forecast.TrainingSampleSize?.Enough ?? (long?)forecast.RequiredSampleSize?.Patients,
+        ["patientsNeeded"] =
+            forecast.TrainingSampleSize?.RecommendedPatients ?? (long?)forecast.RequiredSampleSize?.Patients,
         ["eventsNeeded"] = (long?)forecast.RequiredSampleSize?.Events,
         ["verdict"] = forecast.Verdict,
         ["dropouts"] = new JsonArray([.. forecast.Dropouts.Select(dropout => new JsonObject
@@ -96,9 +98,10 @@ internal static class PrivacyPlanCommand
         if (TrainableModel.Find(plan.Model) is null)
             return null;
         if (size is { Hospitals: var invited })
-            return $"{plan.Quorum.CountMayBeMissing(invited)} of the {invited} hospitals in a round";
+            return $"{plan.Quorum.GetMaxDropouts(invited)} of the {invited} hospitals in a round";
         if (plan.Quorum.Noise is not { SurvivorShare: > 0 and var share })
-            return $"all but {plan.Quorum.CountNeeded(plan.Context.Participation.CountMin())} of the hospitals in a round";
+            return $"all but {plan.Quorum.CountNeeded(plan.Context.Participation.GetMinHospitals())} "
+                + "of the hospitals in a round";
         return $"at most {NumberText.Of(100 * (1 - share), 4)}% of the hospitals in a round, rounded down";
     }
 

@@ -54,7 +54,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
             var reply = await new Researcher(endpoint, terminal.ToProgress())
                 .SubmitAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, cancellationToken);
             terminal.Mark(reply.UnverifiedNotice);
-            terminal.Answer(parsed.GetValue(json), reply.Document.ToJson(), reply.Text);
+            terminal.WriteResult(parsed.GetValue(json), reply.Document.ToJson(), reply.Text);
         });
         return command;
     }
@@ -145,8 +145,8 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
             var dataset = await OperatorClient.AskAsync<DatasetDetails>(endpoint, request, cancellationToken);
             using (var writer = OutputFile.Create(file))
                 await writer.WriteAsync(dataset.Dictionary);
-            terminal.Notes(dataset.Differences);
-            terminal.Answer(parsed.GetValue(json), dataset.ToJson(),
+            terminal.WriteNotes(dataset.Differences);
+            terminal.WriteResult(parsed.GetValue(json), dataset.ToJson(),
                 $"The dictionary is in {file}. To make up patients: fedactors data mock {file} --out made-up.csv");
             return (int)ExitCode.Done;
         });

@@ -34,7 +34,7 @@ internal static class ResultCommands
             var verified = VerifiedResult.Check(path, federation);
             if (!parsed.GetValue(missingSigners))
                 verified.RequireAllSigners(path);
-            terminal.Answer(parsed.GetValue(json), verified.ToDocument(), string.Join('\n', verified.Describe()));
+            terminal.WriteResult(parsed.GetValue(json), verified.ToDocument(), string.Join('\n', verified.Describe()));
         });
         return command;
     }

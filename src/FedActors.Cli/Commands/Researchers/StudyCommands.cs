@@ -84,7 +84,7 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
             var file = parsed.GetValue(output)!;
             OutputFile.RequireNew(file);
             StudyDossier.Write(parsed.GetValue(_file)!, parsed.GetValue(dictionary), file);
-            terminal.Answer(parsed.GetValue(json), new { File = file },
+            terminal.WriteResult(parsed.GetValue(json), new { File = file },
                 $"The dossier is in {file}. Search it for \"to be completed\".");
         });
         return command;
@@ -105,7 +105,7 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
             outcome.Fault?.Code,
         }).ToList();
         if (!isJson || outcomes.TrueForAll(outcome => outcome.Fault is null))
-            terminal.Answer(isJson, new { Jobs = jobs },
+            terminal.WriteResult(isJson, new { Jobs = jobs },
                 TerminalTable.Of(["JOB", "STAGE", "RESULT"],
                     jobs.Select(string[] (job) => [job.Job, job.Stage, job.Folder ?? job.Code!])));
         ThrowIfAnyFailed(outcomes);

@@ -71,7 +71,7 @@ internal static class DemoCommand
             var federation = console.IssueLink();
             var document = new { Hospital = hospital, Federation = federation, Nodes = rehearsal.ListNodes() };
             var text = Explain(hospital, federation, rehearsal.Federation.Nodes["madrid"]);
-            terminal.Answer(isJson, document, isCluster ? ExplainCluster(rehearsal, text) : text);
+            terminal.WriteResult(isJson, document, isCluster ? ExplainCluster(rehearsal, text) : text);
         }, cancellationToken);
         await rehearsal.SuperviseAsync(Task.WhenAny(serving, guide.FollowAsync(cancellationToken)).Unwrap());
     }

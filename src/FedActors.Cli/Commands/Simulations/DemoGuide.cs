@@ -25,7 +25,7 @@ internal sealed class DemoGuide(Rehearsal rehearsal, ConsoleUser user, ProgressL
     private readonly Dictionary<string, int> _processes = rehearsal.ListNodes().ToDictionary(
         node => node.Name, node => node.Pid);
     private readonly LoginLinks _links =
-        LoginLinks.OfNode(HospitalNode.Read(rehearsal.LocateNodeFile(Visited)).Data, progress.Clock);
+        LoginLinks.ForNode(HospitalNode.Read(rehearsal.LocateNodeFile(Visited)).Data, progress.Clock);
     private string? _status;
     private int _restarts;
     private int _restartsAtSubmission;
@@ -59,7 +59,7 @@ internal sealed class DemoGuide(Rehearsal rehearsal, ConsoleUser user, ProgressL
                 _links.Announce(null);
             try
             {
-                await LookAsync(cancellationToken);
+                await PollAsync(cancellationToken);
             }
             catch (FaultException e) when (e.ExitCode is ExitCode.CannotConnect or ExitCode.NotReady)
             {
@@ -69,7 +69,7 @@ internal sealed class DemoGuide(Rehearsal rehearsal, ConsoleUser user, ProgressL
         }
     }
 
-    private async Task LookAsync(CancellationToken cancellationToken)
+    private async Task PollAsync(CancellationToken cancellationToken)
     {
         var job = (await user.AskAsync<JobListing>(new OperatorRequest.ListJobs(), cancellationToken)).Jobs[0];
         var listing = await user.AskAsync<HospitalListing>(new OperatorRequest.ListHospitals(), cancellationToken);
@@ -80,18 +80,18 @@ internal sealed class DemoGuide(Rehearsal rehearsal, ConsoleUser user, ProgressL
             ? $"The job has stopped. {job.Reason}"
             : DescribeStatus(job.Stage, down);
         if (status is not null && status != _status)
-            progress.Say(_status = status);
+            progress.WriteLine(_status = status);
         // Enough kills in one aggregation use up the job's attempts.
         if (job.HasFailed && down is [] && _restarts > _restartsAtSubmission)
         {
             await rehearsal.ResubmitAsync(user.Hub, cancellationToken);
             _restartsAtSubmission = _restarts;
-            progress.Say("The demo has resubmitted the job, which resumes where it stopped.");
+            progress.WriteLine("The demo has resubmitted the job, which resumes where it stopped.");
         }
         if (job.IsDone && !_hasConcluded)
         {
             var decrypted = await OperatorClient.FetchResultAsync(user.Hub, job.Name, cancellationToken);
-            progress.Say(Conclude(decrypted.RequireResult()));
+            progress.WriteLine(Conclude(decrypted.RequireResult()));
             _hasConcluded = true;
         }
     }
@@ -109,9 +109,9 @@ internal sealed class DemoGuide(Rehearsal rehearsal, ConsoleUser user, ProgressL
             return;
         _processes[node.Name] = node.Id;
         _restarts++;
-        progress.Say($"{node.Name} is back. To kill it again: {WriteKillCommand(node.Id)}");
+        progress.WriteLine($"{node.Name} is back. To kill it again: {WriteKillCommand(node.Id)}");
         if (link is not null)
-            progress.Say($"The restart has logged you out of its console. Here is a new link:\n   {link}");
+            progress.WriteLine($"The restart has logged you out of its console. Here is a new link:\n   {link}");
         AcknowledgeIncidents(node.Name);
     }
 
@@ -122,7 +122,7 @@ internal sealed class DemoGuide(Rehearsal rehearsal, ConsoleUser user, ProgressL
         foreach (var incident in officer.ListIncidents().Stopping)
         {
             officer.Acknowledge(incident.Number, "The demo's visitor killed the node.");
-            progress.Say($"{hospital} logged its crashes as an incident. The demo has acknowledged it.");
+            progress.WriteLine($"{hospital} logged its crashes as an incident. The demo has acknowledged it.");
         }
     }
 

@@ -46,7 +46,7 @@ internal static class RehearseCommand
             try
             {
                 var study = RehearsedStudy.Load(options, RehearsalMemory.MeasureFreeBytes(), cancellationToken);
-                terminal.Notes(study.Jobs.SelectMany(job => job.Notes).Distinct());
+                terminal.WriteNotes(study.Jobs.SelectMany(job => job.Notes).Distinct());
                 var name = study.IsFromFile ? study.Name : study.Setup.Context.ShortName;
                 var path = options.OutDirectory ?? Path.Combine("out", $"{name}.rehearsal");
                 using var folder = RehearsalFolder.Open(path);
@@ -57,7 +57,7 @@ internal static class RehearseCommand
                     StartNode = startNode,
                 };
                 var result = await rehearsal.RunAsync(cancellationToken);
-                terminal.Answer(parsed.GetValue(json), result, () => Print(result, terminal.OutputText));
+                terminal.WriteResult(parsed.GetValue(json), result, () => Print(result, terminal.OutputText));
                 if (parsed.GetValue(keep))
                     await rehearsal.KeepAsync(cancellationToken);
             }

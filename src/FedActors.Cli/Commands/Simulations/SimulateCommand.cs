@@ -84,7 +84,7 @@ internal static class SimulateCommand
         if (!runs.IsSingleRun)
         {
             var result = await runs.RunAsync(options, RunAndWarnAsync, terminal.ProgressText.WriteLine);
-            terminal.Answer(isJson, SweepText.ToJson(result), () => SweepText.Print(terminal.Output, result));
+            terminal.WriteResult(isJson, SweepText.ToJson(result), () => SweepText.Print(terminal.Output, result));
             return (int)result.ExitCode;
         }
         PrintOutcome(await runAsync(options.OpenFile(), options), terminal, isJson);
@@ -138,10 +138,10 @@ internal static class SimulateCommand
 
     private static void PrintOutcome(RunOutcome outcome, Terminal terminal, bool isJson)
     {
-        terminal.Answer(isJson, ToDocument(outcome), () => Print(terminal.Output, outcome));
+        terminal.WriteResult(isJson, ToDocument(outcome), () => Print(terminal.Output, outcome));
         if (outcome.DefaultAccess is { } access)
-            terminal.Notes([access]);
-        terminal.Notes(outcome.Notes);
+            terminal.WriteNotes([access]);
+        terminal.WriteNotes(outcome.Notes);
         terminal.Warn(outcome.Result.Warnings);
     }
 

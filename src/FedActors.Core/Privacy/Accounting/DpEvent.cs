@@ -16,7 +16,7 @@ public abstract record DpEvent
     public abstract long Steps { get; init; }
 
     /// <summary>All parameters outside the accountants' range. Empty if there are none.</summary>
-    public abstract IEnumerable<Fault> Faults();
+    public abstract IEnumerable<Fault> FindFaults();
 
     /// <summary>
     /// A sum of clipped contributions with Gaussian noise, as in a step of DP-SGD. Each unit takes part independently
@@ -29,11 +29,11 @@ public abstract record DpEvent
     public sealed record SampledGaussian(double SamplingRate, double NoiseMultiplier, long Steps) : DpEvent
     {
         /// <inheritdoc/>
-        public override IEnumerable<Fault> Faults() =>
+        public override IEnumerable<Fault> FindFaults() =>
         [
-            .. PrivacyRange.SamplingRate(SamplingRate),
-            .. PrivacyRange.NoiseMultiplier(NoiseMultiplier),
-            .. PrivacyRange.Steps(Steps),
+            .. PrivacyRange.CheckSamplingRate(SamplingRate),
+            .. PrivacyRange.CheckNoiseMultiplier(NoiseMultiplier),
+            .. PrivacyRange.CheckSteps(Steps),
         ];
     }
 
@@ -48,10 +48,10 @@ public abstract record DpEvent
         public const string Caveat = "declared by the trainer, not enforced";
 
         /// <summary>The same release, as accountants know it.</summary>
-        public SampledGaussian AsSaid => new(SamplingRate, NoiseMultiplier, Steps);
+        public SampledGaussian AsSampledGaussian => new(SamplingRate, NoiseMultiplier, Steps);
 
         /// <inheritdoc/>
-        public override IEnumerable<Fault> Faults() => AsSaid.Faults();
+        public override IEnumerable<Fault> FindFaults() => AsSampledGaussian.FindFaults();
     }
 
     /// <summary>
@@ -86,14 +86,14 @@ public abstract record DpEvent
         }
 
         /// <inheritdoc/>
-        public override IEnumerable<Fault> Faults() =>
+        public override IEnumerable<Fault> FindFaults() =>
         [
-            .. PrivacyRange.SamplingRate(SamplingRate),
-            .. PrivacyRange.NoiseMultiplier(Sigma / L2),
-            .. PrivacyRange.Steps(Steps),
-            .. PrivacyRange.Count(Shares, "shares"),
-            .. PrivacyRange.Count(Dimension, "dimension"),
-            .. PrivacyRange.Norms(L1, L2),
+            .. PrivacyRange.CheckSamplingRate(SamplingRate),
+            .. PrivacyRange.CheckNoiseMultiplier(Sigma / L2),
+            .. PrivacyRange.CheckSteps(Steps),
+            .. PrivacyRange.CheckCount(Shares, "shares"),
+            .. PrivacyRange.CheckCount(Dimension, "dimension"),
+            .. PrivacyRange.CheckNorms(L1, L2),
         ];
     }
 }

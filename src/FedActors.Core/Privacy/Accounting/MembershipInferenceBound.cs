@@ -16,25 +16,25 @@ public static class MembershipInferenceBound
 
     /// <summary>The largest share of members that an attacker can identify, rounded up.</summary>
     /// <param name="accountant">Contains all releases that the attacker sees.</param>
-    /// <param name="falseAlarms">Share of the others that the attacker takes for members, in (0, 1).</param>
+    /// <param name="falsePositiveRate">Share of the others that the attacker takes for members, in (0, 1).</param>
     /// <exception cref="ArgumentOutOfRangeException">The share is out of range.</exception>
-    public static double Found(RdpAccountant accountant, double falseAlarms)
+    public static double ComputeMaxTruePositiveRate(RdpAccountant accountant, double falsePositiveRate)
     {
-        if (falseAlarms is not (> 0 and < 1))
-            throw new ArgumentOutOfRangeException(nameof(falseAlarms), falseAlarms,
+        if (falsePositiveRate is not (> 0 and < 1))
+            throw new ArgumentOutOfRangeException(nameof(falsePositiveRate), falsePositiveRate,
                 "The share must be above 0 and below 1.");
         var best = 1.0;
         double At(double epsilon)
         {
-            var delta = accountant.Delta(epsilon);
-            var rising = Math.Exp(epsilon) * falseAlarms + delta;
-            best = Math.Min(best, Math.Min(rising, 1 - Math.Exp(-epsilon) * (1 - delta - falseAlarms)));
+            var delta = accountant.ComputeDelta(epsilon);
+            var rising = Math.Exp(epsilon) * falsePositiveRate + delta;
+            best = Math.Min(best, Math.Min(rising, 1 - Math.Exp(-epsilon) * (1 - delta - falsePositiveRate)));
             return rising;
         }
 
         // Beyond this epsilon, delta is negligible and the first bound only rises.
         var low = 0.0;
-        var high = accountant.Spent(falseAlarms * 1e-4).Epsilon;
+        var high = accountant.ComputeSpent(falsePositiveRate * 1e-4).Epsilon;
         At(low);
         var left = high - Golden * (high - low);
         var right = low + Golden * (high - low);

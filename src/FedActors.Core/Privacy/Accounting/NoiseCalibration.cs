@@ -26,13 +26,13 @@ internal static class NoiseCalibration
     /// epsilon.
     /// </summary>
     /// <exception cref="FaultException">An argument is out of range, or no noise meets the target.</exception>
-    public static (double NoiseMultiplier, PrivacySpent Spent) Noise(
+    public static (double NoiseMultiplier, PrivacySpent Spent) FindNoiseMultiplier(
         RdpAccountant accountant, double epsilon, double delta, double rate, long steps)
     {
-        PrivacyRange.Require([.. PrivacyRange.Epsilon(epsilon), .. PrivacyRange.Delta(delta),
-            .. PrivacyRange.SamplingRate(rate), .. PrivacyRange.Steps(steps)]);
+        PrivacyRange.Require([.. PrivacyRange.CheckEpsilon(epsilon), .. PrivacyRange.CheckDelta(delta),
+            .. PrivacyRange.CheckSamplingRate(rate), .. PrivacyRange.CheckSteps(steps)]);
         PrivacySpent Spent(double noise) =>
-            accountant.Compose(new DpEvent.SampledGaussian(rate, noise, steps)).Spent(delta);
+            accountant.Compose(new DpEvent.SampledGaussian(rate, noise, steps)).ComputeSpent(delta);
         bool Meets(double noise) => Spent(noise).Epsilon <= epsilon;
 
         var enough = 1.0;
@@ -47,7 +47,7 @@ internal static class NoiseCalibration
         if (enough == min)
             return (min, Spent(min));
 
-        var root = BracketedRoot.NotAbove(
+        var root = BracketedRoot.FindNonPositive(
             noise => Spent(noise).Epsilon - epsilon, Math.Max(min, enough / 2), enough, 1e-9);
         var spacing = Math.ScaleB(1, Math.ILogB(root) - GridBits);
         var found = Math.Floor(root / spacing) * spacing;

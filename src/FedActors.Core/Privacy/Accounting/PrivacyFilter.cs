@@ -27,7 +27,7 @@ public readonly record struct CompositionRule(int? RenyiOrder, double Delta)
     /// of zero-concentrated composition.</summary>
     public static CompositionRule For(PrivacyBudget limit)
     {
-        var best = RdpAccountant.IntegerOrders.MaxBy(order => RdpAccountant.MeasureCapacity(order, limit) / order);
+        var best = RdpAccountant.IntegerOrders.MaxBy(order => RdpAccountant.ComputeMaxDivergence(order, limit) / order);
         return new CompositionRule((int)best, limit.Delta);
     }
 
@@ -65,7 +65,7 @@ internal sealed class PrivacyFilter
             return new PrivacyFilter(rule, null, default);
         if (order is < 2 or > 4096)
             throw new ArgumentOutOfRangeException(nameof(rule), order, "The order must be from 2 to 4096.");
-        PrivacyRange.Require(PrivacyRange.Delta(rule.Delta));
+        PrivacyRange.Require(PrivacyRange.CheckDelta(rule.Delta));
         return new PrivacyFilter(rule, RdpAccountant.Empty([order]), default);
     }
 
@@ -75,7 +75,7 @@ internal sealed class PrivacyFilter
 
     /// <summary>Adds a job whose parameters are all fixed. A Renyi order ignores the job's own delta.</summary>
     public PrivacyFilter Add(PrivacyTerms job) =>
-        _divergences is null ? Add(job.Cost) : new(_rule, _divergences.Compose(job.Whole), _pairs);
+        _divergences is null ? Add(job.Cost) : new(_rule, _divergences.Compose(job.ComposedEvent), _pairs);
 
     /// <summary>Adds a loss of which only the size is known.</summary>
     public PrivacyFilter Add(PrivacyBudget loss) => new(_rule, _divergences, _pairs.Add(loss));
@@ -86,7 +86,7 @@ internal sealed class PrivacyFilter
         if (_divergences is not { IsEmpty: false } jobs)
             return _pairs;
         var delta = _rule.ChooseDelta(maxDelta);
-        return _pairs.Add(new PrivacyBudget(jobs.Additive(delta), delta));
+        return _pairs.Add(new PrivacyBudget(jobs.ComputeAdditiveEpsilon(delta), delta));
     }
 
     private readonly record struct EpsilonDelta(decimal Epsilon, decimal Delta)

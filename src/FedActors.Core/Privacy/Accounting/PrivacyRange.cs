@@ -30,42 +30,42 @@ public static class PrivacyRange
     public const double MaxEpsilon = 1e6;
 
     /// <summary>The error for <paramref name="epsilon"/>, or nothing if it is in range.</summary>
-    public static IEnumerable<Fault> Epsilon(double epsilon) => Check(
+    public static IEnumerable<Fault> CheckEpsilon(double epsilon) => Check(
         epsilon is > 0 and <= MaxEpsilon, PrivacyFaults.EpsilonOutOfRange, "epsilon", epsilon,
         $"Choose an epsilon above 0 and at most {Text(MaxEpsilon)}. 1 to 4 gives useful protection.");
 
     /// <summary>The error for <paramref name="delta"/>, or nothing if it is in range.</summary>
-    public static IEnumerable<Fault> Delta(double delta) => Check(
+    public static IEnumerable<Fault> CheckDelta(double delta) => Check(
         delta is >= MinDelta and < 1, PrivacyFaults.DeltaOutOfRange, "delta", delta,
         "Choose a delta above 0 and below 1, well below 1 divided by the number of patients, for example 1e-6.");
 
     /// <summary>The error for <paramref name="rate"/>, or nothing if it is in range.</summary>
-    public static IEnumerable<Fault> SamplingRate(double rate) => Check(
+    public static IEnumerable<Fault> CheckSamplingRate(double rate) => Check(
         rate is >= MinSamplingRate and <= 1, PrivacyFaults.SamplingRateOutOfRange, "sampling-rate", rate,
         $"Give the share of the patients that each step uses, from {Text(MinSamplingRate)} to 1.");
 
     /// <summary>The error for <paramref name="noise"/>, or nothing if it is in range.</summary>
-    public static IEnumerable<Fault> NoiseMultiplier(double noise) => Check(
+    public static IEnumerable<Fault> CheckNoiseMultiplier(double noise) => Check(
         noise is >= MinNoiseMultiplier and <= MaxNoiseMultiplier, PrivacyFaults.NoiseMultiplierOutOfRange,
         "noise-multiplier", noise,
         $"Give the standard deviation of the noise divided by the clipping norm, from {Text(MinNoiseMultiplier)} "
             + $"to {Text(MaxNoiseMultiplier)}.");
 
     /// <summary>The error for <paramref name="steps"/>, or nothing if it is in range.</summary>
-    public static IEnumerable<Fault> Steps(double steps) => Check(
+    public static IEnumerable<Fault> CheckSteps(double steps) => Check(
         steps is >= 1 and <= MaxSteps && steps == Math.Floor(steps), PrivacyFaults.StepsOutOfRange, "steps", steps,
         $"Give a whole number of steps from 1 to {Text(MaxSteps)}.");
 
     /// <summary>The error for <paramref name="clip"/>, the largest norm of one patient's gradient, or
     /// nothing.</summary>
-    public static IEnumerable<Fault> Clip(double clip) => Check(
+    public static IEnumerable<Fault> CheckClip(double clip) => Check(
         clip is >= 1e-9 and <= 1e9, PrivacyFaults.ClipOutOfRange, "clip", clip,
         "Give the largest norm that one patient can add to a step, from 1e-9 to 1e9.");
 
-    internal static IEnumerable<Fault> Count(int count, string name) => Check(
+    internal static IEnumerable<Fault> CheckCount(int count, string name) => Check(
         count >= 1, InputFaults.ValueOutOfRange, name, count, "Give a whole number of at least 1.");
 
-    internal static IEnumerable<Fault> Norms(double l1, double l2) => Check(
+    internal static IEnumerable<Fault> CheckNorms(double l1, double l2) => Check(
         l2 > 0 && double.IsFinite(l1) && l1 >= l2, InputFaults.ValueOutOfRange, "l1", l1,
         $"Give norms above 0. The sum of absolute coordinates must be at least the Euclidean norm {Text(l2)}.");
 

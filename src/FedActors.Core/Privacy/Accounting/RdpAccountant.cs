@@ -70,8 +70,8 @@ public sealed class RdpAccountant
     public RdpAccountant Compose(DpEvent @event)
     {
         ParsingBudget.Check();
-        PrivacyRange.Require(@event.Faults());
-        var divergence = RenyiDivergence.OfOneStep(@event, Orders.AsSpan());
+        PrivacyRange.Require(@event.FindFaults());
+        var divergence = RenyiDivergence.ComputePerStep(@event, Orders.AsSpan());
         for (var i = 0; i < divergence.Length; i++)
             divergence[i] = divergence[i] * @event.Steps + _divergence[i];
         return new RdpAccountant(Orders, divergence, _composed + 1);
@@ -79,14 +79,14 @@ public sealed class RdpAccountant
 
     /// <summary>The smallest epsilon that this accountant can prove at <paramref name="delta"/>, rounded up.</summary>
     /// <exception cref="FaultException">Delta is not in (0, 1).</exception>
-    public PrivacySpent Spent(double delta)
+    public PrivacySpent ComputeSpent(double delta)
     {
-        PrivacyRange.Require(PrivacyRange.Delta(delta));
+        PrivacyRange.Require(PrivacyRange.CheckDelta(delta));
         var best = double.PositiveInfinity;
         var bestOrder = Orders[0];
         for (var i = 0; i < Orders.Length; i++)
         {
-            var epsilon = Epsilon(Orders[i], Rounded(_divergence[i]), delta);
+            var epsilon = ConvertToEpsilon(Orders[i], Rounded(_divergence[i]), delta);
             if (epsilon < best)
                 (best, bestOrder) = (epsilon, Orders[i]);
         }
@@ -95,7 +95,7 @@ public sealed class RdpAccountant
 
     /// <summary>The smallest delta that this accountant can prove at <paramref name="epsilon"/>, rounded up.</summary>
     /// <exception cref="ArgumentOutOfRangeException">Epsilon is below 0 or is not a number.</exception>
-    public double Delta(double epsilon)
+    public double ComputeDelta(double epsilon)
     {
         if (!(epsilon >= 0))
             throw new ArgumentOutOfRangeException(nameof(epsilon), epsilon, "Epsilon must be at least 0.");
@@ -115,14 +115,14 @@ public sealed class RdpAccountant
     /// <summary>
     /// Converts a divergence at <paramref name="order"/> to epsilon, at least 0 and rounded up.
     /// </summary>
-    internal static double Epsilon(double order, double divergence, double delta) =>
+    internal static double ConvertToEpsilon(double order, double divergence, double delta) =>
         delta * delta + StableMath.Expm1(-divergence) > 0 ? 0 : Math.Max(0, Converted(order, divergence, delta));
 
     /// <summary>
     /// Epsilon at the smallest order, rounded up. It is never below the divergence, and every event increases it by at
     /// least the event's divergence. So many small events also count.
     /// </summary>
-    internal double Additive(double delta)
+    internal double ComputeAdditiveEpsilon(double delta)
     {
         var divergence = Rounded(_divergence[0]);
         return Math.Max(divergence, Converted(Orders[0], divergence, delta));
@@ -130,7 +130,7 @@ public sealed class RdpAccountant
 
     /// <summary>The largest divergence at <paramref name="order"/> that stays within a limit. It can be below 0.
     /// </summary>
-    internal static double MeasureCapacity(double order, PrivacyBudget limit) =>
+    internal static double ComputeMaxDivergence(double order, PrivacyBudget limit) =>
         limit.Epsilon - Converted(order, divergence: 0, limit.Delta);
 
     private static double Converted(double order, double divergence, double delta)

@@ -15,10 +15,10 @@ namespace FedActors.Core.Privacy.Accounting;
 internal static class RenyiDivergence
 {
     /// <summary>D_alpha of one step at each of <paramref name="orders"/>, each above 1.</summary>
-    public static double[] OfOneStep(DpEvent @event, ReadOnlySpan<double> orders)
+    public static double[] ComputePerStep(DpEvent @event, ReadOnlySpan<double> orders)
     {
         if (@event is DpEvent.DeclaredGaussian declared)
-            return OfOneStep(declared.AsSaid, orders);
+            return ComputePerStep(declared.AsSampledGaussian, orders);
         var divergence = new double[orders.Length];
         // Starts with the largest order, so that the nodes of the quadrature are calculated only once.
         switch (@event)

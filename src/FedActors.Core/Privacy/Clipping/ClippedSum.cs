@@ -1,5 +1,5 @@
 //  Per-patient clipping: the enforcement point of differential privacy
-//      For each patient: compute her vector, catch any failure, clip the vector, and add it. So the clipping norm is
+//      For each patient: compute their vector, catch any failure, clip the vector, and add it. So the clipping norm is
 //      the L2 sensitivity of the sum. QuantizationGrid accepts no other sum, and no other code reads or changes this
 //      one.
 //  Cost:     a gradient is read twice where it lies, once for its norm and once to add it.
@@ -43,9 +43,9 @@ public sealed class ClippedSum
         CancellationToken cancellationToken)
     {
         RequireAscending(drawn.Span);
-        patients.Expect(drawn);
+        patients.Prefetch(drawn);
         var sum = new ClippedSum(new double[length + 1], clip);
-        var lentLength = patients.LentLength;
+        var lentLength = patients.BorrowedLength;
         // One more number holds the norm of the lent coordinates.
         var buffer = new double[length - lentLength + 1];
         var vector = buffer.AsMemory(..^1);
@@ -54,29 +54,29 @@ public sealed class ClippedSum
             cancellationToken.ThrowIfCancellationRequested();
             var patient = drawn.Span[i];
             Array.Clear(buffer);
-            var lent = default(LentCoordinates);
+            var borrowed = default(BorrowedCoordinates);
             try
             {
                 await patients.WriteAsync(patient, vector, cancellationToken);
-                lent = patients.Lent;
-                ArgumentOutOfRangeException.ThrowIfNotEqual(lent.Values.Length, lentLength);
+                borrowed = patients.Borrowed;
+                ArgumentOutOfRangeException.ThrowIfNotEqual(borrowed.Values.Length, lentLength);
             }
             catch (Exception e) when (ConcernsOnePatient(e))
             {
                 sum.FirstFailure ??= e;
-                lent = new LentCoordinates(new float[lentLength], double.NaN);
+                borrowed = new BorrowedCoordinates(new float[lentLength], double.NaN);
             }
-            sum.Add(lent, buffer, patients.GetStatus(patient));
+            sum.Add(borrowed, buffer, patients.GetStatus(patient));
         }
         cancellationToken.ThrowIfCancellationRequested();
         return sum;
     }
 
     // A vector that is unused or not finite adds zeros, so that timing does not reveal whether a patient was used.
-    private void Add(LentCoordinates lent, Span<double> others, PatientStatus status)
+    private void Add(BorrowedCoordinates borrowed, Span<double> others, PatientStatus status)
     {
         var isUsed = status == PatientStatus.Used;
-        var isFinite = NormClipping.AddClipped(lent, others, Bound, _values.AsSpan(..^1), isUsed);
+        var isFinite = NormClipping.AddClipped(borrowed, others, Bound, _values.AsSpan(..^1), isUsed);
         if (isUsed && !isFinite)
         {
             FirstFailure ??= new NotFiniteNumberException();

@@ -3,22 +3,22 @@ namespace FedActors.Core.Privacy.Clipping;
 /// <summary>What a sum does with a patient's vector. It computes the vector in each case.</summary>
 public enum PatientStatus
 {
-    /// <summary>The job's filter keeps none of her rows. She adds nothing.</summary>
+    /// <summary>The job's filter keeps none of their rows. They add nothing.</summary>
     NotSelected,
 
-    /// <summary>She is selected, but her rows cannot be used. She only counts as dropped.</summary>
+    /// <summary>They are selected, but their rows cannot be used. They only count as dropped.</summary>
     Dropped,
 
-    /// <summary>She adds her clipped vector.</summary>
+    /// <summary>They add their clipped vector.</summary>
     Used,
 }
 
 /// <summary>The first coordinates of a patient's vector, which are <paramref name="Scale"/> times
 /// <paramref name="Values"/>. A network's gradient can have millions of them, so it is lent instead of copied.
 /// </summary>
-public readonly record struct LentCoordinates(ReadOnlyMemory<float> Values, double Scale);
+public readonly record struct BorrowedCoordinates(ReadOnlyMemory<float> Values, double Scale);
 
-/// <summary>A question with differential privacy, as a function from one patient to her vector. Only
+/// <summary>A question with differential privacy, as a function from one patient to their vector. Only
 /// <see cref="ClippedSum"/> adds these vectors, so their arithmetic needs no proof.</summary>
 public interface IPatientVectors
 {
@@ -26,25 +26,25 @@ public interface IPatientVectors
     int Patients { get; }
 
     /// <summary>The number of coordinates that each patient lends. It follows from the job alone.</summary>
-    int LentLength => 0;
+    int BorrowedLength => 0;
 
     /// <summary>The first coordinates of the vector that was written last. They stay unchanged until the next call of
     /// <see cref="WriteAsync"/>.</summary>
-    LentCoordinates Lent => default;
+    BorrowedCoordinates Borrowed => default;
 
     /// <summary>Follows from this patient's rows and the job alone.</summary>
     PatientStatus GetStatus(int patient) => PatientStatus.Used;
 
     /// <summary>Names the patients that <see cref="WriteAsync"/> will get, in their order. Another process can then
     /// compute their vectors in batches.</summary>
-    void Expect(ReadOnlyMemory<int> drawn)
+    void Prefetch(ReadOnlyMemory<int> drawn)
     {
     }
 
     /// <summary>Writes a vector that follows from this patient's rows, the job and the public state alone. If it
-    /// throws, she is dropped.</summary>
+    /// throws, they are dropped.</summary>
     /// <param name="patient">From 0 to <see cref="Patients"/> - 1.</param>
-    /// <param name="vector">All zeros. It has the coordinates after the <see cref="Lent"/> ones.</param>
+    /// <param name="vector">All zeros. It has the coordinates after the <see cref="Borrowed"/> ones.</param>
     /// <exception cref="IncidentException">The failure is not this patient's alone.</exception>
     ValueTask WriteAsync(int patient, Memory<double> vector, CancellationToken cancellationToken);
 }

@@ -29,7 +29,7 @@ internal static class NormClipping
     /// <param name="clip">Above 0, finite, in the contribution's units.</param>
     /// <param name="dimension">Number of terms in the norm, at least 1.</param>
     /// <exception cref="ArgumentOutOfRangeException">The clip or the dimension is out of range.</exception>
-    public static double Factor(double norm, double clip, int dimension)
+    public static double ComputeFactor(double norm, double clip, int dimension)
     {
         var safe = Safe(clip, dimension);
         if (!double.IsFinite(norm) || norm < 0)
@@ -49,28 +49,30 @@ internal static class NormClipping
     private static double GetMargin(int dimension) => (dimension + 8.0) * 2.2204460492503131e-16;
 
     /// <summary>Clips a contribution, and adds it to a sum.</summary>
-    /// <param name="lent">The contribution's first coordinates; may be empty.</param>
+    /// <param name="borrowed">The contribution's first coordinates; may be empty.</param>
     /// <param name="others">Its other coordinates, and then one spare number. All are unspecified afterwards.</param>
     /// <param name="sum">As long as the contribution.</param>
     /// <param name="isUsed">False does the same work, but adds zeros.</param>
     /// <returns>False if a coordinate is not finite. In that case only zeros are added.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The clip is not a finite number above 0.</exception>
     public static bool AddClipped(
-        LentCoordinates lent, Span<double> others, double clip, Span<double> sum, bool isUsed = true)
+        BorrowedCoordinates borrowed, Span<double> others, double clip, Span<double> sum, bool isUsed = true)
     {
         // The lent coordinates are clipped as one number, which is an upper bound of their norm.
-        var scale = Math.Abs(lent.Scale) < MinScale ? 0 : lent.Scale;
-        var bound = Math.Abs(scale) * DeterministicSum.Norm(lent.Values.Span) * (1 + GetMargin(lent.Values.Length));
+        var scale = Math.Abs(borrowed.Scale) < MinScale ? 0 : borrowed.Scale;
+        var bound =
+            Math.Abs(scale) * DeterministicSum.Norm(borrowed.Values.Span) * (1 + GetMargin(borrowed.Values.Length));
         others[^1] = bound;
         var factor = FindOrdinaryFactor(others, clip);
         var isFinite = factor is not null || ClipExtreme(others, clip);
         var weight = isUsed && isFinite ? factor ?? 1 : 0;
-        TensorPrimitives.MultiplyAdd(others[..^1], weight, sum[lent.Values.Length..], sum[lent.Values.Length..]);
+        TensorPrimitives.MultiplyAdd(
+            others[..^1], weight, sum[borrowed.Values.Length..], sum[borrowed.Values.Length..]);
 
         // A subnormal factor has a large relative error, so it counts as 0.
         var lentFactor = weight * (others[^1] / bound);
         var lentWeight = double.IsNormal(lentFactor) ? scale * lentFactor : 0;
-        AddWeighted(lent.Values.Span, lentWeight, sum);
+        AddWeighted(borrowed.Values.Span, lentWeight, sum);
         return isFinite;
     }
 
@@ -97,7 +99,7 @@ internal static class NormClipping
         RequireClip(clip);
         var square = DeterministicSum.Dot(contribution, contribution);
         var isOrdinary = square < 1e200 && clip > 1e-100;
-        return isOrdinary ? Factor(Math.Sqrt(square), clip, contribution.Length) : null;
+        return isOrdinary ? ComputeFactor(Math.Sqrt(square), clip, contribution.Length) : null;
     }
 
     private static bool ClipExtreme(Span<double> contribution, double clip)
@@ -122,7 +124,7 @@ internal static class NormClipping
         }
         TensorPrimitives.Divide(contribution, unit, contribution);
         var norm = Math.Sqrt(DeterministicSum.Dot(contribution, contribution));
-        var factor = Factor(norm, Math.Min(clip / unit, double.MaxValue), contribution.Length);
+        var factor = ComputeFactor(norm, Math.Min(clip / unit, double.MaxValue), contribution.Length);
         // The product factor * unit can overflow if the norm is far beyond the clip. So the two are applied separately.
         TensorPrimitives.Multiply(contribution, factor, contribution);
         TensorPrimitives.Multiply(contribution, unit, contribution);

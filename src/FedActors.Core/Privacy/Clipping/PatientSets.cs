@@ -18,8 +18,8 @@ public enum PatientSets
 /// <summary>The parts of a job's budget that each set of patients has spent.</summary>
 public readonly record struct BudgetBySet(long Training, long HeldOut)
 {
-    /// <summary>The total of the dearest of these sets.</summary>
-    public long CountMax(PatientSets sets) => sets switch
+    /// <summary>The largest amount that any of these sets has spent.</summary>
+    public long GetMax(PatientSets sets) => sets switch
     {
         PatientSets.Training => Training,
         PatientSets.HeldOut => HeldOut,

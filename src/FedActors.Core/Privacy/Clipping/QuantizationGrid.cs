@@ -47,7 +47,7 @@ public sealed class QuantizationGrid
     /// <exception cref="ArgumentException">A number is out of range.</exception>
     public QuantizationGrid(int dimension, double clip, double noiseMultiplier, int shares, int bits, int maxUnits)
     {
-        PrivacyRange.Require(PrivacyRange.NoiseMultiplier(noiseMultiplier));
+        PrivacyRange.Require(PrivacyRange.CheckNoiseMultiplier(noiseMultiplier));
         ArgumentOutOfRangeException.ThrowIfLessThan(shares, 1);
         if (bits is < 0 or > MaxBits)
             throw new ArgumentOutOfRangeException(nameof(bits), bits, $"A grid must have 0 to {MaxBits} bits.");
@@ -99,7 +99,7 @@ public sealed class QuantizationGrid
     /// <summary>Describes releases on this grid for an accountant.</summary>
     /// <param name="rate">The sampling rate of the units.</param>
     /// <param name="steps">The number of releases.</param>
-    public DpEvent Event(double rate, long steps) => Shares == 1
+    public DpEvent ToDpEvent(double rate, long steps) => Shares == 1
         ? new DpEvent.SampledGaussian(rate, NoiseMultiplier, steps)
         : new DpEvent.DistributedDiscreteGaussian(
             rate, L2, GridSensitivity.L1(L2, Dimension), NoiseMultiplier * L2, Shares, Dimension, steps);
@@ -178,7 +178,7 @@ public sealed class QuantizationGrid
     /// <param name="first">The first coordinate of the part.</param>
     /// <param name="maxUnits">The same as for a release, so that the same sum gives the same result.</param>
     /// <param name="weights">As long as the part.</param>
-    public void Step(
+    public void ApplyNoisyStep(
         ClippedSum sum, int first, int maxUnits, NoiseStream noise, Span<double> weights, double keep, double rate)
     {
         const int Lanes = DeterministicSum.Count;
@@ -196,7 +196,7 @@ public sealed class QuantizationGrid
             for (; i + Lanes <= noiseDraws.Length; i += Lanes)
             {
                 var integers =
-                    DeterministicSum.ToWhole(ToGridUnits(Vector512.Create(sums.Slice(i, Lanes)), minVector, maxVector));
+                    DeterministicSum.ToInt64(ToGridUnits(Vector512.Create(sums.Slice(i, Lanes)), minVector, maxVector));
                 var released = Vector512.ConvertToDouble(integers + Vector512.Create(noiseDraws.Slice(i, Lanes)));
                 var weight = Vector512.Create((ReadOnlySpan<double>)weights.Slice(i, Lanes));
                 Vector512.FusedMultiplyAdd(released, stepVector, weight * keepVector).CopyTo(weights[i..]);

@@ -172,7 +172,7 @@ public static class LedgerCodec
                 reader.Budget()),
             EventKind.Granted => new LedgerEvent.Granted(
                 at, reader.Text(), reader.Hash(),
-                PrivacyTerms.Recorded(ReadRelease(ref reader), reader.Int64(), reader.Budget()), reader.Budget()),
+                PrivacyTerms.FromLedger(ReadRelease(ref reader), reader.Int64(), reader.Budget()), reader.Budget()),
             EventKind.ChargedAll => new LedgerEvent.Charged(at, reader.Int64(), reader.Int32(), reader.Int32()),
             EventKind.Closed => new LedgerEvent.Closed(at, reader.Int64()),
             EventKind.Contradicted =>

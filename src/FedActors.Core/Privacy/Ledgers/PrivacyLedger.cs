@@ -29,18 +29,18 @@ public sealed record LedgerGrant(
     int Attempt, bool IsClosed)
 {
     /// <summary>The largest number of releases charged to any set of patients.</summary>
-    public long Charged => Spent.CountMax(PatientSets.All);
+    public long Charged => Spent.GetMax(PatientSets.All);
 
     /// <summary>The releases that every patient has left.</summary>
-    public long Left => CountLeft(PatientSets.All);
+    public long RemainingReleases => CountRemainingReleases(PatientSets.All);
 
     /// <summary>Whether the grant counts against the limit. Only a grant that was closed before its first charge does
     /// not.
     /// </summary>
-    public bool Counts => Charged > 0 || !IsClosed;
+    public bool CountsAgainstLimit => Charged > 0 || !IsClosed;
 
     /// <summary>The releases that can still be charged to each of these sets.</summary>
-    public long CountLeft(PatientSets sets) => IsClosed ? 0 : Terms.Releases - Spent.CountMax(sets);
+    public long CountRemainingReleases(PatientSets sets) => IsClosed ? 0 : Terms.Releases - Spent.GetMax(sets);
 }
 
 /// <summary>A request of a hospital to answer one round.</summary>
@@ -219,7 +219,7 @@ public sealed class PrivacyLedger
             if (ContinuesGrant(request, grant))
                 return ChargeGrant(request, grant, now);
         }
-        if (request.RunsOnce && Grants.Any(earlier => earlier.Job == request.Job && earlier.Counts))
+        if (request.RunsOnce && Grants.Any(earlier => earlier.Job == request.Job && earlier.CountsAgainstLimit))
             return new LedgerDecision.Denied(new PrivacyRefusal.JobRepeated(request.Job));
         if (Filter.Admit(request.Terms, limit) is null)
             return new LedgerDecision.Denied(
@@ -306,12 +306,12 @@ public sealed class PrivacyLedger
             return false;
         if (request.Round != grant.Round)
             return request.Round > grant.Round;
-        return grant.CountLeft(request.Sets) > 0 || request.Attempt > grant.Attempt;
+        return grant.CountRemainingReleases(request.Sets) > 0 || request.Attempt > grant.Attempt;
     }
 
     private LedgerDecision ChargeGrant(ChargeRequest request, LedgerGrant grant, DateTimeOffset now)
     {
-        if (grant.CountLeft(request.Sets) < request.Releases)
+        if (grant.CountRemainingReleases(request.Sets) < request.Releases)
             return new LedgerDecision.Denied(new PrivacyRefusal.GrantExhausted(request.Job, grant.Terms.Releases));
         return Accept(ListCharges(request, grant.Sequence, now));
     }
@@ -347,9 +347,9 @@ public sealed class PrivacyLedger
     private static IEnumerable<LedgerEvent> ListLostCharges(LedgerGrant grant, long lostRecords, DateTimeOffset now)
     {
         var lessCharged = grant.Spent.HeldOut < grant.Spent.Training ? PatientSets.HeldOut : PatientSets.Training;
-        for (long charged = 0; charged < Math.Min(lostRecords, grant.CountLeft(lessCharged)); charged++)
+        for (long charged = 0; charged < Math.Min(lostRecords, grant.CountRemainingReleases(lessCharged)); charged++)
         {
-            var sets = charged < grant.Left ? PatientSets.All : lessCharged;
+            var sets = charged < grant.RemainingReleases ? PatientSets.All : lessCharged;
             yield return new LedgerEvent.Charged(now, grant.Sequence, grant.Round, grant.Attempt, sets);
         }
     }
@@ -363,14 +363,14 @@ public sealed class PrivacyLedger
     private PrivacyBudget ComputeReportedLoss(double delta)
     {
         var enforced = Filter.SpentAt(delta);
-        var jobs = Grants.Where(grant => grant.Counts).Select(grant => grant.Terms).ToList();
+        var jobs = Grants.Where(grant => grant.CountsAgainstLimit).Select(grant => grant.Terms).ToList();
         if (jobs.Count == 0 || !ReconciledLosses.IsEmpty)
             return enforced;
         var firstCost = jobs[0].Cost;
         if (jobs.Count == 1 && (firstCost.Delta <= delta || delta == Rule.Delta))
             return firstCost;
-        var accountant = jobs.Aggregate(RdpAccountant.Integer, (soFar, job) => soFar.Compose(job.Whole));
-        var composed = Math.Min(accountant.Spent(delta).Epsilon, enforced.Epsilon);
+        var accountant = jobs.Aggregate(RdpAccountant.Integer, (soFar, job) => soFar.Compose(job.ComposedEvent));
+        var composed = Math.Min(accountant.ComputeSpent(delta).Epsilon, enforced.Epsilon);
         return new PrivacyBudget(Math.Max(composed, jobs.Max(job => job.Cost.Epsilon)), delta);
     }
 
@@ -389,7 +389,8 @@ public sealed class PrivacyLedger
 
     private PrivacyLedger ApplyCharge(LedgerRecord record, LedgerEvent.Charged charge)
     {
-        if (!GrantsBySequence.TryGetValue(charge.Grant, out var grant) || grant.CountLeft(charge.Sets) <= 0)
+        if (!GrantsBySequence.TryGetValue(charge.Grant, out var grant)
+            || grant.CountRemainingReleases(charge.Sets) <= 0)
             throw RejectEvent(record);
         grant = grant with { Spent = grant.Spent.Add(charge.Sets, 1), Round = charge.Round, Attempt = charge.Attempt };
         return new PrivacyLedger(this, record) { GrantsBySequence = GrantsBySequence.SetItem(charge.Grant, grant) };
@@ -402,7 +403,7 @@ public sealed class PrivacyLedger
             throw RejectEvent(record);
         var grants = GrantsBySequence.SetItem(closed.Grant, open with { IsClosed = true });
         var filter = PrivacyFilter.Start(Rule);
-        foreach (var grant in grants.Values.OrderBy(grant => grant.Sequence).Where(grant => grant.Counts))
+        foreach (var grant in grants.Values.OrderBy(grant => grant.Sequence).Where(grant => grant.CountsAgainstLimit))
             filter = filter.Add(grant.Terms);
         foreach (var loss in ReconciledLosses)
             filter = filter.Add(loss);

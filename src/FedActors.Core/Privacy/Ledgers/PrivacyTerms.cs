@@ -25,7 +25,7 @@ public sealed record PrivacyTerms
     public PrivacyBudget Cost { get; }
 
     /// <summary>All releases as one event.</summary>
-    public DpEvent Whole => Release with { Steps = Release.Steps * Releases };
+    public DpEvent ComposedEvent => Release with { Steps = Release.Steps * Releases };
 
     /// <summary>Creates the terms and calculates their epsilon.</summary>
     /// <exception cref="FaultException">The event, the number of releases or delta is out of range, or the loss has no
@@ -33,9 +33,9 @@ public sealed record PrivacyTerms
     public static PrivacyTerms Of(DpEvent release, long releases, double delta)
     {
         PrivacyRange.Require(
-            [.. PrivacyRange.Steps(releases), .. PrivacyRange.Steps((double)release.Steps * releases)]);
+            [.. PrivacyRange.CheckSteps(releases), .. PrivacyRange.CheckSteps((double)release.Steps * releases)]);
         var whole = release with { Steps = release.Steps * releases };
-        var epsilon = RdpAccountant.Integer.Compose(whole).Spent(delta).Epsilon;
+        var epsilon = RdpAccountant.Integer.Compose(whole).ComputeSpent(delta).Epsilon;
         if (!double.IsFinite(epsilon))
             throw new FaultException(new Fault(PrivacyFaults.BudgetOutOfReach, "This job has no bound on epsilon.",
                 "epsilon", "Use more noise."));
@@ -43,6 +43,6 @@ public sealed record PrivacyTerms
     }
 
     /// <summary>Restores the terms from a ledger.</summary>
-    internal static PrivacyTerms Recorded(DpEvent release, long releases, PrivacyBudget cost) =>
+    internal static PrivacyTerms FromLedger(DpEvent release, long releases, PrivacyBudget cost) =>
         new(release, releases, cost);
 }

@@ -33,7 +33,8 @@ public sealed class KeyedHoldout(byte[] key, int parts = 5, int heldOut = 0)
     public double? Share { get; init; }
 
     /// <summary>A key that everyone can compute. Simulations use it so that their results can be repeated.</summary>
-    public static byte[] PublicKey(long seed) => new CanonicalWriter("FA/holdout-key/v1").Int64(seed).Seal().ToBytes();
+    public static byte[] DeriveSimulationKey(long seed) =>
+        new CanonicalWriter("FA/holdout-key/v1").Int64(seed).ToDigest().ToBytes();
 
     /// <param name="patients">The ids in the hospital's table.</param>
     /// <returns>Whether each patient is a test patient.</returns>
@@ -47,14 +48,15 @@ public sealed class KeyedHoldout(byte[] key, int parts = 5, int heldOut = 0)
     /// A number from 0 to 1 for each patient. Every <see cref="Share"/> above it holds the patient out.
     /// </summary>
     /// <inheritdoc cref="HoldsOut(IReadOnlyList{string})" path="/param"/>
-    public double[] Place(IReadOnlyList<string> patients) => Array.ConvertAll(Draw("holdout", patients), Place);
+    public double[] ToUnitInterval(IReadOnlyList<string> patients) =>
+        Array.ConvertAll(Draw("holdout", patients), ToUnitInterval);
 
-    /// <inheritdoc cref="Place(IReadOnlyList{string})" path="/summary"/>
+    /// <inheritdoc cref="ToUnitInterval(IReadOnlyList{string})" path="/summary"/>
     /// <inheritdoc cref="HoldsOut(UInt128[])" path="/param"/>
-    public double[] Place(UInt128[] rows) => Array.ConvertAll(Draw("holdout-row", rows), Place);
+    public double[] ToUnitInterval(UInt128[] rows) => Array.ConvertAll(Draw("holdout-row", rows), ToUnitInterval);
 
-    /// <summary>A number for each patient, from which <see cref="PartOf"/> gives the patient's group. It says nothing
-    /// about who is held out.</summary>
+    /// <summary>A number for each patient, from which <see cref="GetPartition"/> gives the patient's group. It says
+    /// nothing about who is held out.</summary>
     /// <inheritdoc cref="HoldsOut(IReadOnlyList{string})" path="/param"/>
     public ulong[] HashPatients(IReadOnlyList<string> patients) => Draw("group", patients);
 
@@ -64,13 +66,13 @@ public sealed class KeyedHoldout(byte[] key, int parts = 5, int heldOut = 0)
 
     /// <summary>The part that a number belongs to, from 0: the whole part of number / 2^64 * parts, without
     /// rounding.</summary>
-    public static int PartOf(ulong patientHash, int parts) => (int)Math.BigMul(patientHash, (ulong)parts, out _);
+    public static int GetPartition(ulong patientHash, int parts) => (int)Math.BigMul(patientHash, (ulong)parts, out _);
 
-    private static double Place(ulong patientHash) => Math.ScaleB(patientHash, -64);
+    private static double ToUnitInterval(ulong patientHash) => Math.ScaleB(patientHash, -64);
 
     private bool[] HoldsOut(ulong[] patientHashes) => Array.ConvertAll(
         patientHashes, patientHash =>
-            Share is { } share ? Place(patientHash) < share : PartOf(patientHash, parts) == heldOut);
+            Share is { } share ? ToUnitInterval(patientHash) < share : GetPartition(patientHash, parts) == heldOut);
 
     private ulong[] Draw(string label, IReadOnlyList<string> patients) =>
         Draw(label, patients.Count, (input, i) => input.Text(patients[i]));

@@ -1,6 +1,6 @@
 using FedActors.Core.Steps;
 using FedActors.Learning.Models;
-using FedActors.Learning.Trainers;
+using FedActors.Learning.Plans;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 
@@ -35,7 +35,7 @@ internal sealed record ScriptTask(ScriptJob Job, TaskKind Kind, int Round, ulong
         var hash = new CanonicalWriter("FA/trainer-task/v2")
             .Digest(Job.Hash).Int32(Round).Int64(unchecked((long)Seed))
             .Digest(ModelHash ?? Digest.Of(Model.Span)).Digest(patients)
-            .Text($"{Kind} {WantsPictures}").Seal();
+            .Text($"{Kind} {WantsPictures}").ToDigest();
         var id = hash.ToString()[..IdLength];
         return Kind is TaskKind.Test or TaskKind.Control ? TestPrefix + id : id;
     }

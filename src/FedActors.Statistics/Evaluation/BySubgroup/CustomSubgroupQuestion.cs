@@ -13,7 +13,7 @@ internal sealed class CustomSubgroupQuestion(
 {
     private int GroupLength => MetricSums.Length * metrics.Length;
 
-    public TableQuestion Ask(Predictor predict)
+    public TableQuestion CreateQuestion(Predictor predict)
     {
         var length = GroupLength * levels.Sum(own => own.Length);
         return new TableQuestion(length, async (patients, cancellationToken) =>

@@ -65,7 +65,8 @@ public sealed class EvaluationSubgroups
 
     /// <summary>The same as expressions. They are the first values of a row in a test with differential
     /// privacy.</summary>
-    public ImmutableArray<Expression> BindPlaces() => [.. Variables.Select(variable => variable.BindPlace())];
+    public ImmutableArray<Expression> BindLevelIndices() =>
+        [.. Variables.Select(variable => variable.BindLevelIndex())];
 
     /// <summary>The result with the dictionary's labels for the variables and their levels.</summary>
     public JobResult AddLabels(JobResult result)

@@ -27,7 +27,7 @@ public sealed class SubgroupEvaluationStage : IAnalysis
     private const long MaxVectorLength = 4_000_000;
 
     // The first vector starts with the number of hospitals whose script returned predictions in an unknown row order.
-    private const int UnorderedAt = 0, LevelsAt = 1;
+    private const int UnorderedOffset = 0, LevelsOffset = 1;
 
     private readonly JobContext _job;
     private readonly EvaluationSubgroups _subgroups;
@@ -157,15 +157,15 @@ public sealed class SubgroupEvaluationStage : IAnalysis
     private TableQuestion? CreateQuestion(AnalysisState state) => FindStage(state) switch
     {
         Stage.Levels => CreateLevelCountQuestion(_getModel(state).Predict, HasPredictions(state)),
-        Stage.Ranks => CreateSubgroupQuestion(state).AskForRanks(),
-        Stage.Measures => CreateSubgroupQuestion(state).AskForMeasures(GetSums(state).Ranks),
-        Stage.Own => CreateCustomQuestion(state).Ask(_getModel(state).Predict),
+        Stage.Ranks => CreateSubgroupQuestion(state).CreateHistogramQuestion(),
+        Stage.Measures => CreateSubgroupQuestion(state).CreateMetricsQuestion(GetSums(state).Ranks),
+        Stage.Own => CreateCustomQuestion(state).CreateQuestion(_getModel(state).Predict),
         _ => null,
     };
 
     private TableQuestion CreateLevelCountQuestion(Predictor predict, bool hasPredictions)
     {
-        return new TableQuestion(LevelsAt + _subgroups.Levels, CountAsync) { Columns = _subgroups.Columns };
+        return new TableQuestion(LevelsOffset + _subgroups.Levels, CountAsync) { Columns = _subgroups.Columns };
 
         async ValueTask<double[]> CountAsync(JobPatients patients, CancellationToken cancellationToken)
         {
@@ -186,12 +186,12 @@ public sealed class SubgroupEvaluationStage : IAnalysis
     private SubgroupSums Plan(double[] totals)
     {
         var planned = new SubgroupSums([], [], []);
-        var index = LevelsAt;
+        var index = LevelsOffset;
         foreach (var variable in _subgroups.Variables)
         {
             var patients = totals[index..(index + variable.Levels.Length)];
             index += patients.Length;
-            if (totals[UnorderedAt] > 0 && !variable.IsOfHospitals)
+            if (totals[UnorderedOffset] > 0 && !variable.IsHospitalLevel)
                 planned = planned.Add([], [], new ChangeNote(
                     $"The test leaves out the subgroup '{variable.Name}', because a script "
                     + "did not send its predictions and outcomes in the order of patients.csv. Do not shuffle these "

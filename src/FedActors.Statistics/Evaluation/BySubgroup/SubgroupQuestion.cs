@@ -34,10 +34,11 @@ internal sealed class SubgroupQuestion(
     }
 
     /// <summary>Asks for the histogram of the scores in each group.</summary>
-    public TableQuestion AskForRanks() => new(_groups * HistogramLength, async (patients, cancellationToken) =>
+    public TableQuestion CreateHistogramQuestion() =>
+        new(_groups * HistogramLength, async (patients, cancellationToken) =>
     {
         var answer = new double[_groups * HistogramLength];
-        foreach (var (group, rows) in await DivideAsync(patients, cancellationToken))
+        foreach (var (group, rows) in await SplitByGroupAsync(patients, cancellationToken))
         {
             var own = new double[HistogramLength];
             Ranking.Count(rows, BindBins(rows), _bins, own);
@@ -47,12 +48,12 @@ internal sealed class SubgroupQuestion(
     });
 
     /// <summary>Asks for the patients and the ratios of each group.</summary>
-    /// <param name="ranks">The totals of <see cref="AskForRanks"/>.</param>
-    public TableQuestion AskForMeasures(double[] ranks) =>
+    /// <param name="ranks">The totals of <see cref="CreateHistogramQuestion"/>.</param>
+    public TableQuestion CreateMetricsQuestion(double[] ranks) =>
         new(CreateSumVector().Length, async (patients, cancellationToken) =>
     {
         var all = CreateSumVector();
-        foreach (var (group, rows) in await DivideAsync(patients, cancellationToken))
+        foreach (var (group, rows) in await SplitByGroupAsync(patients, cancellationToken))
         {
             var own = SumVector.Create(0, Reals);
             var ranking = new Ranking(ReadRanks(ranks, group), BindBins(rows));
@@ -66,7 +67,7 @@ internal sealed class SubgroupQuestion(
         return answer;
     });
 
-    /// <summary>Has the shape of the answer to <see cref="AskForMeasures"/>.</summary>
+    /// <summary>Has the shape of the answer to <see cref="CreateMetricsQuestion"/>.</summary>
     public SumVector CreateSumVector() => SumVector.Create(_groups, _groups * Reals);
 
     /// <summary>The groups of one variable.</summary>
@@ -106,7 +107,8 @@ internal sealed class SubgroupQuestion(
     private Func<int, int, int> BindBins(Predictions rows) => evaluator.CreateQuantileBinner(rows, histogram, _bins);
 
     // The groups that have a case at this hospital.
-    private async ValueTask<List<GroupRows>> DivideAsync(JobPatients patients, CancellationToken cancellationToken)
+    private async ValueTask<List<GroupRows>> SplitByGroupAsync(
+        JobPatients patients, CancellationToken cancellationToken)
     {
         var rows = await model.Predict.RepeatAsync(patients, cancellationToken);
         var groups = new List<GroupRows>();

@@ -34,7 +34,7 @@ public sealed class SubgroupVariable
     public ImmutableArray<string> Levels { get; }
 
     /// <summary>Whether all cases of a hospital have the same level.</summary>
-    public bool IsOfHospitals => Value.Columns.All(StudyPlan.IsHospital);
+    public bool IsHospitalLevel => Value.Columns.All(StudyPlan.IsHospital);
 
     /// <summary>The level of each case, as a place in <see cref="Levels"/>. It never throws because of a value.
     /// </summary>
@@ -50,7 +50,7 @@ public sealed class SubgroupVariable
     }
 
     /// <summary>The same as an expression.</summary>
-    public Expression BindPlace() => Expression.Combine(ValueKind.Number, level => FindIndex(level[0]), Value);
+    public Expression BindLevelIndex() => Expression.Combine(ValueKind.Number, level => FindIndex(level[0]), Value);
 
     private int FindIndex(double level)
     {

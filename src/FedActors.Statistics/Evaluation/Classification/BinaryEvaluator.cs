@@ -12,8 +12,9 @@ namespace FedActors.Statistics.Evaluation.Classification;
 internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outputs: 1, Bins, goal.Threshold)
 {
     // Each of the three thresholds has a sensitivity and a specificity. Those of the first one are metrics.
-    private const int ThresholdsAt = CommonRatios;
-    private const int RiskAt = ThresholdsAt + 6, Brier = RiskAt + 1, BinningAt = RiskAt + 2, CalibrationAt = RiskAt + 3;
+    private const int ThresholdsOffset = CommonRatios;
+    private const int RiskOffset = ThresholdsOffset + 6, Brier =
+        RiskOffset + 1, BinningOffset = RiskOffset + 2, CalibrationOffset = RiskOffset + 3;
     private const int MaxPoints = 200;
 
     // For each decision threshold: the rows at or above it with and without the outcome.
@@ -22,7 +23,7 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
     // A paper gives an AUROC with two decimals.
     private const double VisibleError = 0.005;
 
-    internal override int MetricRatios => ThresholdsAt + 2;
+    internal override int MetricRatios => ThresholdsOffset + 2;
 
     private ImmutableArray<double> Decisions => goal.Decisions;
 
@@ -34,19 +35,19 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
     internal override void AccumulateMetrics(Predictions rows, Ranking ranking, SumVector vector)
     {
         base.AccumulateMetrics(rows, ranking, vector);
-        AccumulateSensitivityAndSpecificity(rows, output: 0, goal.Threshold, vector, ThresholdsAt);
+        AccumulateSensitivityAndSpecificity(rows, output: 0, goal.Threshold, vector, ThresholdsOffset);
     }
 
     internal override EvaluatedMetrics ReadMetrics(SumVector vector, Ranks[] ranks)
     {
         var auroc = ranks[0].Auroc;
-        var sensitivity = RatioSums.Read(vector, ThresholdsAt);
-        var specificity = RatioSums.Read(vector, ThresholdsAt + 1);
+        var sensitivity = RatioSums.Read(vector, ThresholdsOffset);
+        var specificity = RatioSums.Read(vector, ThresholdsOffset + 1);
         return ReadAccuracyAndLoss(vector) with
         {
             Auroc = auroc,
             AurocInterval =
-                Interval.ForConcordance(auroc, ReadAurocError(vector), CountSmallerGroup(vector, ThresholdsAt)),
+                Interval.ForConcordance(auroc, ReadAurocError(vector), CountSmallerGroup(vector, ThresholdsOffset)),
             Sensitivity = sensitivity.Value,
             SensitivityInterval = sensitivity.GetWilsonInterval(),
             Specificity = specificity.Value,
@@ -56,12 +57,12 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
 
     internal override EvaluatedMetrics WithCounts(EvaluatedMetrics metrics, SumVector vector) => metrics with
     {
-        Missed = CountMistakes(RatioSums.Read(vector, ThresholdsAt)),
-        FalseAlarms = CountMistakes(RatioSums.Read(vector, ThresholdsAt + 1)),
+        Missed = CountMistakes(RatioSums.Read(vector, ThresholdsOffset)),
+        FalseAlarms = CountMistakes(RatioSums.Read(vector, ThresholdsOffset + 1)),
     };
 
     internal override SumVector CreateSumVector() =>
-        SumVector.Create(DecisionLength * Decisions.Length, RatioSums.Length * (CalibrationAt + 2 * MaxGroups));
+        SumVector.Create(DecisionLength * Decisions.Length, RatioSums.Length * (CalibrationOffset + 2 * MaxGroups));
 
     internal override void Accumulate(Predictions rows, double[] histogram, SumVector vector)
     {
@@ -69,14 +70,14 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
         var ranking = Rank(rows, histogram);
         int[] bins = [.. risks.Select((_, row) => ranking.FindBin(row, 0))];
         AccumulateMetrics(rows, ranking, vector);
-        RatioSums.AddMean(vector, RiskAt, rows, row => risks[row]);
+        RatioSums.AddMean(vector, RiskOffset, rows, row => risks[row]);
         RatioSums.AddMean(vector, Brier, rows, row => Math.Pow(rows.Truth.Labels[row] - risks[row], 2));
         AccumulateBinningError(rows, bins, vector);
         foreach (var (k, threshold) in Decisions.Index())
             CountDecision(rows, threshold).CopyTo(vector.Counts, DecisionLength * k);
         foreach (var (k, threshold) in ListThresholds(histogram).Index().Skip(1))
-            AccumulateSensitivityAndSpecificity(rows, output: 0, threshold, vector, ThresholdsAt + 2 * k);
-        AccumulateCalibration(rows, bins, GroupBins(histogram), vector, CalibrationAt);
+            AccumulateSensitivityAndSpecificity(rows, output: 0, threshold, vector, ThresholdsOffset + 2 * k);
+        AccumulateCalibration(rows, bins, GroupBins(histogram), vector, CalibrationOffset);
     }
 
     public override NoisyEvaluation CreateNoisyEvaluation(NoisyOutcome outcome) =>
@@ -84,24 +85,24 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
 
     internal override JobResult Publish(double[] histogram, SumVector vector, JobResult result)
     {
-        if (CountSmallerGroup(vector, ThresholdsAt) == 0)
+        if (CountSmallerGroup(vector, ThresholdsOffset) == 0)
             return result;
 
         var ranks = new Ranks(histogram);
-        var sensitivity = RatioSums.Read(vector, ThresholdsAt);
+        var sensitivity = RatioSums.Read(vector, ThresholdsOffset);
         var rows = ReadAccuracy(vector).Denominator;
         var metrics = ReadMetrics(vector, [ranks]) with
         {
             AurocError = ReadAurocError(vector),
             Brier = RatioSums.Read(vector, Brier).Value,
-            PredictedRisk = RatioSums.Read(vector, RiskAt).Value,
+            PredictedRisk = RatioSums.Read(vector, RiskOffset).Value,
             ObservedRisk = sensitivity.Denominator / rows,
         };
-        var binning = RatioSums.Read(vector, BinningAt).Value;
+        var binning = RatioSums.Read(vector, BinningOffset).Value;
         if (Math.Abs(binning) > VisibleError)
             result = result.Warn(AnalysisFaults.AssumptionDoubtful, "Many predictions are so close that they count as "
-                + $"tied. This has changed the AUROC by about {NumberText.Above(Math.Abs(binning), 2)}.");
-        var calibration = ReadCalibration(vector, CalibrationAt, result.SmallCounts)
+                + $"tied. This has changed the AUROC by about {NumberText.RoundUp(Math.Abs(binning), 2)}.");
+        var calibration = ReadCalibration(vector, CalibrationOffset, result.SmallCounts)
             .Select(group => group.ToPoint(group.Observed.GetWilsonInterval()));
         result = AddThresholds(result.WithMetrics(metrics), histogram, vector)
             .Add(RocCurvePoint.Curve.Write(TraceRoc(histogram, ranks, result.SmallCounts)))
@@ -125,8 +126,8 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
             return;
         var exact = Ranks.ComputeAuroc(rows.Values.Span, labels);
         var binned = Ranks.ComputeAuroc(Array.ConvertAll(bins, bin => (double)bin), labels);
-        vector.Reals[BinningAt * RatioSums.Length] = (exact - binned) * labels.Length;
-        vector.Reals[BinningAt * RatioSums.Length + 1] = labels.Length;
+        vector.Reals[BinningOffset * RatioSums.Length] = (exact - binned) * labels.Length;
+        vector.Reals[BinningOffset * RatioSums.Length + 1] = labels.Length;
     }
 
     private static double[] CountDecision(Predictions rows, double threshold)
@@ -139,7 +140,7 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
     // Source: Vickers, Elkin, Med. Decis. Making 2006;26:565.
     private JobResult AddNetBenefit(JobResult result, SumVector vector)
     {
-        var cases = RatioSums.Read(vector, ThresholdsAt).Denominator;
+        var cases = RatioSums.Read(vector, ThresholdsOffset).Denominator;
         var rows = ReadAccuracy(vector).Denominator;
         var decisions = vector.Counts.Chunk(DecisionLength).ToList();
         var points = Decisions.Zip(decisions, (risk, above) =>
@@ -174,8 +175,8 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
         var rows = new List<ThresholdRow>();
         foreach (var (k, threshold) in ListThresholds(histogram).Index().DistinctBy(item => item.Item))
         {
-            var sensitivity = RatioSums.Read(vector, ThresholdsAt + 2 * k);
-            var specificity = RatioSums.Read(vector, ThresholdsAt + 2 * k + 1);
+            var sensitivity = RatioSums.Read(vector, ThresholdsOffset + 2 * k);
+            var specificity = RatioSums.Read(vector, ThresholdsOffset + 2 * k + 1);
             var falseAlarms = (1 - specificity.Value) * specificity.Denominator;
             var positivePredictiveValue = sensitivity.Numerator / (sensitivity.Numerator + falseAlarms);
             rows.Add(

@@ -24,7 +24,7 @@ internal sealed class ClassEvaluator(EvaluationGoal goal)
     {
         var accuracy = ReadAccuracy(vector);
         var sizes = ranks.Where(rank => double.IsFinite(rank.Auroc)).Select(rank => rank.Positives);
-        return ReadSeveral(vector, ranks, sizes.DefaultIfEmpty().Min() * accuracy.Patients / accuracy.Denominator);
+        return ReadMacroMetrics(vector, ranks, sizes.DefaultIfEmpty().Min() * accuracy.Patients / accuracy.Denominator);
     }
 
     public override NoisyEvaluation CreateNoisyEvaluation(NoisyOutcome outcome) =>

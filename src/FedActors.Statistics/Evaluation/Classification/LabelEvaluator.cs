@@ -9,18 +9,18 @@ namespace FedActors.Statistics.Evaluation.Classification;
 internal sealed class LabelEvaluator(ImmutableArray<string> names) : RiskEvaluator(names.Length, Bins)
 {
     // After the common ratios, each label has three: its influence, its sensitivity and its specificity.
-    private const int OfLabels = CommonRatios;
+    private const int LabelRatiosOffset = CommonRatios;
 
     private readonly int _labels = names.Length;
 
-    internal override int MetricRatios => OfLabels + 3 * _labels;
+    internal override int MetricRatios => LabelRatiosOffset + 3 * _labels;
 
     internal override void AccumulateMetrics(Predictions rows, Ranking ranking, SumVector vector)
     {
         base.AccumulateMetrics(rows, ranking, vector);
         foreach (var (k, ranks) in ranking.Ranks.Index())
         {
-            var index = OfLabels + 3 * k;
+            var index = LabelRatiosOffset + 3 * k;
             RatioSums.AddMean(
                 vector, index, rows, row => ranks.GetInfluence(ranking.FindBin(row, k), rows.IsPositive(row, k)));
             AccumulateSensitivityAndSpecificity(rows, k, limit: 0.5, vector, index + 1);
@@ -28,7 +28,7 @@ internal sealed class LabelEvaluator(ImmutableArray<string> names) : RiskEvaluat
     }
 
     internal override EvaluatedMetrics ReadMetrics(SumVector vector, Ranks[] ranks) =>
-        ReadSeveral(vector, ranks, ListRanked(ranks).Select(k => CountRarer(vector, k)).DefaultIfEmpty().Min());
+        ReadMacroMetrics(vector, ranks, ListRanked(ranks).Select(k => CountRarer(vector, k)).DefaultIfEmpty().Min());
 
     internal override SumVector CreateSumVector() => SumVector.Create(0, RatioSums.Length * MetricRatios);
 
@@ -59,7 +59,7 @@ internal sealed class LabelEvaluator(ImmutableArray<string> names) : RiskEvaluat
         var smallerGroup = CountRarer(vector, label);
         if (smallerGroup == 0 || small.IsSmall(smallerGroup))
             return new LabelRow(name, double.NaN, double.NaN, double.NaN, double.NaN, double.NaN);
-        var index = OfLabels + 3 * label;
+        var index = LabelRatiosOffset + 3 * label;
         var influence = RatioSums.Read(vector, index);
         var (low, high) =
             Interval.ForConcordance(ranks.Auroc, influence.Denominator * influence.StandardError, smallerGroup);
@@ -69,5 +69,5 @@ internal sealed class LabelEvaluator(ImmutableArray<string> names) : RiskEvaluat
     }
 
     private static double CountRarer(SumVector vector, int label) =>
-        CountSmallerGroup(vector, OfLabels + 3 * label + 1);
+        CountSmallerGroup(vector, LabelRatiosOffset + 3 * label + 1);
 }

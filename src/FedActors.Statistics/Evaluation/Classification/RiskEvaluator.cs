@@ -59,7 +59,8 @@ internal abstract class RiskEvaluator(int outputs, int bins, double threshold = 
     {
         var findBin = BindBins(rows);
         var equal = histogram.Chunk(2 * bins)
-            .Select(own => Divide([.. own[..bins].Zip(own[bins..], (others, cases) => others + cases)], count))
+            .Select(own =>
+                AssignQuantileGroups([.. own[..bins].Zip(own[bins..], (others, cases) => others + cases)], count))
             .ToList();
         return (row, output) => equal[output][findBin(row, output)];
     }
@@ -90,7 +91,7 @@ internal abstract class RiskEvaluator(int outputs, int bins, double threshold = 
 
     /// <summary>For classes or labels. The macro AUROC leaves out those that no row or every row has.</summary>
     /// <param name="smallestGroup">The patients of the rarest outcome that counts.</param>
-    protected static EvaluatedMetrics ReadSeveral(SumVector vector, Ranks[] ranks, double smallestGroup)
+    protected static EvaluatedMetrics ReadMacroMetrics(SumVector vector, Ranks[] ranks, double smallestGroup)
     {
         var areas = ranks.Select(rank => rank.Auroc).Where(double.IsFinite).ToList();
         var auroc = areas.Sum() / areas.Count;

@@ -12,7 +12,7 @@ public sealed record RocCurve(ImmutableArray<RocPoint> Points)
 {
     /// <param name="scores">Probability of label 1 for each case.</param>
     /// <param name="labels">0 or 1, as many as scores. Both occur.</param>
-    public static RocCurve Of(ReadOnlySpan<double> scores, ReadOnlySpan<double> labels)
+    public static RocCurve Compute(ReadOnlySpan<double> scores, ReadOnlySpan<double> labels)
     {
         var keys = scores.ToArray();
         var truth = labels.ToArray();
@@ -34,7 +34,7 @@ public sealed record RocCurve(ImmutableArray<RocPoint> Points)
 
     /// <summary>The most sensitive choice that clears at least this share of the cases with label 0. Its
     /// threshold has few digits, so that a report can print it in full.</summary>
-    public RocPoint At(double specificity)
+    public RocPoint FindAtSpecificity(double specificity)
     {
         var last = Points.Count(point => point.Specificity >= specificity) - 1;
         var point = Points[last];

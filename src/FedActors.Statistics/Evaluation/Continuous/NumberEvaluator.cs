@@ -10,7 +10,7 @@ namespace FedActors.Statistics.Evaluation.Continuous;
 /// <summary>Evaluates predicted numbers.</summary>
 internal sealed class NumberEvaluator(EvaluationGoal goal) : Evaluator
 {
-    private const int Errors = 0, Distances = 1, Squares = 2, Calibration = 3;
+    private const int SquaredErrors = 0, CentredOutcomes = 1, SquaredCentredOutcomes = 2, Calibration = 3;
 
     private readonly MeanAndSd _labels = goal.Outcome;
     private readonly TargetPlan _target = goal.Target;
@@ -53,17 +53,18 @@ internal sealed class NumberEvaluator(EvaluationGoal goal) : Evaluator
     {
         // Near the mean of the labels, their variance keeps its digits.
         var centre = _labels.Mean;
-        RatioSums.AddMean(vector, Errors, rows, row => Square(rows.Values.Span[row] - rows.Truth.Labels[row]));
-        RatioSums.AddMean(vector, Distances, rows, row => rows.Truth.Labels[row] - centre);
-        RatioSums.AddMean(vector, Squares, rows, row => Square(rows.Truth.Labels[row] - centre));
+        RatioSums.AddMean(vector, SquaredErrors, rows, row => Square(rows.Values.Span[row] - rows.Truth.Labels[row]));
+        RatioSums.AddMean(vector, CentredOutcomes, rows, row => rows.Truth.Labels[row] - centre);
+        RatioSums.AddMean(vector, SquaredCentredOutcomes, rows, row => Square(rows.Truth.Labels[row] - centre));
     }
 
     internal override EvaluatedMetrics ReadMetrics(SumVector vector, Ranks[] ranks)
     {
         var unit = Math.Abs(_target.Scale ?? 1);
-        var errors = RatioSums.Read(vector, Errors);
+        var errors = RatioSums.Read(vector, SquaredErrors);
         var (low, high) = errors.GetWaldInterval();
-        var variance = RatioSums.Read(vector, Squares).Value - Square(RatioSums.Read(vector, Distances).Value);
+        var variance = RatioSums.Read(vector, SquaredCentredOutcomes)
+            .Value - Square(RatioSums.Read(vector, CentredOutcomes).Value);
         return new EvaluatedMetrics
         {
             N = (long)errors.Denominator,

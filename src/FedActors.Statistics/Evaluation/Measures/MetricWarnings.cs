@@ -9,10 +9,10 @@ public static class MetricWarnings
     public static JobResult WarnOfReversedRanks(JobResult result)
     {
         var metrics = result.Metrics;
-        var ofAuroc = metrics?.AurocInterval ?? metrics?.MacroAurocInterval;
-        if ((ofAuroc ?? metrics?.CIndexInterval) is not { High: < 0.5 })
+        var aurocInterval = metrics?.AurocInterval ?? metrics?.MacroAurocInterval;
+        if ((aurocInterval ?? metrics?.CIndexInterval) is not { High: < 0.5 })
             return result;
-        var name = ofAuroc is null ? "C-index" : "AUROC";
+        var name = aurocInterval is null ? "C-index" : "AUROC";
         return result.Warn(AnalysisFaults.ModelDoubtful, $"The whole interval of the {name} lies below 0.5, so the "
             + "predictions rank the patients worse than chance. Check which value of the outcome is the event, the "
             + "sign of the prediction, and the coding of the inputs.");

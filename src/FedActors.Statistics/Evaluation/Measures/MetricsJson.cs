@@ -19,11 +19,11 @@ public static class MetricsJson
     private static JsonSerializerOptions Extend(JsonSerializerOptions general) => new(general)
     {
         Converters = { new IntervalAsList() },
-        TypeInfoResolver = general.TypeInfoResolver!.WithAddedModifier(PreferOwnMetrics),
+        TypeInfoResolver = general.TypeInfoResolver!.WithAddedModifier(PreferCustomMetrics),
     };
 
     // A declared metric takes the keys of a built-in one with its name. Without declared metrics, there is no list.
-    private static void PreferOwnMetrics(JsonTypeInfo type)
+    private static void PreferCustomMetrics(JsonTypeInfo type)
     {
         if (!type.Type.IsAssignableTo(typeof(Metrics)))
             return;

@@ -37,7 +37,7 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
             classPatients => new NoisyRiskHistogram(
                 Patients - classPatients, classPatients, threshold: null, outcome.Noise / TrueClassWeight));
         _histograms = [.. histograms];
-        _starts = [ErrorsAt + Classes];
+        _starts = [ErrorsOffset + Classes];
         foreach (var histogram in _histograms)
             _starts = _starts.Add(_starts[^1] + histogram.Cells);
     }
@@ -50,7 +50,7 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
 
     private int Classes => _names.Length;
 
-    private int ErrorsAt => Classes * Classes;
+    private int ErrorsOffset => Classes * Classes;
 
     private double OthersWeight => Math.Sqrt(SquaresOfOthers / Math.Max(1, Classes - 1));
 
@@ -61,7 +61,7 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
         for (var k = 0; k < Classes; k++)
         {
             var risk = prediction[k];
-            vector[ErrorsAt + k] += weight * ErrorWeight * (risk - Indicator(truth, k));
+            vector[ErrorsOffset + k] += weight * ErrorWeight * (risk - Indicator(truth, k));
             var cell = _starts[k] + _histograms[k].FindCell(risk, isPositive: k == truth);
             vector[cell] += weight * (k == truth ? TrueClassWeight : OthersWeight);
         }
@@ -74,42 +74,42 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
         var metrics = new EvaluatedMetrics
         {
             N = (long)Math.Round(table.Patients),
-            Accuracy = ToShare(table.Accuracy),
+            Accuracy = ClampProportion(table.Accuracy),
             AccuracyInterval = table.Interval,
         };
-        if (macro.IsClear)
+        if (macro.ExceedsNoise)
             metrics = metrics with { MacroAuroc = macro.Value, MacroAurocInterval = macro.Interval };
         result = result.WithMetrics(metrics).Explain(
             "The accuracy comes from a table of true and predicted classes with noise. The AUROC of each class comes "
             + "from a histogram with noise. Patients in one of its ranges count as tied, which lowers the AUROC. The "
             + "intervals include the noise.");
-        if (!macro.IsClear)
+        if (!macro.ExceedsNoise)
             result = result.Explain("There is no macro AUROC, because a class has too few patients for the noise.");
 
         var chanceAccuracy = table.Observed.Zip(table.Predicted, (number, other) => number * other).Sum();
         var gainStandardError = table.ComputeStandardError((truth, predictedClass) =>
             Indicator(truth, predictedClass) - table.Predicted[truth] - table.Observed[predictedClass] - table.Accuracy
                 + 2 * chanceAccuracy);
-        var ranksWell = macro is { IsClear: true, Interval.Low: > 0.5 };
+        var ranksWell = macro is { ExceedsNoise: true, Interval.Low: > 0.5 };
         if (!ranksWell && !(Interval.Wald(table.Accuracy - chanceAccuracy, gainStandardError).Low > 0))
             result =
                 WarnOfChance(result,
                     Invariant($"its accuracy is {metrics.Accuracy:P0}, and guessing has {chanceAccuracy:P0}"));
         result = WarnOfOneClass(
-            result, (1 - table.Predicted.Max()) * table.Patients, table.Noise * Math.Sqrt(ErrorsAt - Classes));
+            result, (1 - table.Predicted.Max()) * table.Patients, table.Noise * Math.Sqrt(ErrorsOffset - Classes));
         return WarnOfBias(result, totals, noise, table);
     }
 
     public override IEnumerable<PerformanceRow> Summarise(PerformanceRow group, double[] totals, double noise)
     {
         var table = ReadTable(totals, noise);
-        if (!IsClear(table.Patients, table.Noise * Classes))
+        if (!ExceedsNoise(table.Patients, table.Noise * Classes))
             return _names.Select(name => group with { Class = name }).Prepend(group);
         NoisyAuroc[] aurocs = [.. _names.Select((_, k) => EstimateAuroc(totals, noise, k))];
         var summaryRow = group with
         {
             Patients = PublishedCount.Unrounded(Math.Round(table.Patients)),
-            Accuracy = ToShare(table.Accuracy),
+            Accuracy = ClampProportion(table.Accuracy),
             AccuracyLow = table.Interval.Low,
             AccuracyHigh = table.Interval.High,
         };
@@ -119,15 +119,15 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
         PerformanceRow SummariseClass(string name, int k)
         {
             var row = group with { Class = name };
-            if (!aurocs[k].IsClear)
+            if (!aurocs[k].ExceedsNoise)
                 return row;
             // All shares have one denominator, so that they add up to 1 in spite of the noise.
             var counted = Math.Max(1, counts.Sum());
             return AddAuroc(row, aurocs[k]) with
             {
                 Patients = PublishedCount.Unrounded(Math.Round(counts[k])),
-                ObservedRisk = ToShare(counts[k] / counted),
-                PredictedRisk = ToShare((counts[k] + ReadErrors(totals, k)) / counted),
+                ObservedRisk = ClampProportion(counts[k] / counted),
+                PredictedRisk = ClampProportion((counts[k] + ReadErrors(totals, k)) / counted),
             };
         }
     }
@@ -139,8 +139,8 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
         var noiseOfRisk = noise / ErrorWeight / table.Patients;
         foreach (var (k, name) in _names.Index())
         {
-            var observed = ToShare(table.Observed[k]);
-            var predicted = ToShare(observed + ReadErrors(totals, k) / table.Patients);
+            var observed = ClampProportion(table.Observed[k]);
+            var predicted = ClampProportion(observed + ReadErrors(totals, k) / table.Patients);
             var risks = new EvaluatedMetrics { PredictedRisk = predicted, ObservedRisk = observed };
             result = MetricWarnings.WarnOfBias(result, risks, table.Patients, noiseOfRisk, $" of '{name}'");
         }
@@ -150,12 +150,12 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
     // The true errors of all classes add up to 0, so their mean is only noise.
     private double ReadErrors(double[] totals, int k)
     {
-        var errors = totals[ErrorsAt..(ErrorsAt + Classes)];
+        var errors = totals[ErrorsOffset..(ErrorsOffset + Classes)];
         return (errors[k] - errors.Average()) / ErrorWeight;
     }
 
     private NoisyConfusion ReadTable(double[] totals, double noise) =>
-        new(Array.ConvertAll(totals[..ErrorsAt], total => total / TableWeight), Classes, noise / TableWeight);
+        new(Array.ConvertAll(totals[..ErrorsOffset], total => total / TableWeight), Classes, noise / TableWeight);
 
     private double[] ReadCells(double[] totals, int k) =>
     [
@@ -164,7 +164,7 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
     ];
 
     private NoisyAuroc EstimateAuroc(double[] totals, double noise, int k) =>
-        _histograms[k].Measure(ReadCells(totals, k), noise / OthersWeight, noise / TrueClassWeight);
+        _histograms[k].EstimateAuroc(ReadCells(totals, k), noise / OthersWeight, noise / TrueClassWeight);
 
     /// <summary>The noisy counts of patients by true and by predicted class.</summary>
     private sealed class NoisyConfusion
@@ -200,8 +200,8 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
 
         public double Accuracy { get; }
 
-        public Interval Interval => ToShares(
-            Interval.Wald(ToShare(Accuracy),
+        public Interval Interval => ClampProportionInterval(
+            Interval.Wald(ClampProportion(Accuracy),
                 ComputeStandardError((truth, predictedClass) => Indicator(truth, predictedClass) - Accuracy)));
 
         /// <param name="influence">How much one more patient in a cell changes the statistic, times the number of

@@ -1,7 +1,7 @@
 //  A test with differential privacy for a mask
 //      Each of the K classes has four numbers. A patient who has the class adds their Dice d to the first, and 1 - d to
-//      the second. Any other patient adds 1 to the third if they have a false finding, and else to the fourth. The four
-//      have a length of at most 1, and all are divided by sqrt(K). Each pair adds up to its number of patients.
+//      the second. Any other patient adds 1 to the third if they have a false finding, and otherwise to the fourth. The
+//      four have a length of at most 1, and all are divided by sqrt(K). Each pair adds up to its number of patients.
 //  Interval: numbers from 0 to 1 vary at most as much as a proportion with the same mean, so Wilson's interval covers
 //            the sampling. The delta method gives the noise, and the two distances to each limit add in squares.
 
@@ -39,13 +39,13 @@ internal sealed class NoisyDiceEvaluation(ImmutableArray<string> classes, double
     public override IEnumerable<PerformanceRow> Summarise(PerformanceRow group, double[] totals, double noise)
     {
         var metrics = Estimate(totals, noise);
-        if (IsClear(metrics.N, Math.Sqrt(ClassLength) * noise))
+        if (ExceedsNoise(metrics.N, Math.Sqrt(ClassLength) * noise))
             group = group with { Patients = PublishedCount.Unrounded(metrics.N) };
         return MaskMetrics.Tabulate(group, metrics);
     }
 
-    /// <param name="prediction">Two numbers for each class: 1 if the patient has it and else 0, and then their Dice or
-    /// whether they have a false finding.</param>
+    /// <param name="prediction">Two numbers for each class: 1 if the patient has it and otherwise 0, and then their
+    /// Dice or whether they have a false finding.</param>
     public override void Add(ReadOnlySpan<double> prediction, double outcome, double weight, Span<double> vector)
     {
         for (var k = 0; k < _classes.Length; k++)
@@ -64,14 +64,14 @@ internal sealed class NoisyDiceEvaluation(ImmutableArray<string> classes, double
     private static CustomMetric EstimateMean(Metric metric, double[] pair, double noise)
     {
         var patients = pair.Sum();
-        if (!IsClear(patients, Math.Sqrt(2) * noise))
+        if (!ExceedsNoise(patients, Math.Sqrt(2) * noise))
             return CustomMetric.CreateUnknown(metric, patients: double.NaN);
-        var mean = ToShare(pair[0] / patients);
-        var ofNoise = Interval.Z975 * noise * Math.Sqrt(mean * mean + (1 - mean) * (1 - mean)) / patients;
-        var ofSampling = Interval.Wilson(mean, patients);
-        var low = mean - AddInSquares(ofNoise, mean - ofSampling.Low);
-        var high = mean + AddInSquares(ofNoise, ofSampling.High - mean);
-        return new CustomMetric(metric, mean, ToShare(low), ToShare(high), Math.Round(patients));
+        var mean = ClampProportion(pair[0] / patients);
+        var noiseMargin = Interval.Z975 * noise * Math.Sqrt(mean * mean + (1 - mean) * (1 - mean)) / patients;
+        var samplingInterval = Interval.Wilson(mean, patients);
+        var low = mean - AddInSquares(noiseMargin, mean - samplingInterval.Low);
+        var high = mean + AddInSquares(noiseMargin, samplingInterval.High - mean);
+        return new CustomMetric(metric, mean, ClampProportion(low), ClampProportion(high), Math.Round(patients));
 
         static double AddInSquares(double first, double second) => Math.Sqrt(first * first + second * second);
     }

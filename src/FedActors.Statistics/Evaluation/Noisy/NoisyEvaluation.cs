@@ -32,12 +32,12 @@ public sealed record NoisyOutcome(double[] Patients, double Noise)
         this with { Centre = (low + high) / 2, LargestError = high - low };
 }
 
-/// <summary>The part of a <see cref="PrivateEvaluation"/> for one group of patients, and its metrics. Each kind of outcome has
-/// its own.</summary>
+/// <summary>The part of a <see cref="PrivateEvaluation"/> for one group of patients, and its metrics. Each kind of
+/// outcome has its own.</summary>
 public abstract class NoisyEvaluation
 {
     /// <summary>Noise can move two figures apart by this many standard deviations.</summary>
-    protected const double ClearDifference = 3;
+    protected const double CriticalValue = 3;
 
     /// <summary>The numbers in the sum.</summary>
     public abstract int Length { get; }
@@ -50,7 +50,7 @@ public abstract class NoisyEvaluation
     public abstract double PatientsPerNoise { get; }
 
     /// <summary>Completes "The test needs about 100".</summary>
-    public virtual string NameOfPatients => "held-out patients";
+    public virtual string PatientsLabel => "held-out patients";
 
     /// <summary>Adds the metrics, and warns of a useless model.</summary>
     /// <param name="noise">The standard deviation of each total.</param>
@@ -66,15 +66,16 @@ public abstract class NoisyEvaluation
     public abstract void Add(ReadOnlySpan<double> prediction, double outcome, double weight, Span<double> vector);
 
     /// <summary>Whether a noisy count is large enough to divide by.</summary>
-    protected static bool IsClear(double patients, double noise) => patients >= ClearDifference * noise;
+    protected static bool ExceedsNoise(double patients, double noise) => patients >= CriticalValue * noise;
 
-    private protected static PerformanceRow AddAuroc(PerformanceRow row, NoisyAuroc auroc) => auroc.IsClear
+    private protected static PerformanceRow AddAuroc(PerformanceRow row, NoisyAuroc auroc) => auroc.ExceedsNoise
         ? row with { Auroc = auroc.Value, AurocLow = auroc.Interval.Low, AurocHigh = auroc.Interval.High }
         : row;
 
-    protected static double ToShare(double value) => Math.Clamp(value, 0, 1);
+    protected static double ClampProportion(double value) => Math.Clamp(value, 0, 1);
 
-    protected static Interval ToShares(Interval interval) => new(ToShare(interval.Low), ToShare(interval.High));
+    protected static Interval ClampProportionInterval(Interval interval) =>
+        new(ClampProportion(interval.Low), ClampProportion(interval.High));
 
     protected static JobResult WarnOfChance(JobResult result, string evidence) => WarnOfUselessModel(result,
         $"As far as the test with differential privacy can tell, the model may be no better than chance: {evidence}.");

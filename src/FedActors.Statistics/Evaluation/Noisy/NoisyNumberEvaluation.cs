@@ -24,16 +24,17 @@ public sealed class NoisyNumberEvaluation(double heldOut, double centre, double 
     private readonly double _unit = unit;
 
     /// <summary>A good cap is this many mean distances of the outcomes from their centre.</summary>
-    public const double Spreads = 3;
+    public const double CapInMeanDeviations = 3;
 
-    private const int ErrorAt = 0, SquareAt = 1, DistanceAt = 2, BelowAt = 3, BeyondAt = 4;
+    private const int SquaredErrorOffset =
+        0, SquaredDistanceOffset = 1, DistanceOffset = 2, UnclippedCountOffset = 3, ClippedCountOffset = 4;
 
     // The squares of a row's weights add up to at most 1.
     private const double SquareWeight = 0.62;
     private const double DistanceWeight = 0.25;
     private const double CountWeight = 0.4;
 
-    public override int Length => BeyondAt + 1;
+    public override int Length => ClippedCountOffset + 1;
 
     public override double Patients => _heldOut;
 
@@ -42,62 +43,63 @@ public sealed class NoisyNumberEvaluation(double heldOut, double centre, double 
     public override JobResult Publish(double[] totals, double noise, JobResult result)
     {
         var (patients, modelMse, squares) = ReadErrors(totals, noise);
-        var distance = totals[DistanceAt] / DistanceWeight / patients;
-        var baselineMse = totals[SquareAt] / SquareWeight / patients - distance * distance;
-        var noiseOfMean = noise / SquareWeight / patients;
+        var distance = totals[DistanceOffset] / DistanceWeight / patients;
+        var baselineMse = totals[SquaredDistanceOffset] / SquareWeight / patients - distance * distance;
+        var meanNoise = noise / SquareWeight / patients;
         var largest = NumberText.Of(_cap * _unit, 3);
         result = result.WithMetrics(new EvaluatedMetrics
         {
             N = (long)Math.Round(patients),
-            Rmse = ToError(modelMse),
-            RmseInterval = new Interval(ToError(squares.Low), ToError(squares.High)),
+            Rmse = ToRmse(modelMse),
+            RmseInterval = new Interval(ToRmse(squares.Low), ToRmse(squares.High)),
         }).Explain(
             $"The RMSE comes from a sum with noise. An error counts up to {largest}, so the true RMSE can be "
             + "larger. Its interval includes the noise.");
-        if (totals[BeyondAt] > ClearDifference * noise)
+        if (totals[ClippedCountOffset] > CriticalValue * noise)
             result =
-                result.Warn(AnalysisFaults.NoiseCaveat, Invariant($"About {totals[BeyondAt] / CountWeight:#,0} errors ")
+                result.Warn(AnalysisFaults.NoiseCaveat,
+                    Invariant($"About {totals[ClippedCountOffset] / CountWeight:#,0} errors ")
                 + $"exceed {largest}, and were cut there. So the RMSE and its interval are only lower bounds.");
 
         var gain = baselineMse - modelMse;
-        var errorOfGain = Math.Sqrt(2 * noiseOfMean * noiseOfMean + Math.Abs(gain) / patients);
+        var errorOfGain = Math.Sqrt(2 * meanNoise * meanNoise + Math.Abs(gain) / patients);
         return Interval.Wald(gain, errorOfGain).Low > 0
             ? result
-            : WarnOfChance(result, $"the mean of all patients has an RMSE of {NumberText.Of(ToError(baselineMse), 3)}");
+            : WarnOfChance(result, $"the mean of all patients has an RMSE of {NumberText.Of(ToRmse(baselineMse), 3)}");
     }
 
     public override IEnumerable<PerformanceRow> Summarise(PerformanceRow group, double[] totals, double noise)
     {
         var (patients, mean, squares) = ReadErrors(totals, noise);
-        if (!IsClear(patients, Math.Sqrt(2) * noise / CountWeight))
+        if (!ExceedsNoise(patients, Math.Sqrt(2) * noise / CountWeight))
             return [group];
-        var row = group with { Patients = PublishedCount.Unrounded(Math.Round(patients)), Rmse = ToError(mean) };
-        return [row with { RmseLow = ToError(squares.Low), RmseHigh = ToError(squares.High) }];
+        var row = group with { Patients = PublishedCount.Unrounded(Math.Round(patients)), Rmse = ToRmse(mean) };
+        return [row with { RmseLow = ToRmse(squares.Low), RmseHigh = ToRmse(squares.High) }];
     }
 
     public override void Add(ReadOnlySpan<double> prediction, double outcome, double weight, Span<double> vector)
     {
         var error = Math.Abs(prediction[0] - outcome) / _cap;
         var distance = Math.Clamp((outcome - _centre) / _cap, -1, 1);
-        vector[ErrorAt] += weight * SquareWeight * Math.Min(1, error * error);
-        vector[SquareAt] += weight * SquareWeight * distance * distance;
-        vector[DistanceAt] += weight * DistanceWeight * distance;
-        vector[error > 1 ? BeyondAt : BelowAt] += weight * CountWeight;
+        vector[SquaredErrorOffset] += weight * SquareWeight * Math.Min(1, error * error);
+        vector[SquaredDistanceOffset] += weight * SquareWeight * distance * distance;
+        vector[DistanceOffset] += weight * DistanceWeight * distance;
+        vector[error > 1 ? ClippedCountOffset : UnclippedCountOffset] += weight * CountWeight;
     }
 
     private static SquaredErrors ReadErrors(double[] totals, double noise)
     {
-        var patients = Math.Max(noise, totals[BelowAt] + totals[BeyondAt]) / CountWeight;
-        var mean = totals[ErrorAt] / SquareWeight / patients;
-        var noiseOfMean = noise / SquareWeight / patients;
+        var patients = Math.Max(noise, totals[UnclippedCountOffset] + totals[ClippedCountOffset]) / CountWeight;
+        var mean = totals[SquaredErrorOffset] / SquareWeight / patients;
+        var meanNoise = noise / SquareWeight / patients;
 
         // The variance of a number from 0 to 1 is at most its mean. The two counts have noise too.
         var noiseOfCount = mean * noise / CountWeight / patients;
-        var variance = noiseOfMean * noiseOfMean + ToShare(mean) / patients + 2 * noiseOfCount * noiseOfCount;
+        var variance = meanNoise * meanNoise + ClampProportion(mean) / patients + 2 * noiseOfCount * noiseOfCount;
         return new SquaredErrors(patients, mean, Interval.Wald(mean, Math.Sqrt(variance)));
     }
 
-    private double ToError(double square) => _unit * _cap * Math.Sqrt(ToShare(square));
+    private double ToRmse(double square) => _unit * _cap * Math.Sqrt(ClampProportion(square));
 
     /// <param name="Mean">In units of the squared cap.</param>
     private sealed record SquaredErrors(double Patients, double Mean, Interval Interval);

@@ -27,7 +27,7 @@ internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, d
 
     public override double PatientsPerNoise => 15;
 
-    public override string NameOfPatients => "held-out patients with each outcome";
+    public override string PatientsLabel => "held-out patients with each outcome";
 
     private int Bins => _histogram.Bins;
 
@@ -43,18 +43,18 @@ internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, d
         var cells = ReadCells(totals);
         var cellNoise = noise / CellWeight;
         var patients = cells.Sum();
-        if (!IsClear(patients, cellNoise * Math.Sqrt(cells.Length)))
+        if (!ExceedsNoise(patients, cellNoise * Math.Sqrt(cells.Length)))
             return [group];
         var row = group with { Patients = PublishedCount.Unrounded(Math.Round(patients)) };
-        var auroc = _histogram.Measure(cells, cellNoise, cellNoise);
-        if (!auroc.IsClear)
+        var auroc = _histogram.EstimateAuroc(cells, cellNoise, cellNoise);
+        if (!auroc.ExceedsNoise)
             return [row];
         var events = cells[Bins..].Sum();
         row = row with
         {
             Events = PublishedCount.Unrounded(Math.Round(events)),
-            ObservedRisk = ToShare(events / patients),
-            PredictedRisk = ToShare((events + totals[^1] / ErrorWeight) / patients),
+            ObservedRisk = ClampProportion(events / patients),
+            PredictedRisk = ClampProportion((events + totals[^1] / ErrorWeight) / patients),
         };
         return [AddAuroc(row, auroc)];
     }
@@ -69,16 +69,16 @@ internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, d
         var cut = _histogram.FindBin(_histogram.Threshold);
         var alarms = cells[cut..Bins].Sum();
         var found = cells[(Bins + cut)..].Sum();
-        var auroc = _histogram.Measure(cells, cellNoise, cellNoise);
+        var auroc = _histogram.EstimateAuroc(cells, cellNoise, cellNoise);
         var metrics = new EvaluatedMetrics
         {
             N = (long)Math.Round(patients),
             Auroc = auroc.Value,
             AurocInterval = auroc.Interval,
-            PredictedRisk = ToShare(observed + totals[^1] / ErrorWeight / patients),
-            ObservedRisk = ToShare(observed),
+            PredictedRisk = ClampProportion(observed + totals[^1] / ErrorWeight / patients),
+            ObservedRisk = ClampProportion(observed),
         };
-        result = NoisyEstimate.AddShares(result, [new NamedEstimate("AUROC", auroc.Estimate)])
+        result = NoisyEstimate.AddNoiseTable(result, [new NamedEstimate("AUROC", auroc.Estimate)])
             .WithMetrics(metrics)
             .Explain($"The metrics come from one histogram with noise, in {Bins} ranges of risk. Patients in one range "
                 + "count as tied, which lowers the AUROC. Its interval includes the noise, and reaches up to the best "
@@ -117,11 +117,11 @@ internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, d
         for (var bin = 0; bin < Bins; bin++)
         {
             var patients = cells[bin] + cells[Bins + bin];
-            if (patients < Math.Max(minimum, 2 * ClearDifference * noise))
+            if (patients < Math.Max(minimum, 2 * CriticalValue * noise))
                 continue;
-            var share = ToShare(cells[Bins + bin] / patients);
+            var share = ClampProportion(cells[Bins + bin] / patients);
             var error = Math.Sqrt(patients * share * (1 - share) + noise * noise) / patients;
-            var (low, high) = ToShares(Interval.Wald(share, error));
+            var (low, high) = ClampProportionInterval(Interval.Wald(share, error));
             yield return new((_histogram.Edges[bin] + _histogram.Edges[bin + 1]) / 2, share, low, high);
         }
     }

@@ -29,7 +29,7 @@ internal sealed class NoisyRiskHistogram
         var divisions = Math.Min(negatives, positives) / (PatientsPerDivision * plannedNoise);
         var odds = Math.Max(1, positives) / Math.Max(1, negatives);
         Threshold = threshold ?? odds / (1 + odds);
-        Edges = PlaceEdges(odds, (int)Math.Clamp(divisions, 1, MaxDivisions));
+        Edges = ComputeEdges(odds, (int)Math.Clamp(divisions, 1, MaxDivisions));
     }
 
     public double Threshold { get; }
@@ -52,25 +52,26 @@ internal sealed class NoisyRiskHistogram
     public int FindCell(double risk, bool isPositive) => (isPositive ? Bins : 0) + FindBin(risk);
 
     /// <param name="cells">In patients.</param>
-    /// <param name="ofNegatives">The standard deviation of each count of patients without the outcome.</param>
-    public NoisyAuroc Measure(double[] cells, double ofNegatives, double ofPositives)
+    /// <param name="negativesNoise">The standard deviation of each count of patients without the outcome.</param>
+    public NoisyAuroc EstimateAuroc(double[] cells, double negativesNoise, double positivesNoise)
     {
         var ranks = new Ranks(cells);
-        double ofSampling = 0, ofNoise = 0;
+        double samplingTerm = 0, noiseVariance = 0;
         foreach (var (cell, count) in cells.Index())
         {
             var isPositive = cell >= Bins;
             var influence = ranks.GetInfluence(cell % Bins, isPositive);
-            var noise = isPositive ? ofPositives : ofNegatives;
-            ofSampling += Math.Max(0, count) * influence * influence;
-            ofNoise += noise * noise * influence * influence;
+            var noise = isPositive ? positivesNoise : negativesNoise;
+            samplingTerm += Math.Max(0, count) * influence * influence;
+            noiseVariance += noise * noise * influence * influence;
         }
-        var clearness = Math.Min(ranks.Negatives / ofNegatives, ranks.Positives / ofPositives) / Math.Sqrt(Bins);
-        var estimate = new NoisyEstimate(ranks.Auroc, ofSampling, ofNoise);
-        return new NoisyAuroc(estimate, Math.Max(0, ranks.LargestError), clearness);
+        var signalToNoise =
+            Math.Min(ranks.Negatives / negativesNoise, ranks.Positives / positivesNoise) / Math.Sqrt(Bins);
+        var estimate = new NoisyEstimate(ranks.Auroc, samplingTerm, noiseVariance);
+        return new NoisyAuroc(estimate, Math.Max(0, ranks.LargestError), signalToNoise);
     }
 
-    private ImmutableArray<double> PlaceEdges(double odds, int divisions)
+    private ImmutableArray<double> ComputeEdges(double odds, int divisions)
     {
         var inner = Array.ConvertAll(Odds, factor => factor * odds / (factor * odds + 1));
         var nearest = inner.Index().MinBy(edge => Math.Abs(edge.Item - Threshold)).Index;
@@ -84,11 +85,11 @@ internal sealed class NoisyRiskHistogram
 
 /// <summary>An AUROC from noisy counts.</summary>
 /// <param name="Ties">The best order within the ranges would raise it by so much.</param>
-/// <param name="Clearness">The count of the less certain outcome, in standard deviations of its noise.</param>
-internal sealed record NoisyAuroc(NoisyEstimate Estimate, double Ties, double Clearness)
+/// <param name="SignalToNoise">The count of the less certain outcome, in standard deviations of its noise.</param>
+internal sealed record NoisyAuroc(NoisyEstimate Estimate, double Ties, double SignalToNoise)
 {
     /// <summary>Whether both outcomes stand out from the noise. Otherwise the AUROC could divide by 0.</summary>
-    public bool IsClear => Clearness >= 2;
+    public bool ExceedsNoise => SignalToNoise >= 2;
 
     public double Value => Math.Clamp(Estimate.Value, 0, 1);
 
@@ -105,9 +106,9 @@ internal sealed record NoisyAuroc(NoisyEstimate Estimate, double Ties, double Cl
     /// <summary>The mean of the classes. Their noise is independent, but they share their patients.</summary>
     public static NoisyAuroc Average(IReadOnlyList<NoisyAuroc> classes)
     {
-        var ofSampling = classes.Average(auroc => Math.Sqrt(auroc.Estimate.SamplingVariance));
-        var ofNoise = classes.Average(auroc => auroc.Estimate.NoiseVariance) / classes.Count;
-        var mean = new NoisyEstimate(classes.Average(auroc => auroc.Value), ofSampling * ofSampling, ofNoise);
-        return new NoisyAuroc(mean, classes.Average(auroc => auroc.Ties), classes.Min(auroc => auroc.Clearness));
+        var samplingTerm = classes.Average(auroc => Math.Sqrt(auroc.Estimate.SamplingVariance));
+        var noiseVariance = classes.Average(auroc => auroc.Estimate.NoiseVariance) / classes.Count;
+        var mean = new NoisyEstimate(classes.Average(auroc => auroc.Value), samplingTerm * samplingTerm, noiseVariance);
+        return new NoisyAuroc(mean, classes.Average(auroc => auroc.Ties), classes.Min(auroc => auroc.SignalToNoise));
     }
 }

@@ -32,7 +32,7 @@ public sealed class PrivateEvaluation
         _levelWeight = Math.Sqrt(0.5 / Math.Max(1, subgroups.Variables.Length));
         _overall = Plan(goal, outcome with { Noise = outcome.Noise / _overallWeight });
         _byLevel = Plan(goal, outcome with { Noise = double.PositiveInfinity });
-        Needed = _overall.PatientsPerNoise * outcome.Noise / _overallWeight;
+        RequiredPatients = _overall.PatientsPerNoise * outcome.Noise / _overallWeight;
     }
 
     /// <summary>The numbers in the sum.</summary>
@@ -42,10 +42,10 @@ public sealed class PrivateEvaluation
     public double Patients => _overall.Patients;
 
     /// <summary>The test needs so many such <see cref="Patients"/>.</summary>
-    public double Needed { get; }
+    public double RequiredPatients { get; }
 
-    /// <inheritdoc cref="NoisyEvaluation.NameOfPatients"/>
-    public string NameOfPatients => _overall.NameOfPatients;
+    /// <inheritdoc cref="NoisyEvaluation.PatientsLabel"/>
+    public string PatientsLabel => _overall.PatientsLabel;
 
     /// <summary>The largest <see cref="Length"/>, whatever the earlier sums are.</summary>
     public static long MeasureMaxLengths(EvaluationGoal goal, EvaluationSubgroups subgroups)
@@ -57,10 +57,10 @@ public sealed class PrivateEvaluation
 
     /// <summary>An upper limit for the noise of the number of tested patients.</summary>
     /// <param name="noise">The standard deviation of each total.</param>
-    public double MeasureNoiseOfCount(double noise) => 2 * noise / _overallWeight * Math.Sqrt(_overall.Length);
+    public double BoundCountNoise(double noise) => 2 * noise / _overallWeight * Math.Sqrt(_overall.Length);
 
-    /// <summary>What each patient contributes. Her rows begin with the values of
-    /// <see cref="EvaluationSubgroups.BindPlaces"/>.</summary>
+    /// <summary>What each patient contributes. Their rows begin with the values of
+    /// <see cref="EvaluationSubgroups.BindLevelIndices"/>.</summary>
     public EvaluationQuery CreateQuery(IRowPredictor predictor)
     {
         var levels = _subgroups.Variables.Select(variable => variable.Levels.Length);
@@ -71,15 +71,15 @@ public sealed class PrivateEvaluation
     /// <param name="noise">The standard deviation of each total.</param>
     public JobResult Publish(double[] totals, double noise, JobResult result)
     {
-        var ofAll = Divide(totals[.._overall.Length], _overallWeight);
-        result = _overall.Publish(ofAll, noise / _overallWeight, result);
+        var overallTotals = Unweight(totals[.._overall.Length], _overallWeight);
+        result = _overall.Publish(overallTotals, noise / _overallWeight, result);
         var all = new PerformanceRow(PerformanceRow.All, Level: "", Class: "", PublishedCount.Hidden);
-        List<PerformanceRow> rows = [.. _overall.Summarise(all, ofAll, noise / _overallWeight)];
+        List<PerformanceRow> rows = [.. _overall.Summarise(all, overallTotals, noise / _overallWeight)];
         var levels = _subgroups.Variables.SelectMany(
             variable => variable.Levels, (variable, level) => all with { Subgroup = variable.Name, Level = level });
         foreach (var (index, level) in levels.Index())
         {
-            var own = Divide(totals[Locate(index)..Locate(index + 1)], _levelWeight);
+            var own = Unweight(totals[GetLevelOffset(index)..GetLevelOffset(index + 1)], _levelWeight);
             var found = _byLevel.Summarise(level, own, noise / _levelWeight).ToList();
             // Most variables have no missing values.
             if (level.Level != SubgroupVariable.Missing || found[0].Patients > 0)
@@ -97,11 +97,11 @@ public sealed class PrivateEvaluation
             ? new NoisyDiceEvaluation(goal.MaskClasses, outcome.Patients[0])
             : Evaluator.Create(goal).CreateNoisyEvaluation(outcome);
 
-    private static double[] Divide(double[] totals, double weight)
+    private static double[] Unweight(double[] totals, double weight)
     {
         TensorPrimitives.Divide(totals, weight, totals);
         return totals;
     }
 
-    private int Locate(int level) => _overall.Length + level * _byLevel.Length;
+    private int GetLevelOffset(int level) => _overall.Length + level * _byLevel.Length;
 }

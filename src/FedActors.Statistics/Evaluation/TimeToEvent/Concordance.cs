@@ -29,13 +29,13 @@ internal sealed class Concordance
         _ranks = Ranks.ListIndices(hazards);
         _atRisk = new RankCounts(hazards.Length);
         _events = new RankCounts(hazards.Length);
-        Right = new double[hazards.Length];
+        ConcordantPairs = new double[hazards.Length];
         Pairs = new double[hazards.Length];
         Sweep(truth);
     }
 
     /// <summary>For each row: its pairs in which the earlier event has the higher hazard. Ties count half.</summary>
-    public double[] Right { get; }
+    public double[] ConcordantPairs { get; }
 
     /// <summary>For each row: all its pairs.</summary>
     public double[] Pairs { get; }
@@ -45,7 +45,7 @@ internal sealed class Concordance
         truth.Entries.IsEmpty ? double.NegativeInfinity : truth.Entries[row];
 
     /// <summary>The C-index with its interval.</summary>
-    /// <param name="pairs">The ratio of <see cref="Right"/> to <see cref="Pairs"/>.</param>
+    /// <param name="pairs">The ratio of <see cref="ConcordantPairs"/> to <see cref="Pairs"/>.</param>
     internal static EvaluatedMetrics ReadMetrics(double rows, RatioSums pairs, double patientsWithEvent)
     {
         // A pair counts for both rows, which doubles the error.
@@ -73,7 +73,7 @@ internal sealed class Concordance
 
     private void CompareEvent(int row)
     {
-        Right[row] += _weights[row] * _atRisk.CountBelow(_ranks[row]);
+        ConcordantPairs[row] += _weights[row] * _atRisk.CountBelow(_ranks[row]);
         Pairs[row] += _weights[row] * _atRisk.Total;
         _events.Add(_ranks[row], _weights[row]);
     }
@@ -83,7 +83,7 @@ internal sealed class Concordance
     {
         var change = sign * _weights[row];
         _atRisk.Add(_ranks[row], change);
-        Right[row] -= change * (_events.Total - _events.CountBelow(_ranks[row]));
+        ConcordantPairs[row] -= change * (_events.Total - _events.CountBelow(_ranks[row]));
         Pairs[row] -= change * _events.Total;
     }
 

@@ -1,7 +1,8 @@
 //  Predicted against observed risks, with censored patients
 //      Each hospital gives each patient a pseudo-value of its own Kaplan-Meier estimate. Without censoring, that is 1
-//      if she has had the event, and else 0. The mean of a hospital's pseudo-values is its Kaplan-Meier estimate, with
-//      Greenwood's variance. The mean in a group estimates the group's risk. So no event time leaves the hospital.
+//      if they have had the event, and otherwise 0. The mean of a hospital's pseudo-values is its Kaplan-Meier
+//      estimate, with Greenwood's variance. The mean in a group estimates the group's risk. So no event time leaves the
+//      hospital.
 //  Assumes:  within a hospital, censoring depends neither on the outcome nor on the predicted risk.
 //  Source:   Gerds, Andersen, Kattan, Stat. Med. 2014;33:3191; Parner, Andersen, Overgaard, Lifetime Data Anal.
 //            2023;29:654 (the infinitesimal jackknife, as in R's survival::pseudo).
@@ -26,7 +27,7 @@ internal sealed class RiskCalibration(BaselineHazard baseline, string[] groups, 
 
     /// <summary>Adds one hospital's patients, at the times that its follow-up reaches.</summary>
     /// <param name="groupOf">Gives the group of a row, from 0.</param>
-    public void Measure(Predictions rows, Func<int, int> groupOf, SumVector vector)
+    public void Accumulate(Predictions rows, Func<int, int> groupOf, SumVector vector)
     {
         var truth = rows.Truth;
         if (truth.Entries.ToArray().Any(entry => entry > 0) || rows.CountPatients(truth.Rows) < truth.Rows)

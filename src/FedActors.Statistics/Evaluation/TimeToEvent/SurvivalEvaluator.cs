@@ -15,10 +15,10 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
     private const double MaxLoss = 35;
     private const int Steps = 200;
 
-    private static readonly string[] Thirds = ["low", "middle", "high"];
+    private static readonly string[] TertileNames = ["low", "middle", "high"];
 
     private readonly RiskCalibration? _calibration =
-        goal.Baseline is { } baseline ? new RiskCalibration(baseline, Thirds, first: Loss + 1) : null;
+        goal.Baseline is { } baseline ? new RiskCalibration(baseline, TertileNames, first: Loss + 1) : null;
 
     internal override int HistogramLength => Bins;
 
@@ -26,7 +26,8 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
 
     // For each third and each step of time: the rows at risk, and their events.
     internal override SumVector CreateSumVector() =>
-        SumVector.Create(2 * Steps * Thirds.Length, (MetricRatios + (_calibration?.Ratios ?? 0)) * RatioSums.Length);
+        SumVector.Create(
+            2 * Steps * TertileNames.Length, (MetricRatios + (_calibration?.Ratios ?? 0)) * RatioSums.Length);
 
     internal override void CountScores(Predictions rows, double[] histogram)
     {
@@ -38,8 +39,8 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
     {
         var truth = rows.Truth;
         AccumulateMetrics(rows, Ranking.None, vector);
-        var thirds = Divide(histogram, Thirds.Length);
-        _calibration?.Measure(rows, FindThird, vector);
+        var thirds = AssignQuantileGroups(histogram, TertileNames.Length);
+        _calibration?.Accumulate(rows, FindThird, vector);
         var width = ChooseWidth();
         for (var row = 0; row < truth.Rows; row++)
         {
@@ -64,7 +65,7 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
     {
         if (RatioSums.Read(vector, Events).Patients == 0)
             return result;
-        foreach (var (third, counts) in Thirds.Zip(vector.Counts.Chunk(2 * Steps)))
+        foreach (var (third, counts) in TertileNames.Zip(vector.Counts.Chunk(2 * Steps)))
         {
             var points = TraceSurvival(atRisk: counts[..Steps], events: counts[Steps..], result.SmallCounts);
             result = result.Add(RiskGroupPoint.GetCurve(third).Write(points));
@@ -78,12 +79,12 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
     // Rows are compared only with those at the same place.
     internal override void AccumulateMetrics(Predictions rows, Ranking ranking, SumVector vector)
     {
-        var meanLoss = MeasureLoss(rows) / rows.Truth.Rows;
+        var meanLoss = ComputeNegativeLogPartialLikelihood(rows) / rows.Truth.Rows;
         var cutLoss = double.IsFinite(meanLoss) ? Math.Clamp(meanLoss, 0, MaxLoss) : MaxLoss;
         RatioSums.AddMean(vector, Loss, rows, _ => cutLoss);
 
         var concordance = new Concordance(rows.Values.Span, rows.Truth);
-        RatioSums.Add(vector, Pairs, rows, row => concordance.Right[row], row => concordance.Pairs[row]);
+        RatioSums.Add(vector, Pairs, rows, row => concordance.ConcordantPairs[row], row => concordance.Pairs[row]);
         RatioSums.AddProportion(vector, Events, rows, _ => true, row => rows.Truth.Labels[row] == 1);
     }
 
@@ -105,7 +106,7 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
     private int FindHazardBin(double score) => FindBin(score - (goal.Logits?.Mean ?? 0));
 
     // Minus the log partial likelihood.
-    internal static double MeasureLoss(Predictions rows) =>
+    internal static double ComputeNegativeLogPartialLikelihood(Predictions rows) =>
         RiskSets.Split(rows.Truth, rows.Truth.RiskOrder.ToArray())
             .Sum(stratum =>
                 stratum.ComputePartialLikelihood(Array.ConvertAll(stratum.Rows, row => rows.Values.Span[row])).Loss);

@@ -233,7 +233,7 @@ public sealed class LedgerCommandsTests
             using var key = SigningKey.Create(SecureRandomSource.Instance);
             using var ledger = PrivacyLedgerFile.Open(Ledger, "ward", true, out _)!;
             var newer = new LedgerHead(9, Digest.Of([9]), new PrivacyBudget(0.1, 1e-7));
-            ledger.Witness(SignedLedgerHead.By(key, new HospitalId("berlin"), "ward", newer), key.Public, Now);
+            ledger.Witness(SignedLedgerHead.Sign(key, new HospitalId("berlin"), "ward", newer), key.Public, Now);
         }
         var held = state.EndsWith("locked", StringComparison.Ordinal)
             ? PrivacyLedgerFile.Open(Ledger, "ward", true, out _)
@@ -272,8 +272,8 @@ public sealed class LedgerCommandsTests
     {
         _output.GetStringBuilder().Clear();
         var terminal = new Terminal(
-            Terminal.ConsoleOn(_output, plain: true, colours: false),
-            Terminal.ConsoleOn(_progress, plain: true, colours: false), IsLive: false,
+            Terminal.CreateConsole(_output, plain: true, colours: false),
+            Terminal.CreateConsole(_progress, plain: true, colours: false), IsLive: false,
             _ => null, TimeProvider.System);
         return new AllCommands(terminal, (_, _, _, _) => throw new InvalidOperationException("Nobody trains here."))
             .RunAsync(arguments);

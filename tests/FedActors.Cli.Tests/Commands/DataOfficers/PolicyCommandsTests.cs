@@ -188,8 +188,8 @@ public sealed class PolicyCommandsTests
     {
         _output.GetStringBuilder().Clear();
         var terminal = new Terminal(
-            Terminal.ConsoleOn(_output, plain: true, colours: false),
-            Terminal.ConsoleOn(_progress, plain: true, colours: false), IsLive: false,
+            Terminal.CreateConsole(_output, plain: true, colours: false),
+            Terminal.CreateConsole(_progress, plain: true, colours: false), IsLive: false,
             _ => null, TimeProvider.System);
         return new AllCommands(terminal, (_, _, _, _) => throw new InvalidOperationException("Nobody trains here."))
             .RunAsync(arguments);

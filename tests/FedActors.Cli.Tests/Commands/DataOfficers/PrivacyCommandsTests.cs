@@ -30,7 +30,7 @@ public sealed class PrivacyCommandsTests
             "--accountant", name, "--json");
 
         var accountant = name == "rdp" ? RdpAccountant.Standard : RdpAccountant.Integer;
-        var spent = accountant.Compose(new DpEvent.SampledGaussian(0.01, 1.1, 1000)).Spent(1e-6);
+        var spent = accountant.Compose(new DpEvent.SampledGaussian(0.01, 1.1, 1000)).ComputeSpent(1e-6);
         var document = JsonNode.Parse(_output.ToString())!;
         Assert.That(exit, Is.Zero);
         Assert.That((double)document["epsilon"]!, Is.EqualTo(spent.Epsilon));
@@ -53,7 +53,8 @@ public sealed class PrivacyCommandsTests
         Assert.That(lines[1], Does.StartWith("\"a, b\",0.01,1.1,1000,1e-6,"));
         Assert.That(
             double.Parse(lines[2].Split(',')[5], CultureInfo.InvariantCulture),
-            Is.EqualTo(RdpAccountant.Standard.Compose(new DpEvent.SampledGaussian(1, 2, 10)).Spent(1e-5).Epsilon));
+            Is.EqualTo(
+                RdpAccountant.Standard.Compose(new DpEvent.SampledGaussian(1, 2, 10)).ComputeSpent(1e-5).Epsilon));
     }
 
     [Test]
@@ -130,8 +131,8 @@ public sealed class PrivacyCommandsTests
     private Task<int> Run(params string[] arguments)
     {
         var terminal = new Terminal(
-            Terminal.ConsoleOn(_output, plain: true, colours: false),
-            Terminal.ConsoleOn(_progress, plain: true, colours: false), IsLive: false,
+            Terminal.CreateConsole(_output, plain: true, colours: false),
+            Terminal.CreateConsole(_progress, plain: true, colours: false), IsLive: false,
             _ => null, TimeProvider.System);
         return new AllCommands(terminal, (_, _, _, _) => throw new InvalidOperationException("Nobody trains here."))
             .RunAsync(["privacy", .. arguments]);

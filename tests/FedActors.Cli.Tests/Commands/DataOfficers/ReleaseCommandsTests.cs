@@ -61,7 +61,7 @@ public sealed class ReleaseCommandsTests : IDisposable
 
         List("--csv", csv);
 
-        var rows = CsvFile.Rows(csv, ',').Select(row => row.Fields).ToList();
+        var rows = CsvFile.ReadRows(csv, ',').Select(row => row.Fields).ToList();
         Assert.That(rows, Has.Count.EqualTo(23).And.All.Length.EqualTo(rows[0].Length));
         Assert.That(rows[1][2..^1], Is.EqualTo((string[])
         [

@@ -236,7 +236,7 @@ public sealed class ResultCommandsTests
         var proposed = MadeUpStudy.Plan(Hospitals) with { People = [LocalFederation.Researcher] };
         var study = SignedStudy.Sign(
             office.Federation.Fingerprint, proposed, LocalFederation.Researcher, researcher.SiteKey);
-        var compiled = plan.Context.Compile().Within(proposed.Name);
+        var compiled = plan.Context.Compile().WithStudy(proposed.Name);
         var job = MadeUpStudy.Wrap(compiled, study.Hash, LocalFederation.Researcher).SignedBy(researcher.SiteKey);
         var claim = new ResultClaim(study, job, Digest.Of(result.ToBytes()), weights.Hash);
         var answers = Hospitals.Select((hospital, index) => index < verdicts.Length

@@ -10,7 +10,7 @@ public sealed class MembershipInferenceBoundTests
     [TestCase(2.75, 0.042)]
     public void The_bound_lies_a_little_above_the_exact_reference(double noise, double found) =>
         Assert.That(
-            MembershipInferenceBound.Found(
+            MembershipInferenceBound.ComputeMaxTruePositiveRate(
                 RdpAccountant.Integer.Compose(new DpEvent.SampledGaussian(0.05, noise, 1000)), 0.01),
             Is.InRange(found, 1.7 * found));
 
@@ -21,7 +21,7 @@ public sealed class MembershipInferenceBoundTests
     public void Without_sampling_it_bounds_the_power_of_the_likelihood_test_of_two_gaussians(double mu, double alarms)
     {
         var found =
-            MembershipInferenceBound.Found(
+            MembershipInferenceBound.ComputeMaxTruePositiveRate(
                 RdpAccountant.Integer.Compose(new DpEvent.SampledGaussian(1, 1 / mu, 1)), alarms);
         var exact = MathNet.Numerics.Distributions.Normal.CDF(
             0, 1, MathNet.Numerics.Distributions.Normal.InvCDF(0, 1, alarms) + mu);
@@ -30,11 +30,13 @@ public sealed class MembershipInferenceBoundTests
 
     [Test]
     public void Without_a_release_the_bound_equals_blind_guessing() =>
-        Assert.That(MembershipInferenceBound.Found(RdpAccountant.Integer, 0.01), Is.EqualTo(0.01).Within(1e-15));
+        Assert.That(MembershipInferenceBound.ComputeMaxTruePositiveRate(RdpAccountant.Integer, 0.01), Is.EqualTo(0.01)
+            .Within(1e-15));
 
     [TestCase(0)]
     [TestCase(1)]
     [TestCase(double.NaN)]
     public void An_invalid_false_alarm_rate_is_refused(double alarms) =>
-        Assert.Throws<ArgumentOutOfRangeException>(() => MembershipInferenceBound.Found(RdpAccountant.Integer, alarms));
+        Assert.Throws<ArgumentOutOfRangeException>(() =>
+            MembershipInferenceBound.ComputeMaxTruePositiveRate(RdpAccountant.Integer, alarms));
 }

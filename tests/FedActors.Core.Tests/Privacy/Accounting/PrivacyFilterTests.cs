@@ -16,7 +16,7 @@ public sealed class PrivacyFilterTests
     [Test]
     public void The_cost_of_the_terms_is_the_integer_accountants_epsilon_for_all_releases()
     {
-        var all = RdpAccountant.Integer.Compose(new DpEvent.SampledGaussian(0.05, 2, 100)).Spent(1e-6);
+        var all = RdpAccountant.Integer.Compose(new DpEvent.SampledGaussian(0.05, 2, 100)).ComputeSpent(1e-6);
         Assert.That(PrivacyTerms.Of(new DpEvent.SampledGaussian(0.05, 2, 4), 25, 1e-6).Cost,
             Is.EqualTo(new PrivacyBudget(all.Epsilon, 1e-6)));
     }
@@ -53,9 +53,9 @@ public sealed class PrivacyFilterTests
                         basic = admitted;
                     }
                     if (fixedOrder.Admit(job, Limit) is { } next)
-                        (divergence, fixedOrder) = (divergence.Compose(job.Whole), next);
+                        (divergence, fixedOrder) = (divergence.Compose(job.ComposedEvent), next);
                 }
-                return epsilon <= 2.000000000001m && delta <= 0.000005m && divergence.Spent(1e-6).Epsilon <= 2;
+                return epsilon <= 2.000000000001m && delta <= 0.000005m && divergence.ComputeSpent(1e-6).Epsilon <= 2;
             },
             iter: 60);
 

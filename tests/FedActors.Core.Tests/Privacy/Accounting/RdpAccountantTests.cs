@@ -36,7 +36,7 @@ public sealed class RdpAccountantTests
     public void Epsilon_is_the_exact_one_at_the_best_order_rounded_up(
         double rate, double noise, long steps, double delta, double exact, double order)
     {
-        var spent = RdpAccountant.Standard.Compose(new DpEvent.SampledGaussian(rate, noise, steps)).Spent(delta);
+        var spent = RdpAccountant.Standard.Compose(new DpEvent.SampledGaussian(rate, noise, steps)).ComputeSpent(delta);
 
         Assert.That(spent.Epsilon / exact - 1, Is.InRange(0, 1e-11));
         Assert.That(spent.Order, Is.EqualTo(order));
@@ -63,11 +63,12 @@ public sealed class RdpAccountantTests
         foreach (var row in ReferenceTable.Of("a_rdp_poisson_gaussian"))
         {
             var steps = new DpEvent.SampledGaussian(row["q"], row["sigma"], row.Steps);
-            var epsilon = RdpAccountant.Standard.Compose(steps).Spent(row["delta"]).Epsilon;
+            var epsilon = RdpAccountant.Standard.Compose(steps).ComputeSpent(row["delta"]).Epsilon;
             Assert.That(epsilon / row["eps_rdp_exact_same_orders"] - 1, Is.InRange(-1e-12, 1e-9), row.Line);
             Assert.That(epsilon, Is.LessThanOrEqualTo(row["eps_dp_accounting"] * (1 + 1e-9)), row.Line);
             Assert.That(
-                RdpAccountant.Integer.Compose(steps).Spent(row["delta"]).Epsilon / row["eps_integer_orders_only"] - 1,
+                RdpAccountant.Integer.Compose(steps).ComputeSpent(row["delta"])
+                    .Epsilon / row["eps_integer_orders_only"] - 1,
                 Is.InRange(-1e-9, 1e-9), row.Line);
             if (row.Has("eps_analytic_q1"))
                 Assert.That(epsilon, Is.GreaterThanOrEqualTo(row["eps_analytic_q1"]), row.Line);
@@ -81,7 +82,7 @@ public sealed class RdpAccountantTests
         foreach (var row in ReferenceTable.Of("a_rdp_delta_for_eps"))
         {
             var release = new DpEvent.SampledGaussian(row["q"], row["sigma"], row.Steps);
-            Assert.That(RdpAccountant.Standard.Compose(release).Delta(row["eps"]) / row["delta_rdp_exact"] - 1,
+            Assert.That(RdpAccountant.Standard.Compose(release).ComputeDelta(row["eps"]) / row["delta_rdp_exact"] - 1,
                 Is.InRange(-1e-9, 1e-9), row.Line);
         }
     }
@@ -93,7 +94,7 @@ public sealed class RdpAccountantTests
         foreach (var row in ReferenceTable.Of("g_rdp_heterogeneous"))
             Assert.That(
                 Segments.Of(row, RdpAccountant.Standard)
-                    .Spent(row["delta"]).Epsilon / row["eps_rdp_exact_same_orders"] - 1,
+                    .ComputeSpent(row["delta"]).Epsilon / row["eps_rdp_exact_same_orders"] - 1,
                 Is.InRange(-1e-9, 1e-9), row.Line);
     }
 
@@ -117,7 +118,7 @@ public sealed class RdpAccountantTests
                 var gaussian = new DpEvent.DistributedDiscreteGaussian(
                     row["q"], l2, GridSensitivity.L1(l2, dimension), sigma, (int)row["n_clients"], dimension,
                     row.Steps);
-                var ratio = accountant.Compose(gaussian).Spent(row["delta"]).Epsilon / row[column];
+                var ratio = accountant.Compose(gaussian).ComputeSpent(row["delta"]).Epsilon / row[column];
                 // Under sampling the reference takes a bound that holds for any mechanism;
                 // that of discrete Gaussians is tighter.
                 Assert.That(ratio - 1, row["q"] == 1 ? Is.InRange(-1e-9, 1e-9) : Is.LessThan(1e-9), row.Line);
@@ -146,7 +147,7 @@ public sealed class RdpAccountantTests
         {
             var release = new DpEvent.SampledGaussian(1, row["sigma"] / row["sensitivity"], row.Steps);
             Assert.That(
-                RdpAccountant.Standard.Compose(release).Spent(row["delta"]).Epsilon / row["eps_zcdp_rdp"] - 1,
+                RdpAccountant.Standard.Compose(release).ComputeSpent(row["delta"]).Epsilon / row["eps_zcdp_rdp"] - 1,
                 Is.InRange(-1e-9, 1e-9), row.Line);
         }
     }
@@ -160,8 +161,9 @@ public sealed class RdpAccountantTests
                     RdpAccountant.Standard, (accountant, _) =>
                         accountant.Compose(new DpEvent.SampledGaussian(rate, noise, 1)));
                 var all = RdpAccountant.Standard.Compose(new DpEvent.SampledGaussian(rate, noise, steps));
-                return Math.Abs(one.Spent(Math.Exp(logDelta)).Epsilon - all.Spent(Math.Exp(logDelta)).Epsilon)
-                    <= 1e-12 * (1 + all.Spent(Math.Exp(logDelta)).Epsilon);
+                return Math.Abs(
+                    one.ComputeSpent(Math.Exp(logDelta)).Epsilon - all.ComputeSpent(Math.Exp(logDelta)).Epsilon)
+                    <= 1e-12 * (1 + all.ComputeSpent(Math.Exp(logDelta)).Epsilon);
             },
             iter: 40);
 
@@ -177,8 +179,8 @@ public sealed class RdpAccountantTests
         {
             var one = Enumerable.Range(0, 12).Aggregate(
                 RdpAccountant.Standard, (accountant, _) => accountant.Compose(once));
-            Assert.That(one.Spent(1e-6).Epsilon / RdpAccountant.Standard.Compose(once with { Steps = 12 })
-                .Spent(1e-6).Epsilon - 1, Is.InRange(-1e-12, 1e-12), once.GetType().Name);
+            Assert.That(one.ComputeSpent(1e-6).Epsilon / RdpAccountant.Standard.Compose(once with { Steps = 12 })
+                .ComputeSpent(1e-6).Epsilon - 1, Is.InRange(-1e-12, 1e-12), once.GetType().Name);
         }
         Assert.That(typeof(DpEvent).GetNestedTypes(), Has.Length.EqualTo(3), "this test covers every kind of event");
     }
@@ -190,7 +192,8 @@ public sealed class RdpAccountantTests
             (logNoise, logDelta) =>
             {
                 var (noise, delta) = (Math.Exp(logNoise), Math.Exp(logDelta));
-                var spent = RdpAccountant.Standard.Compose(new DpEvent.SampledGaussian(1, noise, 1)).Spent(delta);
+                var spent =
+                    RdpAccountant.Standard.Compose(new DpEvent.SampledGaussian(1, noise, 1)).ComputeSpent(delta);
                 // The exact delta: Balle and Wang, ICML 2018, Theorem 8.
                 var with = StandardNormal.UpperTail(spent.Epsilon * noise - 0.5 / noise);
                 var without = StandardNormal.UpperTail(spent.Epsilon * noise + 0.5 / noise);
@@ -206,7 +209,7 @@ public sealed class RdpAccountantTests
             {
                 double Spent(double rate, double sigma, long count, double delta) =>
                     RdpAccountant.Standard.Compose(new DpEvent.SampledGaussian(rate, sigma, count))
-                        .Spent(delta).Epsilon;
+                        .ComputeSpent(delta).Epsilon;
                 var (rate, delta) = (Math.Exp(logRate), Math.Exp(logDelta));
                 var spent = Spent(rate, noise, steps, delta) * (1 - 1e-11);
                 return Spent(Math.Min(1, rate * more), noise, steps, delta) >= spent
@@ -222,9 +225,9 @@ public sealed class RdpAccountantTests
     {
         var (a, b) = (new DpEvent.SampledGaussian(0.01, 1.3, 20), new DpEvent.SampledGaussian(1, 8, 3));
 
-        Assert.That(RdpAccountant.Standard.Compose(a).Compose(b).Spent(1e-6).Epsilon,
-            Is.EqualTo(RdpAccountant.Standard.Compose(b).Compose(a).Spent(1e-6).Epsilon).Within(1e-14));
-        Assert.That(RdpAccountant.Standard.Spent(1e-6).Epsilon, Is.Zero);
+        Assert.That(RdpAccountant.Standard.Compose(a).Compose(b).ComputeSpent(1e-6).Epsilon,
+            Is.EqualTo(RdpAccountant.Standard.Compose(b).Compose(a).ComputeSpent(1e-6).Epsilon).Within(1e-14));
+        Assert.That(RdpAccountant.Standard.ComputeSpent(1e-6).Epsilon, Is.Zero);
     }
 
     [Test]
@@ -268,10 +271,11 @@ public sealed class RdpAccountantTests
     {
         foreach (var accountant in (RdpAccountant[])[RdpAccountant.Standard, RdpAccountant.Integer])
             Assert.That(
-                Assert.Throws<FaultException>(() => accountant.Spent(delta))!.Faults.Single().Number,
+                Assert.Throws<FaultException>(() => accountant.ComputeSpent(delta))!.Faults.Single().Number,
                 Is.EqualTo(PrivacyFaults.DeltaOutOfRange));
     }
 
     private static double[] DivergenceOf(double rate, double noise) =>
-        RenyiDivergence.OfOneStep(new DpEvent.SampledGaussian(rate, noise, 1), RdpAccountant.StandardOrders.AsSpan());
+        RenyiDivergence.ComputePerStep(
+            new DpEvent.SampledGaussian(rate, noise, 1), RdpAccountant.StandardOrders.AsSpan());
 }

@@ -21,7 +21,7 @@ public sealed class NormClippingTests
             Gen.Float[-1, 1].Array[1, 40], Gen.Int[-45, 38], Gen.Int[-250, 250], Gen.Double[-1, 1], Gen.Int[-200, 300],
             Gen.Double[1e-3, 1e4]).Sample((values, size, scale, other, otherSize, clip) =>
             {
-                var lent = new LentCoordinates(
+                var lent = new BorrowedCoordinates(
                     Array.ConvertAll(values, value => (float)(value * Math.Pow(10, size))), Math.Pow(10, scale));
                 var sum = new double[values.Length + 1];
                 var isFinite = NormClipping.AddClipped(lent, [other * Math.Pow(10, otherSize), 0], clip, sum);
@@ -33,7 +33,7 @@ public sealed class NormClippingTests
         Gen.Select(Gen.Double[1e300, 1e307], Gen.Double[1e-9, 1e-6]).Sample((scale, clip) =>
         {
             var sum = new double[1];
-            NormClipping.AddClipped(new LentCoordinates((float[])[1], scale), [0], clip, sum);
+            NormClipping.AddClipped(new BorrowedCoordinates((float[])[1], scale), [0], clip, sum);
             return Exact(sum, clip) <= 0;
         });
 
@@ -42,7 +42,7 @@ public sealed class NormClippingTests
         Gen.Select(Gen.Float[0.1f, 1].Array[1000, 2100], Gen.Double[1, 1e6]).Sample((values, scale) =>
         {
             var sum = new double[values.Length + 1];
-            NormClipping.AddClipped(new LentCoordinates(values, -scale), [0.3, 0], clip: 1, sum);
+            NormClipping.AddClipped(new BorrowedCoordinates(values, -scale), [0.3, 0], clip: 1, sum);
             var isParallel = Math.Abs(sum[^2] / sum[^1] * 0.3 / (-scale * values[^1]) - 1) < 1e-12;
             return isParallel && Exact(sum, 1) <= 0 && Exact(sum, 1 - 1e-11) > 0;
         }, iter: 10);
@@ -58,7 +58,7 @@ public sealed class NormClippingTests
     {
         double[] sum = [1, 2, 3];
 
-        NormClipping.AddClipped(new LentCoordinates((float[])[value, 1], scale), [other, 0], clip: 1, sum, isUsed);
+        NormClipping.AddClipped(new BorrowedCoordinates((float[])[value, 1], scale), [other, 0], clip: 1, sum, isUsed);
 
         Assert.That(sum, Is.EqualTo([1, 2, 3]));
     }
@@ -125,7 +125,7 @@ public sealed class NormClippingTests
     [TestCase(-1, 0)]
     [TestCase(0, 1)]
     public void An_invalid_norm_gives_the_factor_zero(double norm, double factor) =>
-        Assert.That(NormClipping.Factor(norm, 1, 10), Is.EqualTo(factor));
+        Assert.That(NormClipping.ComputeFactor(norm, 1, 10), Is.EqualTo(factor));
 
     /// <summary>The sign of |values|^2 - clip^2, in whole numbers.</summary>
     private static int Exact(double[] values, double clip)

@@ -56,7 +56,7 @@ public sealed class PatientSetsTests
 
         var reconciled = ledger.Reconcile("ada", "lost disk", knownHead: null, shared: default, charge: default, Now);
 
-        Assert.That(reconciled.Next().Grants.Single().CountLeft(PatientSets.HeldOut), Is.Zero);
+        Assert.That(reconciled.Next().Grants.Single().CountRemainingReleases(PatientSets.HeldOut), Is.Zero);
     }
 
     private static LedgerDecision Charge(PrivacyLedger ledger, int round, PatientSets sets) =>

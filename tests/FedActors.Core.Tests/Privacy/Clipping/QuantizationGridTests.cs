@@ -27,8 +27,8 @@ public sealed class QuantizationGridTests
         // In two parts, as the tensors of a model are.
         using (var noise = grid.OpenNoiseStream(new SeededSource(Seed)))
         {
-            grid.Step(sum, first: 0, maxUnits: 3, noise, moved.AsSpan(0, 500), keep: 0.999, rate: 0.01);
-            grid.Step(sum, first: 500, maxUnits: 3, noise, moved.AsSpan(500), keep: 0.999, rate: 0.01);
+            grid.ApplyNoisyStep(sum, first: 0, maxUnits: 3, noise, moved.AsSpan(0, 500), keep: 0.999, rate: 0.01);
+            grid.ApplyNoisyStep(sum, first: 500, maxUnits: 3, noise, moved.AsSpan(500), keep: 0.999, rate: 0.01);
         }
         grid.Release(sum, maxUnits: 3, new SeededSource(Seed), released);
         grid.ToReals(released, values);
@@ -166,13 +166,13 @@ public sealed class QuantizationGridTests
         foreach (var (rate, noise) in new[] { (1.0, 12.0), (0.2, 1.4), (0.01, 0.9) })
         {
             var shared =
-                Spent(new QuantizationGrid(500, 1, noise, shares: 44, bits: 12, maxUnits: 4096).Event(rate, 300));
+                Spent(new QuantizationGrid(500, 1, noise, shares: 44, bits: 12, maxUnits: 4096).ToDpEvent(rate, 300));
             var whole =
-                Spent(new QuantizationGrid(500, 1, noise, shares: 1, bits: 12, maxUnits: 4096).Event(rate, 300));
+                Spent(new QuantizationGrid(500, 1, noise, shares: 1, bits: 12, maxUnits: 4096).ToDpEvent(rate, 300));
             Assert.That(shared / whole - 1, Is.InRange(-1e-9, 1e-9), $"rate {rate}");
         }
 
-        static double Spent(DpEvent @event) => RdpAccountant.Integer.Compose(@event).Spent(1e-5).Epsilon;
+        static double Spent(DpEvent @event) => RdpAccountant.Integer.Compose(@event).ComputeSpent(1e-5).Epsilon;
     }
 
     [Test]

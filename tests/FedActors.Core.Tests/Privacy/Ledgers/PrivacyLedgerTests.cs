@@ -17,7 +17,7 @@ public sealed class PrivacyLedgerTests
         Assert.That(decision.Events().Select(@event => @event.GetType().Name),
             Is.EqualTo(new[] { "Granted", "Charged" }));
         Assert.That(decision.Next().Spent.Epsilon, Is.EqualTo(Terms.Cost.Epsilon));
-        Assert.That(decision.Next().Grants.Single().Left, Is.EqualTo(2));
+        Assert.That(decision.Next().Grants.Single().RemainingReleases, Is.EqualTo(2));
     }
 
     [Test]
@@ -110,7 +110,7 @@ public sealed class PrivacyLedgerTests
         var closed = Closed(ledger, "stroke");
 
         Assert.That(closed.Spent, Is.EqualTo(ledger.Spent));
-        Assert.That(closed.Grants.Single().Left, Is.Zero);
+        Assert.That(closed.Grants.Single().RemainingReleases, Is.Zero);
         Assert.That(closed.Charge("stroke", 2).Events()[0], Is.InstanceOf<LedgerEvent.Granted>(),
             "a closed job needs a new grant");
     }
@@ -157,9 +157,10 @@ public sealed class PrivacyLedgerTests
             backup.Reconcile("Dr. Ode", "restored after a fire", head, backup.Head, default, Now).Next();
 
         Assert.That(Reconciled(lost.Head).Spent, Is.EqualTo(lost.Spent));
-        Assert.That(Reconciled(lost.Head).Grants.Single().Left, Is.EqualTo(lost.Grants.Single().Left).And.Positive);
+        Assert.That(Reconciled(lost.Head).Grants.Single()
+            .RemainingReleases, Is.EqualTo(lost.Grants.Single().RemainingReleases).And.Positive);
         Assert.That(Reconciled(lost.Head).Charge("a", 3), Is.InstanceOf<LedgerDecision.Allowed>());
-        Assert.That(Reconciled(null).Grants.Single().Left, Is.Zero);
+        Assert.That(Reconciled(null).Grants.Single().RemainingReleases, Is.Zero);
         Assert.That(Reconciled(null).Witness(lost.Charged("a", 3).Head, null, Now).Next().Contradiction, Is.Not.Null,
             "a head that turns up later still counts");
     }
@@ -271,7 +272,7 @@ public sealed class PrivacyLedgerTests
                     }
                 }
                 // The counted grants cover all releases, and stay within the limit.
-                var counted = ledger.Grants.Where(grant => grant.Counts).ToArray();
+                var counted = ledger.Grants.Where(grant => grant.CountsAgainstLimit).ToArray();
                 return ledger.Spent.Epsilon <= Limit.Epsilon
                     && counted.Sum(grant => grant.Terms.Cost.Epsilon) <= Limit.Epsilon + 1e-12
                     && released.All(pair => counted.Where(grant => grant.Job == pair.Key)

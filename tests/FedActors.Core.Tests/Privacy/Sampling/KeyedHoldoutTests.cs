@@ -49,10 +49,10 @@ public class KeyedHoldoutTests
     {
         var (holdout, ids) = (new KeyedHoldout(Key), Ids(100_000));
         var (patientHashes, isHeldOut) = (holdout.HashPatients(ids), holdout.HoldsOut(ids));
-        var sizes = patientHashes.CountBy(patientHash => KeyedHoldout.PartOf(patientHash, 20))
+        var sizes = patientHashes.CountBy(patientHash => KeyedHoldout.GetPartition(patientHash, 20))
             .Select(group => group.Value).ToArray();
         Assert.That(sizes, Has.Length.EqualTo(20).And.All.EqualTo(5000).Within(5 * Math.Sqrt(5000)));
-        Assert.That(patientHashes.Where((lot, i) => isHeldOut[i] && KeyedHoldout.PartOf(lot, 20) == 0).Count(),
+        Assert.That(patientHashes.Where((lot, i) => isHeldOut[i] && KeyedHoldout.GetPartition(lot, 20) == 0).Count(),
             Is.EqualTo(1000).Within(5 * Math.Sqrt(1000)));
     }
 

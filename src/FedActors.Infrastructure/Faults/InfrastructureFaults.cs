@@ -3,7 +3,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Infrastructure.Faults;
 
 /// <summary>Faults of files of settings, databases, identities and connections. Nodes and clients share them.</summary>
-public static class RuntimeFaults
+public static class InfrastructureFaults
 {
     /// <summary>A job, study, policy or dictionary file is not valid HOCON. A brace, bracket or quote is missing or
     /// extra, or a comma is in the wrong place.</summary>
@@ -231,7 +231,7 @@ public static class RuntimeFaults
     public static readonly FaultNumber ProxyLoginNeeded = new(7170, ExitCode.CannotConnect);
 
     /// <summary>The members file has expired. A hospital with such a file takes no message from the hub, so it releases
-    /// nothing. If the hub or a person has such a file, she can run only the <c>members</c> commands. Nodes still
+    /// nothing. If the hub or a person has such a file, they can run only the <c>members</c> commands. Nodes still
     /// start, but <c>/readyz</c> and <c>doctor</c> fail.</summary>
     /// <remedy>The office runs <c>fedactors office admit</c> without a request, and the hub's operator runs
     /// <c>fedactors members push</c>. Hospitals then continue by themselves. If the hub withholds the file, get it from
@@ -267,8 +267,8 @@ public static class RuntimeFaults
     /// <summary>The key of a person or of the office is encrypted, and the passphrase is missing or wrong. Or a new
     /// passphrase is empty, was repeated wrongly, or is meant for a node's key. Nothing was changed.</summary>
     /// <remedy>Type it at a terminal or in a notebook. A script sets <c>FEDACTORS_PASSPHRASE</c>, or names a file in
-    /// <c>FEDACTORS_PASSPHRASE_FILE</c>. Nobody can recover a lost passphrase. A person then moves her identity folder
-    /// away, and joins with a new invitation.</remedy>
+    /// <c>FEDACTORS_PASSPHRASE_FILE</c>. Nobody can recover a lost passphrase. A person then moves their identity
+    /// folder away, and joins with a new invitation.</remedy>
     public static readonly FaultNumber PassphraseWrong = new(7205, ExitCode.BadInput);
 
     /// <summary>A member has accepted a newer members file, but cannot write it into its identity folder. The file
