@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING, Any, Mapping, Optional, Sequence
 
 import numpy as np
 
+from ._extras import optional_imports
+
 if TYPE_CHECKING:
     import pandas as pd
 
@@ -43,7 +45,8 @@ def assign_roles(frame: pd.DataFrame, hospital: Optional[str], patient: Optional
 
 def decode(columns: Sequence[Mapping[str, Any]]) -> pd.DataFrame:
     """Returns a table of the program's answer."""
-    import pandas as pd
+    with optional_imports():
+        import pandas as pd
 
     frame = pd.DataFrame({place: _decode(column) for place, column in enumerate(columns)})
     frame.columns = [column["name"] for column in columns]
@@ -54,7 +57,8 @@ def decode(columns: Sequence[Mapping[str, Any]]) -> pd.DataFrame:
 
 
 def require_frame(frame: Any) -> None:
-    import pandas as pd
+    with optional_imports():
+        import pandas as pd
 
     if not isinstance(frame, pd.DataFrame):
         raise TypeError(f"The patients must be a pandas.DataFrame, not a {type(frame).__name__}.")

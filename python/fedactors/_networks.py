@@ -11,6 +11,7 @@ from typing import Any, Callable, Mapping, Optional, Sequence, Union
 import numpy as np
 
 from ._command import PathLike
+from ._extras import optional_imports
 from .networks._inputs import Image, Mask
 from .safetensors import replaced
 
@@ -31,10 +32,11 @@ def read_image(path: PathLike, column: Union[Image, Mask], *, image: Optional[Pa
 
     if column.shape is None:
         raise ValueError("Give the mask its shape, as in fa.Mask('mask', shape=(1, 64, 64)).")
-    if isinstance(column, Image):
-        return decode_image(_read_files(path), column.shape, column.window)[0]
-    grid = None if image is None else read_grid(_read_files(image))
-    return decode_mask(_read_files(path), column.shape, column.list_classes(), grid)
+    with optional_imports():
+        if isinstance(column, Image):
+            return decode_image(_read_files(path), column.shape, column.window)[0]
+        grid = None if image is None else read_grid(_read_files(image))
+        return decode_mask(_read_files(path), column.shape, column.list_classes(), grid)
 
 
 def restore_masks(cells: Sequence[Any], grids: Sequence[Any], shape: Sequence[int]) -> Any:

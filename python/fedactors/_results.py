@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Callable, Literal, Mapping, Optional, Seq
 
 from . import _frames
 from ._command import JobError, PathLike, call, locate
+from ._extras import optional_imports
 from ._networks import restore_masks
 
 if TYPE_CHECKING:
@@ -307,7 +308,8 @@ class Result(Model):
 
         :raises ValueError: the job has none.
         """
-        import pandas as pd
+        with optional_imports():
+            import pandas as pd
 
         if "covariance" not in self.json:
             raise ValueError(f"This result has no covariance. Its methods say: {self.methods}")
@@ -316,7 +318,8 @@ class Result(Model):
     def state_dict(self) -> dict[str, Any]:
         """The weights of a trained network, for its module's ``load_state_dict``."""
         self._require("network", (self.json.get("model") or {}).get("network"))
-        from .networks.file import read_state_dict
+        with optional_imports():
+            from .networks.file import read_state_dict
 
         return read_state_dict(self.folder / "model.safetensors")
 

@@ -15,6 +15,7 @@ import numpy as np
 
 from . import _frames, _networks
 from ._command import PathLike, call, locate
+from ._extras import optional_imports
 from ._results import JobWarning, Model, Report, Result, _find_caller
 from .networks._inputs import Mask
 
@@ -289,7 +290,8 @@ class Study(Analyses):
 
     def approvals(self) -> pd.DataFrame:
         """Each hospital's answer to the newest version, its reason, and the exploring jobs that it still allows."""
-        import pandas as pd
+        with optional_imports():
+            import pandas as pd
 
         hospitals = call("study", "show", self.name, identity=self._identity)["hospitals"]
         rows = [{**hospital, "jobs_left": (hospital.get("use") or {}).get("jobsLeft")} for hospital in hospitals]
@@ -422,7 +424,8 @@ def write_network(
 
 def datasets(identity: Optional[PathLike] = None) -> pd.DataFrame:
     """Lists the hospitals' datasets. A dataset with different dictionaries has a row for each."""
-    import pandas as pd
+    with optional_imports():
+        import pandas as pd
 
     listed = call("datasets", "list", identity=identity)["datasets"]
     return pd.DataFrame(listed, columns=["name", "columns", "hospitals"]).set_index("name")

@@ -8,6 +8,7 @@ from typing import Any, Callable, Dict, Mapping, Union
 import numpy as np
 
 from . import safetensors
+from ._extras import optional_imports
 from ._layout import Layout, to_array
 
 
@@ -18,7 +19,8 @@ def from_torch(state: Mapping[str, Any]) -> Dict[str, np.ndarray]:
 
 def to_torch(weights: Mapping[str, np.ndarray]) -> Dict[str, Any]:
     """Returns tensors for ``load_state_dict``."""
-    import torch
+    with optional_imports():
+        import torch
 
     return {name: torch.from_numpy(array) for name, array in weights.items()}
 
@@ -55,7 +57,8 @@ def random_flip(*dims: int, p: float = 0.5) -> Callable[..., Any]:
 
     :param dims: Each of them is mirrored with the probability ``p``. Default: -1, left and right.
     """
-    import torch
+    with optional_imports():
+        import torch
 
     if not all(isinstance(dim, int) for dim in dims):
         raise TypeError("Write augment=random_flip(), or name dimensions as in random_flip(-1, -2).")
@@ -78,8 +81,9 @@ def random_affine(degrees: float = 10, translate: float = 0.05, scale: float = 0
     :param translate: The largest shift, as a share of width and height.
     :param scale: The largest change of size, as a share.
     """
-    import torch
-    from torch.nn import functional as F
+    with optional_imports():
+        import torch
+        from torch.nn import functional as F
 
     if torch.is_tensor(degrees):
         raise TypeError("Write augment=random_affine(), with the brackets.")
@@ -102,7 +106,8 @@ def random_affine(degrees: float = 10, translate: float = 0.05, scale: float = 0
 
 def replace_batch_norm(model: Any) -> Any:
     """Puts GroupNorm in the place of each BatchNorm, and returns the changed model. A frozen layer stays frozen."""
-    from torch import nn
+    with optional_imports():
+        from torch import nn
 
     if isinstance(model, nn.modules.batchnorm._BatchNorm) or getattr(model, "track_running_stats", False):
         channels = model.num_features

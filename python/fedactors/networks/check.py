@@ -13,7 +13,7 @@ def _list_versions(message, body):
         try:
             version = import_module(module).__version__
         except ImportError:
-            return {"error": f"It lacks {_PACKAGES[module]}."}, b""
+            return {"error": f"It lacks {_PACKAGES[module]}, which comes with the extra fedactors[torch]."}, b""
         if module == "torch" and version < "2.1":
             return {"error": f"It has PyTorch {version}, but networks need version 2.1."}, b""
         versions.append(f"{_PACKAGES[module]} {version}")

@@ -217,7 +217,7 @@ def _answer(request: dict[str, Any], body: bytearray) -> tuple[dict[str, Any], A
     except ImageError as error:
         return {"error": str(error), "defect": error.defect}, b""
     except ImportError:
-        return {"error": "Python needs the packages pillow, nibabel and pydicom 3 or later."}, b""
+        return {"error": "Python lacks Pillow, nibabel or pydicom 3. Install the extra fedactors[torch]."}, b""
 
 
 def _carry_out(request: dict[str, Any], body: bytearray) -> tuple[dict[str, Any], Any]:

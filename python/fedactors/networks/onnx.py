@@ -1,4 +1,4 @@
-"""Converts a trained network to ONNX, without its source code. It needs the package onnx."""
+"""Converts a trained network to ONNX, without its source code. It needs the extra ``onnx``."""
 
 from __future__ import annotations
 
@@ -6,12 +6,16 @@ import os
 from typing import Any, Union
 
 import numpy as np
-import onnx
-from onnx import helper, numpy_helper
 
-from ._graph import Node, Program
-from ._network import Network
-from .file import NetworkFile
+from .._extras import optional_imports
+
+with optional_imports():
+    import onnx
+    from onnx import helper, numpy_helper
+
+    from ._graph import Node, Program
+    from ._network import Network
+    from .file import NetworkFile
 
 _FLOAT = onnx.TensorProto.FLOAT
 # These have the same operands in ONNX. So has each operation that this file does not name.
