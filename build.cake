@@ -1,4 +1,5 @@
 // dotnet tool restore && dotnet cake [--target=Default] [--configuration=Release] [--data=DIR] [--minutes=N] [--seed=N]
+//     [--python-tools=artifacts/python-tools]
 
 #load "packaging/pack.cake"
 #load "tests/performance.cake"
@@ -9,6 +10,7 @@ var target = Argument("target", "Default");
 var configuration = Argument("configuration", "Release");
 var data = Argument("data", "");
 var isPublic = HasArgument("public");
+var pythonTools = MakeAbsolute(Directory(Argument("python-tools", "artifacts/python-tools")));
 const string solution = "FedActors.sln";
 const string endToEndTests = "tests/FedActors.EndToEnd.Tests";
 const string nodeTests = "tests/FedActors.Node.Tests";
@@ -264,6 +266,16 @@ void Fuzz(string test, string minutes) => DotNetTest(attackTests, new DotNetTest
         ["FEDACTORS_FUZZ_COMMAND"] = Argument("command", ""),
     },
 });
+
+// Returns the Python of python/environment.yml, which has Ruff, mypy and Hatchling.
+string FindPythonTools()
+{
+    var python = pythonTools.CombineWithFilePath(IsRunningOnWindows() ? "python.exe" : "bin/python3");
+    if (!FileExists(python))
+        throw new CakeException("The Python tools (Ruff, mypy and Hatchling) are missing. Install them from conda-forge with "
+            + $"micromamba, mamba or conda:\n  micromamba env create --prefix \"{pythonTools}\" --file python/environment.yml");
+    return python.FullPath;
+}
 
 // Returns the exit code.
 int TestExtended(string part)

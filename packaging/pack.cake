@@ -8,6 +8,8 @@ var work = MakeAbsolute(Directory("artifacts/pack")).FullPath;
 
 Task("PartsList").Does(() =>
 {
+    // Fail now, not after the programs have been compiled.
+    FindPythonTools();
     CleanDirectory(packages);
     Run("dotnet", "restore", "src/FedActors.Cli", "--locked-mode");
     Run("dotnet", "dotnet-CycloneDX", "src/FedActors.Cli/FedActors.Cli.csproj", "--output", work, "--output-format",
@@ -29,7 +31,7 @@ Task("Archives").IsDependentOn("PartsList").DoesForEach(systems, system =>
     if (system.StartsWith("win"))
         CopyFileToDirectory("packaging/windows/install-service.ps1", folder);
     Archive(name, system);
-    Run("python3", "python/build_wheel.py", packages, system, folder);
+    BuildWheel(system, folder);
     if (system.StartsWith("linux"))
         Run("packaging/linux/make-deb", folder, version, system == "linux-x64" ? "amd64" : "arm64", packages);
 });
@@ -44,7 +46,7 @@ Task("Library").IsDependentOn("PartsList").Does(() => Compile("pack", "packaging
 
 Task("Pack").IsDependentOn("Tool").IsDependentOn("Library").Does(() =>
 {
-    Run("python3", "python/build_wheel.py", packages);
+    BuildWheel();
     Run("env", "--chdir", packages, "R", "CMD", "build", MakeAbsolute(Directory("r")).FullPath);
     foreach (var file in GetFiles($"{packages}/*.nupkg") + GetFiles($"{packages}/fedactors_*.tar.gz"))
         Run("python3", "packaging/archive.py", file.FullPath);
@@ -90,9 +92,14 @@ Task("Update").IsDependentOn("Image").Does(() =>
 void PackClone(string folder, string timeZone, string umask)
 {
     var commands = $"umask {umask} && git clone --quiet . \"$0\" && cd \"$0\" && git checkout --quiet {DescribeCommit("%H")}"
-        + $" && TZ={timeZone} dotnet cake --target=Pack --systems={string.Join(',', systems)}";
-    Run("sh", "-c", commands, folder);
+        + $" && TZ={timeZone} dotnet cake --target=Pack --systems={string.Join(',', systems)} --python-tools=\"$1\"";
+    Run("sh", "-c", commands, folder, pythonTools.FullPath);
 }
+
+// Given a system and the folder of its archive, python/hatch_build.py adds the programs to the wheel.
+void BuildWheel(string system = "", string folder = "") => Run(
+    "env", "--chdir", "python", $"FEDACTORS_WHEEL_SYSTEM={system}", $"FEDACTORS_WHEEL_FOLDER={folder}",
+    FindPythonTools(), "-m", "hatchling", "build", "--target", "wheel", "--directory", packages);
 
 void Archive(string name, string system)
 {

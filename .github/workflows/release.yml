@@ -22,6 +22,11 @@ jobs:
         with:
           dotnet-version: 10.0.x
 
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          generate-run-shell: false
+
       - name: Compare the tag with the version
         run: grep --fixed-strings "<Version>${GITHUB_REF_NAME#v}</Version>" Directory.Build.props
 
@@ -29,6 +34,7 @@ jobs:
         run: |
           sudo apt-get update -qq
           sudo apt-get install -y -qq r-cran-jsonlite r-cran-knitr r-cran-markdown r-cran-processx
+          micromamba create --yes --quiet --prefix "$PWD/artifacts/python-tools" --file python/environment.yml
           dotnet tool restore
           dotnet cake --target=Pack
 

@@ -46,7 +46,7 @@ public sealed class ReadmeTests
     [Category(Needs.Programs)]
     public void The_python_example_of_the_front_page_runs_as_written_and_gives_the_odds_ratios_of_R()
     {
-        Needs.RequireProgram(Needs.Python, "python3-venv");
+        Needs.RequireProgram(Needs.TorchPython, "the environment of tests/environment.yml");
         var blocks = File.ReadAllText(Path.Combine(Checkout.Root, "README.md")).Split("```");
         var install = blocks.Single(block => block.StartsWith("sh\npip install", StringComparison.Ordinal));
         var example = blocks.Single(block => block.StartsWith("python\n", StringComparison.Ordinal));
@@ -54,12 +54,13 @@ public sealed class ReadmeTests
         try
         {
             File.WriteAllText(Path.Combine(folder, "example.py"), example["python".Length..]);
-            // The environment sees the system's pandas, so pip needs no network.
+            // The venv sees the tests' Hatchling and pandas, so without build isolation pip needs no network.
             using var shell = new Fedactors.RunningProcess("bash", ["-ec", $"""
                 ln -s "$PWD/python" "$PWD/samples" "$PWD/src" '{folder}'
                 cd '{folder}'
-                {Needs.Python} -m venv --system-site-packages venv
+                '{Needs.TorchPython}' -m venv --system-site-packages venv
                 . venv/bin/activate
+                pip() (command pip "$@" --no-build-isolation)
                 {install["sh".Length..]}
                 python example.py
                 """], ("PIP_NO_INDEX", "1"), ("FEDACTORS_PROGRAM", ""), ("PYTHONPATH", ""));
