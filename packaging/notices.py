@@ -33,7 +33,9 @@ class Part:
             sys.exit(f"{self.name} states no licence. Look it up, and add it to CHOSEN.")
 
     def list_texts(self):
-        standard = HERE.parent / "LICENSE" if self.licence == "Apache-2.0" else HERE / "licences" / f"{self.licence}.txt"
+        standard = (
+            HERE.parent / "LICENSE" if self.licence == "Apache-2.0" else HERE / "licences" / f"{self.licence}.txt"
+        )
         files = [standard, *self.files] if self.licence else self.files
         return [file.read_text(encoding="utf-8-sig", errors="replace").strip() for file in files]
 
@@ -56,9 +58,15 @@ def write_notices(parts, file):
     numbers = {}
     for part in parts:
         own = sorted({numbers.setdefault(text, len(numbers) + 1) for text in part.list_texts()})
-        lines += [f"{part.name} {part.version}", f"    {part.holder}", f"    {part.licence or 'Its own licence'}: {own}"]
+        lines += [
+            f"{part.name} {part.version}",
+            f"    {part.holder}",
+            f"    {part.licence or 'Its own licence'}: {own}",
+        ]
     # The program embeds the demo's patients.
-    licence = (HERE.parent / "samples" / "cancer-prognosis" / "LICENSE.rotterdam.txt").read_text(encoding="utf-8").strip()
+    licence = (
+        (HERE.parent / "samples" / "cancer-prognosis" / "LICENSE.rotterdam.txt").read_text(encoding="utf-8").strip()
+    )
     lines += [
         "rotterdam.csv, the data set 'rotterdam' from the R package survival. 'fedactors demo' writes it out with its licence.",
         "    Terry M. Therneau and contributors; Royston and Altman, BMC Medical Research Methodology 13:33 (2013)",

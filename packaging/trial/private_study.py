@@ -9,16 +9,18 @@ if sys.argv[1] == "propose":
     dictionary = fa.dictionary("stroke")
     trial = fa.simulation(fa.mock(dictionary, patients=900, hospitals=3), dictionary=dictionary)
     noisy = trial.glm("died ~ arm", family="binomial", epsilon=1)
-    fa.propose({
-        "name": "private",
-        "purpose": "Does heparin change mortality after a stroke?",
-        "ends": f"{datetime.date.today().year + 1}-12-31",
-        "hospitals": fa.datasets().loc["stroke", "hospitals"],
-        "dataset": "stroke",
-        "columns": ["arm", "died"],
-        "privacy": {"epsilon": 2, "delta": 1e-6},
-        "jobs": {"noisy": noisy},
-    })
+    fa.propose(
+        {
+            "name": "private",
+            "purpose": "Does heparin change mortality after a stroke?",
+            "ends": f"{datetime.date.today().year + 1}-12-31",
+            "hospitals": fa.datasets().loc["stroke", "hospitals"],
+            "dataset": "stroke",
+            "columns": ["arm", "died"],
+            "privacy": {"epsilon": 2, "delta": 1e-6},
+            "jobs": {"noisy": noisy},
+        }
+    )
 else:
     report = fa.study("private").report()
     print(report.results["noisy"].summary())

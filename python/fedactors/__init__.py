@@ -29,7 +29,18 @@ from ._program import Program, Stopped
 from ._networks import read_image
 from ._results import AdaptedModel, JobWarning, Report, Result
 from ._studies import (
-    Simulation, Study, amend, datasets, dictionary, dossier, mock, propose, simulation, study, terms, write_network,
+    Simulation,
+    Study,
+    amend,
+    datasets,
+    dictionary,
+    dossier,
+    mock,
+    propose,
+    simulation,
+    study,
+    terms,
+    write_network,
     write_study,
 )
 from ._task import Task
@@ -38,13 +49,40 @@ from .networks._inputs import Image, Mask
 
 __all__ = [
     # For networks.
-    "Image", "Mask", "read_image", "terms", "write_network",
+    "Image",
+    "Mask",
+    "read_image",
+    "terms",
+    "write_network",
     # For researchers.
-    "AdaptedModel", "JobError", "JobWarning", "Report", "Result", "Simulation", "Study", "amend", "datasets",
-    "dictionary", "dossier", "mock", "propose", "simulation", "study", "unlock", "write_study",
+    "AdaptedModel",
+    "JobError",
+    "JobWarning",
+    "Report",
+    "Result",
+    "Simulation",
+    "Study",
+    "amend",
+    "datasets",
+    "dictionary",
+    "dossier",
+    "mock",
+    "propose",
+    "simulation",
+    "study",
+    "unlock",
+    "write_study",
     # For training scripts.
-    "Stopped", "Task", "init", "is_running", "progress", "receive", "safetensors", "send",
-    "steps", "torch",
+    "Stopped",
+    "Task",
+    "init",
+    "is_running",
+    "progress",
+    "receive",
+    "safetensors",
+    "send",
+    "steps",
+    "torch",
 ]
 
 _program: Optional[Program] = None

@@ -87,7 +87,11 @@ def _find_program() -> str:
 
 # Returns None if a kept program has died before this call began. Only such a call is safe to send again.
 def _ask(
-    server: _server.Server, command: Sequence[str], text: bytes, folder: str, is_kept: bool,
+    server: _server.Server,
+    command: Sequence[str],
+    text: bytes,
+    folder: str,
+    is_kept: bool,
 ) -> Optional[_server.Answer]:
     try:
         answer = server.ask(command, text, _passphrases.known.get(folder))

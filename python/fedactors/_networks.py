@@ -49,7 +49,9 @@ def restore_masks(cells: Sequence[Any], grids: Sequence[Any], shape: Sequence[in
 
     masks = {
         row: restore(np.frombuffer(base64.b64decode(cell), "<f4").reshape(shape), Grid(**json.loads(grid)))
-        for row, (cell, grid) in enumerate(zip(cells, grids)) if isinstance(grid, str)}
+        for row, (cell, grid) in enumerate(zip(cells, grids))
+        if isinstance(grid, str)
+    }
     sizes = {mask.shape for mask in masks.values()}
     missing = np.full(next(iter(sizes)) if len(sizes) == 1 else shape, np.nan, np.float32)
     rows = [masks.get(row, missing) for row in range(len(cells))]
@@ -78,13 +80,20 @@ def export_job(job: Mapping[str, Any], describe: Describe) -> bytes:
     mask = target if isinstance(target, Mask) else None
     section = target if isinstance(target, Mapping) else {"column": target}
     columns = describe(
-        {"dictionary": job.get("dictionary"), "variables": job.get("variables"), **select(section["column"], inputs)})
+        {"dictionary": job.get("dictionary"), "variables": job.get("variables"), **select(section["column"], inputs)}
+    )
     if "classes" in section:
         columns = {**columns, "outcome": "class", "classes": section["classes"]}
     return export(
-        job["model"], images=[one for one in inputs if isinstance(one, Image)], terms=columns["terms"],
-        outcome="mask" if mask else columns["outcome"], classes=len(columns["classes"]), mask=mask,
-        loss=job.get("loss"), augment=job.get("augment"), trains=job.get("analysis") != "validate",
+        job["model"],
+        images=[one for one in inputs if isinstance(one, Image)],
+        terms=columns["terms"],
+        outcome="mask" if mask else columns["outcome"],
+        classes=len(columns["classes"]),
+        mask=mask,
+        loss=job.get("loss"),
+        augment=job.get("augment"),
+        trains=job.get("analysis") != "validate",
     )
 
 

@@ -73,8 +73,11 @@ class Model:
         return self.folder.name
 
     def predict(
-        self, frame: Optional[pd.DataFrame] = None, which: Literal["mean", "linear"] = "mean",
-        *, files: Optional[PathLike] = None,
+        self,
+        frame: Optional[pd.DataFrame] = None,
+        which: Literal["mean", "linear"] = "mean",
+        *,
+        files: Optional[PathLike] = None,
     ) -> Any:
         """Applies the model on this machine. A row with a missing value gets NaN from a regression.
 
@@ -108,7 +111,7 @@ class Model:
         columns = self._predict(frame, files).filter(regex="^p:")
         if columns.columns.empty:
             raise ValueError("This model has no classes or times. For a yes or no, predict() gives the probability.")
-        return columns.rename(columns=lambda name: name[len("p:"):])
+        return columns.rename(columns=lambda name: name[len("p:") :])
 
     def _predict(self, frame: Optional[pd.DataFrame], files: Optional[PathLike]) -> pd.DataFrame:
         frame = self._patients if frame is None else frame
@@ -324,8 +327,13 @@ class Result(Model):
         return read_state_dict(self.folder / "model.safetensors")
 
     def adapt(
-        self, frame: pd.DataFrame, participant: bool = False, *, patient: Optional[str] = None,
-        files: Optional[PathLike] = None, out: Optional[PathLike] = None,
+        self,
+        frame: pd.DataFrame,
+        participant: bool = False,
+        *,
+        patient: Optional[str] = None,
+        files: Optional[PathLike] = None,
+        out: Optional[PathLike] = None,
     ) -> AdaptedModel:
         """Fits the model to one hospital's patients on this machine, as ``fedactors adapt`` does. Nothing is sent.
 
@@ -421,7 +429,9 @@ class Report:
 
 def _embed(document: str) -> str:
     page = html.escape(document)
-    return f'<div><iframe sandbox title="Report" style="width:100%;height:40em;border:0" srcdoc="{page}"></iframe></div>'
+    return (
+        f'<div><iframe sandbox title="Report" style="width:100%;height:40em;border:0" srcdoc="{page}"></iframe></div>'
+    )
 
 
 def _fill_dots(change: str, formula: str) -> str:

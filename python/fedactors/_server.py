@@ -37,8 +37,14 @@ class Server:
         # In a session of its own, the program gets one signal from here, and no second one from the terminal.
         # The input has no buffer, because a forked worker would send its copy of the buffer too.
         self._process = subprocess.Popen(
-            [program, "notebook", "serve"], bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT, start_new_session=True, env=_make_environment())
+            [program, "notebook", "serve"],
+            bufsize=0,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            start_new_session=True,
+            env=_make_environment(),
+        )
         self._input: Any = self._process.stdin
         self._output = io.BufferedReader(self._process.stdout)  # type: ignore[arg-type]
 
@@ -86,7 +92,7 @@ class Server:
     def _send(self, data: bytes) -> None:
         left = memoryview(data)
         while left:
-            left = left[self._input.write(left):]
+            left = left[self._input.write(left) :]
 
     def _receive(self) -> Answer:
         for line in self._output:

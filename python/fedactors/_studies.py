@@ -407,8 +407,13 @@ def terms(inputs: _networks.Inputs, dictionary: Settings) -> list[str]:
 
 
 def write_network(
-    file: PathLike, target: Any, model: Any, inputs: _networks.Inputs, dictionary: Settings,
-    loss: Any = None, augment: Any = None,
+    file: PathLike,
+    target: Any,
+    model: Any,
+    inputs: _networks.Inputs,
+    dictionary: Settings,
+    loss: Any = None,
+    augment: Any = None,
 ) -> Path:
     """Writes the file for a job file's ``model { kind = torch, file = NAME }``. See ``train`` for the arguments.
 

@@ -111,9 +111,7 @@ class AloneTests(ScriptTest):
     def test_predictions_that_the_node_would_refuse_are_refused_at_once(self) -> None:
         fa.init(MODEL)
         fa.receive()
-        for predictions, outcomes, fault in (
-            ([0.5, 0.5], [0, np.nan], "The outcomes contain NaN"),
-        ):
+        for predictions, outcomes, fault in (([0.5, 0.5], [0, np.nan], "The outcomes contain NaN"),):
             with self.assertRaisesRegex(ValueError, fault):
                 fa.send(TRAINED, 1, predictions=predictions, outcomes=outcomes)
         with contextlib.redirect_stderr(io.StringIO()):

@@ -38,7 +38,7 @@ class Terminal:
         os.close(screen)
 
     def wait_for(self, text: str) -> None:
-        while text not in self.shown[self._seen:]:
+        while text not in self.shown[self._seen :]:
             assert select.select([self._keyboard], [], [], TIMEOUT)[0], f"'{text}' did not follow: {self.shown}"
             self.shown += os.read(self._keyboard, 4096).decode(errors="replace")
         self._seen = self.shown.index(text, self._seen) + len(text)
@@ -59,9 +59,15 @@ class PassphraseTests(unittest.TestCase):
         folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         closed = cls.enterClassContext(socket.socket())
         closed.bind(("127.0.0.1", 0))
-        cls.enterClassContext(mock.patch.dict(
-            os.environ, FEDACTORS_PROGRAM=PROGRAM, FEDACTORS_IDENTITY=str(folder / "ada"),
-            TERM="dumb", LC_ALL="C.UTF-8"))
+        cls.enterClassContext(
+            mock.patch.dict(
+                os.environ,
+                FEDACTORS_PROGRAM=PROGRAM,
+                FEDACTORS_IDENTITY=str(folder / "ada"),
+                TERM="dumb",
+                LC_ALL="C.UTF-8",
+            )
+        )
 
         def run(*arguments: str) -> None:
             subprocess.run([PROGRAM, *arguments], cwd=folder, check=True, stdout=subprocess.DEVNULL)

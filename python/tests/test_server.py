@@ -104,14 +104,23 @@ def list_programs(parent: int) -> list[int]:
 class Notebook:
     def __init__(self, command: list[str], folder: Path, hub: socket.socket) -> None:
         variables = {
-            "FEDACTORS_PROGRAM": str(PROGRAM), "FEDACTORS_NODE": f"127.0.0.1:{hub.getsockname()[1]}",
-            "FEDACTORS_IDENTITY": "", "PYTHONPATH": str(ROOT / "python"), "SOURCES": str(ROOT / "r/R"),
+            "FEDACTORS_PROGRAM": str(PROGRAM),
+            "FEDACTORS_NODE": f"127.0.0.1:{hub.getsockname()[1]}",
+            "FEDACTORS_IDENTITY": "",
+            "PYTHONPATH": str(ROOT / "python"),
+            "SOURCES": str(ROOT / "r/R"),
         }
         self.errors = tempfile.TemporaryFile("w+")
         # A process in the background of a shell ignores Ctrl+C, and so would its children.
         self.process: Any = subprocess.Popen(
-            ["env", "--default-signal=INT", *command], cwd=folder, env={**os.environ, **variables}, text=True,
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self.errors)
+            ["env", "--default-signal=INT", *command],
+            cwd=folder,
+            env={**os.environ, **variables},
+            text=True,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=self.errors,
+        )
 
     def begin(self, function: str) -> None:
         print(function, file=self.process.stdin, flush=True)

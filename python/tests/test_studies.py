@@ -33,12 +33,14 @@ class SimulationTests(unittest.TestCase):
         self.enterContext(mock.patch.dict(os.environ, FEDACTORS_PROGRAM=str(PROGRAM), TMPDIR=str(self.folder)))
         # 10 of 40 untreated patients are sick, and 30 of 40 treated ones. So the odds ratio is 9.
         rows = np.arange(80)
-        self.frame = pd.DataFrame({
-            "centre": rows % 3,
-            "arm": pd.Categorical(np.where(rows < 40, "usual", "new"), ["usual", "new"]),
-            "sick": pd.array((rows >= 30) & (rows < 70), dtype="boolean"),
-            "name": [f"Secret, \"{row}\"\n" for row in rows],
-        }).set_axis(rows + 100)
+        self.frame = pd.DataFrame(
+            {
+                "centre": rows % 3,
+                "arm": pd.Categorical(np.where(rows < 40, "usual", "new"), ["usual", "new"]),
+                "sick": pd.array((rows >= 30) & (rows < 70), dtype="boolean"),
+                "name": [f'Secret, "{row}"\n' for row in rows],
+            }
+        ).set_axis(rows + 100)
         self.frame.attrs["labels"] = {"arm": "<Treatment>"}
         self.study = fa.simulation(self.frame, hospital="centre", out=self.folder)
 
@@ -99,8 +101,14 @@ class SimulationTests(unittest.TestCase):
     def test_a_plan_becomes_files_for_the_command_line_and_a_dossier(self) -> None:
         dictionary = {"age": {"type": "number", "minimum": 0, "maximum": 120}}
         plan = {
-            "name": "trial", "purpose": "A test.", "ends": "2035-12-31", "people": ["ada"], "dataset": "ward",
-            "hospitals": ["a", "b", "c"], "columns": ["age"], "jobs": {"table": {"analysis": "describe"}},
+            "name": "trial",
+            "purpose": "A test.",
+            "ends": "2035-12-31",
+            "people": ["ada"],
+            "dataset": "ward",
+            "hospitals": ["a", "b", "c"],
+            "columns": ["age"],
+            "jobs": {"table": {"analysis": "describe"}},
         }
 
         file = fa.write_study(plan, self.folder / "study", dictionary)
@@ -128,8 +136,14 @@ class SimulationTests(unittest.TestCase):
     def write_next_job(self, jobs: object) -> str:
         dictionary = {"arm": {"type": "category", "values": ["usual", "new"]}, "sick": {"type": "boolean"}}
         plan = {
-            "name": "trial", "purpose": "A test.", "ends": "2035-12-31", "people": ["ada"], "dataset": "ward",
-            "hospitals": ["a", "b", "c"], "columns": list(dictionary), "jobs": jobs,
+            "name": "trial",
+            "purpose": "A test.",
+            "ends": "2035-12-31",
+            "people": ["ada"],
+            "dataset": "ward",
+            "hospitals": ["a", "b", "c"],
+            "columns": list(dictionary),
+            "jobs": jobs,
         }
         file = fa.write_study(plan, tempfile.mkdtemp(dir=self.folder), dictionary)
         return file.with_name("job-next.conf").read_text()
@@ -198,7 +212,8 @@ class SimulationTests(unittest.TestCase):
         rows = np.arange(80)
         stays = [datetime.timedelta(days=int(row % 7), hours=12) for row in rows]
         frame = self.frame.assign(
-            stay=pd.Series(stays, self.frame.index, dtype=object), sex=np.where(rows < 8, 9, 1 + rows % 2))
+            stay=pd.Series(stays, self.frame.index, dtype=object), sex=np.where(rows < 8, 9, 1 + rows % 2)
+        )
         frame.attrs["variable_value_labels"] = {"sex": {1.0: "Male", 2.0: "Female", 9.0: "unknown"}}
         frame.attrs["missing_ranges"] = {"sex": [{"lo": 9, "hi": 9}]}
 

@@ -37,8 +37,16 @@ SAMPLE_PATCHES = [
 def build():
     torch.manual_seed(1)
     return DynUNet(
-        spatial_dims=3, in_channels=1, out_channels=1 + len(LABELS), kernel_size=[3, 3, 3], strides=[1, 2, 2],
-        upsample_kernel_size=[2, 2], filters=[8, 8, 8], norm_name="batch", deep_supervision=True).to(DEVICE)
+        spatial_dims=3,
+        in_channels=1,
+        out_channels=1 + len(LABELS),
+        kernel_size=[3, 3, 3],
+        strides=[1, 2, 2],
+        upsample_kernel_size=[2, 2],
+        filters=[8, 8, 8],
+        norm_name="batch",
+        deep_supervision=True,
+    ).to(DEVICE)
 
 
 def list_patients(folder, held_out):

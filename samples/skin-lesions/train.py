@@ -18,13 +18,15 @@ IMAGE = fa.Image("file", shape=(3, 64, 64))
 def read_lesions(folder):
     """Returns one row for each image. The data has no patient ids, so each lesion counts as a patient."""
     index = pd.read_csv(folder / "index.csv")
-    return pd.DataFrame({
-        "hospital": index["hospital"],
-        "patient": index["lesion"],
-        "held_out": index["split"] == "test",
-        "file": index["file"],
-        "malignant": index["label"] == 1,
-    })
+    return pd.DataFrame(
+        {
+            "hospital": index["hospital"],
+            "patient": index["lesion"],
+            "held_out": index["split"] == "test",
+            "file": index["file"],
+            "malignant": index["label"] == 1,
+        }
+    )
 
 
 def create_classifier():

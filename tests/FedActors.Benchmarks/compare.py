@@ -6,6 +6,7 @@ matrix product is twenty times slower), for epochs also python3-torch, and the b
     dotnet build -c Release tests/FedActors.Benchmarks
     python3 tests/FedActors.Benchmarks/compare.py [logistic-regression mlp epoch-logistic-regression epoch-mlp]
 Peers run on one thread; of the kernels that OpenBLAS may choose from, and with memory kept or given back, the fastest counts."""
+
 import json, os, signal, subprocess, sys, time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -23,11 +24,15 @@ def best_peer(name, peer="numpy"):
     """Milliseconds of one task of this file in a process of its own, by the fastest setting."""
     times = []
     for core in CORES:
-        for memory in [{"MALLOC_MMAP_MAX_": "0", "MALLOC_TRIM_THRESHOLD_": "8000000000"}] + [{}] * name.startswith("epoch"):
+        for memory in [{"MALLOC_MMAP_MAX_": "0", "MALLOC_TRIM_THRESHOLD_": "8000000000"}] + [{}] * name.startswith(
+            "epoch"
+        ):
             environment = {**os.environ, **memory, "OPENBLAS_NUM_THREADS": "1", "OMP_NUM_THREADS": "1"}
             if core:
                 environment["OPENBLAS_CORETYPE"] = core
-            run = subprocess.run([sys.executable, __file__, "--task", name, peer], capture_output=True, text=True, env=environment)
+            run = subprocess.run(
+                [sys.executable, __file__, "--task", name, peer], capture_output=True, text=True, env=environment
+            )
             if run.returncode == -signal.SIGILL:
                 continue  # a kernel for another processor
             run.check_returncode()
@@ -37,6 +42,7 @@ def best_peer(name, peer="numpy"):
 
 def task(name, peer):
     import numpy as np
+
     rng = np.random.default_rng(1)
 
     def median_of(work, repetitions=7):
@@ -59,12 +65,17 @@ def simulation(np, rng, model, hospitals=1000, rows=50, features=30, batch=10, h
     if model != "mlp":
         start = [np.zeros(features), np.zeros(1)]
     else:
-        start = [rng.standard_normal((features, hidden)) * 0.1, np.zeros(hidden), rng.standard_normal((hidden, 2)) * 0.1, np.zeros(2)]
+        start = [
+            rng.standard_normal((features, hidden)) * 0.1,
+            np.zeros(hidden),
+            rng.standard_normal((hidden, 2)) * 0.1,
+            np.zeros(2),
+        ]
 
     def fit(parameters, x, y):
         order = rng.permutation(rows)
         for at in range(0, rows, batch):
-            i = order[at:at + batch]
+            i = order[at : at + batch]
             a, t = x[i], y[i]
             if model != "mlp":
                 w, b = parameters
@@ -93,6 +104,7 @@ def simulation(np, rng, model, hospitals=1000, rows=50, features=30, batch=10, h
                 sum_ += p - q
         for p, sum_ in zip(start, total):
             p += sum_ / len(data)
+
     return one_round
 
 
@@ -100,7 +112,7 @@ def made_up(np, rng, model):
     """As the benchmark training: logistic regression in binary64, a perceptron in binary32."""
     rows, features, batch, classes = (10_000, 784, 64, 10) if model == "mlp" else (5_000, 30, 32, 2)
     x = rng.uniform(-1, 1, (rows, features)).astype(np.float32 if model == "mlp" else np.float64)
-    return x, rng.integers(0, classes, rows), [rng.permutation(rows)[at:at + batch] for at in range(0, rows, batch)]
+    return x, rng.integers(0, classes, rows), [rng.permutation(rows)[at : at + batch] for at in range(0, rows, batch)]
 
 
 def epoch(np, rng, model, rate=0.05, hidden=256):
@@ -117,6 +129,7 @@ def epoch(np, rng, model, rate=0.05, hidden=256):
                 r *= rate / len(i)
                 w -= r @ a
                 b -= r.sum()
+
         return logistic
     w1, b1 = (rng.standard_normal((x.shape[1], hidden)) / 28).astype(np.float32), np.zeros(hidden, np.float32)
     w2, b2 = (rng.standard_normal((hidden, 10)) / 16).astype(np.float32), np.zeros(10, np.float32)
@@ -136,11 +149,13 @@ def epoch(np, rng, model, rate=0.05, hidden=256):
             b2 -= p.sum(axis=0)
             w1 -= a.T @ g
             b1 -= g.sum(axis=0)
+
     return mlp
 
 
 def torch_epoch(np, rng, model, rate=0.05, hidden=256):
     import torch
+
     torch.set_num_threads(1)
     x, y, batches = made_up(np, rng, model)
     x, batches = torch.from_numpy(x), [torch.from_numpy(i) for i in batches]
@@ -158,12 +173,16 @@ def torch_epoch(np, rng, model, rate=0.05, hidden=256):
             optimizer.zero_grad(set_to_none=True)
             loss(net(x[i]), y[i]).backward()
             optimizer.step()
+
     return one_epoch
 
 
 def main(chosen):
     def line(what, ours, theirs, unit, peer="numpy"):
-        print(f"{what:<42} fedactors {ours:>10.3f} {unit}   {peer} {theirs:>10.3f} {unit}   {theirs / ours:>6.2f}x", flush=True)
+        print(
+            f"{what:<42} fedactors {ours:>10.3f} {unit}   {peer} {theirs:>10.3f} {unit}   {theirs / ours:>6.2f}x",
+            flush=True,
+        )
 
     for model in ("logistic-regression", "mlp"):
         if model in chosen:

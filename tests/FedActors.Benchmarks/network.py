@@ -25,8 +25,14 @@ if is_resnet:
     shape, block_sizes, measured = (3, 64, 64), (8, 1), 16
 else:
     net = nn.Sequential(
-        nn.Conv2d(1, 8, 5, 2), nn.ReLU(), nn.Conv2d(8, 16, 3, 2), nn.ReLU(), nn.Flatten(),
-        nn.Linear(576, 16), nn.ReLU(), nn.Linear(16, 1),
+        nn.Conv2d(1, 8, 5, 2),
+        nn.ReLU(),
+        nn.Conv2d(8, 16, 3, 2),
+        nn.ReLU(),
+        nn.Flatten(),
+        nn.Linear(576, 16),
+        nn.ReLU(),
+        nn.Linear(16, 1),
     )
     shape, block_sizes, measured = (1, 32, 32), (32, 64, 128), patients
 (folder / "network").write_bytes(export(net, images=[fa.Image("file", shape)], terms=[], outcome="binary"))

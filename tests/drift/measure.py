@@ -34,8 +34,16 @@ MIN_DICE = 0.45
 
 def plain():
     return nn.Sequential(
-        nn.Conv2d(3, 8, 4, 2), nn.GroupNorm(2, 8), nn.ReLU(), nn.Conv2d(8, 16, 3, 2), nn.GroupNorm(2, 16), nn.ReLU(),
-        nn.AdaptiveAvgPool2d(2), nn.Flatten(), nn.Linear(64, 1))
+        nn.Conv2d(3, 8, 4, 2),
+        nn.GroupNorm(2, 8),
+        nn.ReLU(),
+        nn.Conv2d(8, 16, 3, 2),
+        nn.GroupNorm(2, 16),
+        nn.ReLU(),
+        nn.AdaptiveAvgPool2d(2),
+        nn.Flatten(),
+        nn.Linear(64, 1),
+    )
 
 
 class Gated(nn.Module):
@@ -91,8 +99,13 @@ def train_federated(network, frame, target, seed, folder):
     frame.to_csv(folder / "patients.csv", index=False)
     fa.write_network(folder / "network.safetensors", target, network, [IMAGE], dictionary)
     job = {
-        "name": "drift", "seed": seed, "model": {"kind": "torch", "file": "network.safetensors"}, "inputs": ["file"],
-        "target": name, "dictionary": dictionary, "data": {"query": "SELECT * FROM 'patients.csv'"},
+        "name": "drift",
+        "seed": seed,
+        "model": {"kind": "torch", "file": "network.safetensors"},
+        "inputs": ["file"],
+        "target": name,
+        "dictionary": dictionary,
+        "data": {"query": "SELECT * FROM 'patients.csv'"},
         "training": json.loads(os.environ.get("FEDACTORS_TRAINING", "{}")),
     }
     (folder / "job.conf").write_text("job " + json.dumps(job, indent=1))

@@ -26,7 +26,8 @@ _TIFF_SAMPLES = {(_UNSIGNED, 1), (_UNSIGNED, 8), (_UNSIGNED, 16), (_SIGNED, 16),
 _TIFF_DEPTH = 32997  # the tag of a volume within one page
 _UNSUPPORTED_TIFF = (
     "The TIFF file is damaged, or its type of pixels is not supported. Save it without compression, as RGB or as "
-    "greyscale with 8 bits, 16 bits or float32.")
+    "greyscale with 8 bits, 16 bits or float32."
+)
 
 
 def open_scan(files: Sequence[bytes], is_mask: bool = False, size: Optional[Sequence[int]] = None) -> Scan:
@@ -207,7 +208,7 @@ def _read_frames(dataset: Any, is_mask: bool) -> list[np.ndarray]:
 
 def _find_group(dataset: Any, frame: int, name: str) -> Any:
     """An enhanced DICOM file keeps a frame's attributes in functional groups. Any other file has them at its top."""
-    own = dataset.get("PerFrameFunctionalGroupsSequence", [])[frame:frame + 1]
+    own = dataset.get("PerFrameFunctionalGroupsSequence", [])[frame : frame + 1]
     for groups in [*own, *dataset.get("SharedFunctionalGroupsSequence", [])]:
         if groups.get(name):
             return groups[name][0]

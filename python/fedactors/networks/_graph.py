@@ -107,6 +107,9 @@ class Program:
     def describe(self) -> dict[str, Any]:
         """Returns the graph as a file holds it. Its last node is its output."""
         places = {node: place for place, node in enumerate(self.nodes)}
-        return {"nodes": [
-            {"op": node.op, "inputs": [places[used] for used in node.inputs], **node.settings} for node in self.nodes
-        ]}
+        return {
+            "nodes": [
+                {"op": node.op, "inputs": [places[used] for used in node.inputs], **node.settings}
+                for node in self.nodes
+            ]
+        }

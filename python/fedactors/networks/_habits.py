@@ -137,11 +137,14 @@ def _measure_errors(dark: torch.Tensor, bright: torch.Tensor, levels: torch.Tens
 def find_untrained_norms(model: nn.Module) -> list[str]:
     """Names the layers whose running statistics are missing, initial, or from only a few batches."""
     layers = {
-        name: layer for name, layer in model.named_modules()
-        if isinstance(layer, _BatchNorm) or (isinstance(layer, _NormBase) and layer.track_running_stats)}
+        name: layer
+        for name, layer in model.named_modules()
+        if isinstance(layer, _BatchNorm) or (isinstance(layer, _NormBase) and layer.track_running_stats)
+    }
     # Old checkpoints have no count, so a trial call leaves their trained statistics with a count of 1.
     has_old_checkpoint = any(
-        _has_low_count(layer) and _began_trained(layer, int(layer.num_batches_tracked)) for layer in layers.values())
+        _has_low_count(layer) and _began_trained(layer, int(layer.num_batches_tracked)) for layer in layers.values()
+    )
     return [name for name, layer in layers.items() if _is_untrained(layer, has_old_checkpoint)]
 
 

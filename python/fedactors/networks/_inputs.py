@@ -42,7 +42,8 @@ class Mask:
         if self.shape is not None and self.shape[0] != len(classes):
             raise ValueError(
                 f"The mask's shape has {self.shape[0]} channels, but labels gives {len(classes)}. Each entry of labels "
-                "becomes a channel. To join several values in one channel, write labels=[[1, 2]].")
+                "becomes a channel. To join several values in one channel, write labels=[[1, 2]]."
+            )
         if len({frozenset(entry) for entry in classes}) < len(classes):
             raise ValueError("Two entries of labels are the same. List each class once.")
         if classes != [[0]] and any(0 in entry for entry in classes):

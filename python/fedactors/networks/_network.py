@@ -37,7 +37,7 @@ class Network:
         target_shape = description["mask"]["shape"] if description["outcome"] == "mask" else []
         self.trained = [self._add_tensor(name) for name in description["trained"]]
         self.inputs = [self._graph.add_input(index, [1, *shape]) for index, shape in enumerate(shapes)]
-        self.images = self.inputs[:len(description["images"])]
+        self.images = self.inputs[: len(description["images"])]
         self.target = self._graph.add_input(len(shapes), [1, *target_shape])
         self.loss = self._read(description["graphs"]["loss"]["nodes"], [*self.inputs, self.target])
         self.prediction = self._read(description["graphs"]["prediction"]["nodes"], self.inputs)

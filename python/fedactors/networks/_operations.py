@@ -63,7 +63,7 @@ def require_shape(shape: Any) -> tuple[int, ...]:
 
 def _resize(x, dim, size):
     require_integers([dim], 0, len(x) - 1)
-    return (*x[:dim], size, *x[dim + 1:])
+    return (*x[:dim], size, *x[dim + 1 :])
 
 
 def _check_unary(x, *numbers):
@@ -196,6 +196,7 @@ def _of_positive(function, at_zero):
     def run(x):
         otherwise = torch.where(x.abs() < _FLOAT.tiny, at_zero, x.detach().relu() * inf)
         return _within(function, (x >= _FLOAT.tiny) & (x < 1e38), x, otherwise)
+
     return run
 
 
@@ -203,6 +204,7 @@ def _periodic(function, near_zero):
     def run(x):
         size = x.abs()
         return _within(function, (size > 1e-6) & (size < 1e4), x, torch.where(size < 1, near_zero(x), nan))
+
     return run
 
 
@@ -252,7 +254,8 @@ OPERATIONS = {
     "cat": Operation(_check_cat, lambda *parts, dim: torch.cat(parts, dim)),
     "gather": Operation(_check_gather, lambda x, index, dim: x.gather(dim, _clamp_index(x, index, dim))),
     "scatter_add": Operation(
-        _check_scatter, lambda x, index, source, dim: x.scatter_add(dim, _clamp_index(x, index, dim), source)),
+        _check_scatter, lambda x, index, source, dim: x.scatter_add(dim, _clamp_index(x, index, dim), source)
+    ),
     "sum": Operation(_check_reduction, lambda x, dims: x.sum(dims, keepdim=True)),
     "amax": Operation(_check_reduction, lambda x, dims: x.amax(dims, keepdim=True)),
     "cumsum": Operation(_check_dim, torch.cumsum),
@@ -264,5 +267,6 @@ OPERATIONS = {
     "avg_pool2d": Operation(_check_pool, lambda x, kernel, stride: F.avg_pool2d(_pack(x), kernel, stride)),
     "max_pool2d": Operation(_check_pool, lambda x, kernel, stride: F.max_pool2d(_pack(x), kernel, stride)),
     "convolution": Operation(
-        _check_convolution, lambda x, weight, **settings: torch.convolution(_pack(x), _pack(weight), None, **settings)),
+        _check_convolution, lambda x, weight, **settings: torch.convolution(_pack(x), _pack(weight), None, **settings)
+    ),
 }

@@ -52,14 +52,17 @@ def find_probe(prediction: Program, tensors: Mapping[Node, torch.Tensor], terms:
     is_dense = len(layer_inputs) == 1 and weight.size == outputs * layer_input.size
     if not is_dense or not _is_linear(layer, tensors, layer_input, weight, bias):
         return _decline(
-            "its output is not simply that of an nn.Linear", "End the model with an nn.Linear, after any pooling,")
+            "its output is not simply that of an nn.Linear", "End the model with an nn.Linear, after any pooling,"
+        )
     if layer_input.size > MAX_FEATURES or weight.size > MAX_WEIGHTS:
         return _decline(
-            f"that layer has more than {MAX_FEATURES:,} inputs or {MAX_WEIGHTS:,} weights", "Pool the features")
+            f"that layer has more than {MAX_FEATURES:,} inputs or {MAX_WEIGHTS:,} weights", "Pool the features"
+        )
     terms_at = _locate_terms(Program([layer_input]), tensors, terms) if terms else 0
     if terms_at is None:
         return _decline(
-            "the table's inputs do not reach that layer unchanged", "Join them with torch.cat([features, table], 1)")
+            "the table's inputs do not reach that layer unchanged", "Join them with torch.cat([features, table], 1)"
+        )
     features = layer_input.size - (terms.size if terms else 0)
     return Probe(weight.settings["name"], bias.settings["name"], features, terms_at)
 
@@ -67,7 +70,8 @@ def find_probe(prediction: Program, tensors: Mapping[Node, torch.Tensor], terms:
 def _decline(reason: str, remedy: str) -> None:
     warnings.warn(
         f"Only one layer trains, but the model is not a linear probe, because {reason}. It will train as a general "
-        f"network, which can be far less accurate with differential privacy. {remedy} to make it a linear probe.")
+        f"network, which can be far less accurate with differential privacy. {remedy} to make it a linear probe."
+    )
 
 
 def _is_linear(
@@ -97,7 +101,7 @@ def _locate_terms(frozen: Program, tensors: Mapping[Node, torch.Tensor], terms: 
     if first + terms.size > len(without_terms):
         return None
     for values in trials:
-        expected = torch.cat([without_terms[:first], values.flatten(), without_terms[first + terms.size:]])
+        expected = torch.cat([without_terms[:first], values.flatten(), without_terms[first + terms.size :]])
         if not torch.equal(compute(values), expected):
             return None
     return first

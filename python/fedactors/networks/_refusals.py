@@ -83,4 +83,6 @@ def refuse_foreign_draws(compute: Callable[[], Any]) -> None:
         if read_states() != before:
             raise ExportError(
                 "The code draws from Python's or NumPy's random generator, so every row would get the same draw. "
-                "Use torch.rand with torch.where, or random_flip and random_affine of fedactors.torch.", line)
+                "Use torch.rand with torch.where, or random_flip and random_affine of fedactors.torch.",
+                line,
+            )

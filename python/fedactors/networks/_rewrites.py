@@ -17,7 +17,8 @@ from ._refusals import ExportError
 
 KEEPS_STATE = (
     "The code changes a weight, a buffer or another state while it computes. A network cannot remember earlier rows. "
-    "Remove the update, or keep the value in a local variable.")
+    "Remove the update, or keep the value in a local variable."
+)
 _MEAN, _SUM = 1, 2  # ATen's reductions of a loss
 _MAX_SORTED = 4096
 
@@ -62,7 +63,8 @@ REWRITES = {
     "zero": lambda t, x: torch.zeros_like(x),
     "flip": lambda t, x, dims: t.emit("flip", x, dims=_list_dims(x, dims)) if dims else x,
     "cat": lambda t, parts, dim=0: t.emit(
-        "cat", *(part for part in parts if part.numel()), dim=dim % max(part.dim() for part in parts)),
+        "cat", *(part for part in parts if part.numel()), dim=dim % max(part.dim() for part in parts)
+    ),
     "addmm": lambda t, bias, a, b, beta=1, alpha=1: _scale(a @ b, alpha) + _scale(bias, beta),
     "mean": lambda t, x, dims=None, *_, **__: x.sum(_list_dims(x, dims)) / _count(x, dims),
     "amin": lambda t, x, dims=(), *_: -(-x).amax(dims),
@@ -89,10 +91,12 @@ REWRITES = {
 
 def _rewrites(names):
     """Registers a rewrite. If it serves several operations, it first gets the operation's name."""
+
     def register(function):
         for name in names.split():
             REWRITES[name] = partial(function, name) if " " in names else function
         return function
+
     return register
 
 
@@ -120,6 +124,7 @@ def _along(vector, x, dim):
 
 
 # Single numbers
+
 
 @_rewrites("abs cos erf exp expm1 floor log log1p relu round sigmoid sin sqrt tanh eq le lt maximum mul where mm bmm")
 def _keep(name, t, *operands, **options):
@@ -187,6 +192,7 @@ def _normal(t, mean, std=1, shape=None, **_):
 
 
 # Reductions
+
 
 @_rewrites("sum amax")
 def _reduce(name, t, x, dims=None, *_, **__):
@@ -260,7 +266,8 @@ def _nll_loss(_, t, x, target, weight, reduction, ignored):
     if weight is not None and reduction == _MEAN and target.numel() == 1 and weight.min() != weight.max():
         raise ExportError(
             "The class weights would have no effect: each row is computed alone, and reduction='mean' divides by its "
-            "own weight. Use reduction='sum'.")
+            "own weight. Use reduction='sum'."
+        )
     dim = min(1, x.dim() - 1)
     shares = (target != ignored).float()
     if weight is not None:
@@ -272,6 +279,7 @@ def _nll_loss(_, t, x, target, weight, reduction, ignored):
 
 
 # Indices
+
 
 @_rewrites("nonzero masked_select _unique2 unique_dim unique_consecutive bincount")
 def _refuse_selection(*_, **__):
@@ -348,12 +356,13 @@ def _repeat(t, x, repeats):
 
 # Layers
 
+
 @_rewrites("constant_pad_nd")
 def _pad(t, x, widths, value=0):
     for dim, before, after in zip(reversed(range(x.dim())), widths[::2], widths[1::2]):
         x = x.narrow(dim, max(-before, 0), x.shape[dim] + min(before, 0) + min(after, 0))
         if before > 0 or after > 0:
-            ends = [x.new_full((*x.shape[:dim], max(n, 0), *x.shape[dim + 1:]), value) for n in (before, after)]
+            ends = [x.new_full((*x.shape[:dim], max(n, 0), *x.shape[dim + 1 :]), value) for n in (before, after)]
             x = torch.cat([ends[0], x, ends[1]], dim)
     return x
 
@@ -371,8 +380,16 @@ def _convolution(t, x, weight, bias, stride, padding, dilation, transposed, outp
     if not transposed:
         x = _pad(t, x, excess)
     y = t.emit(
-        "convolution", x, weight, stride=_for_each_axis(stride, rank), padding=allowed, dilation=dilation,
-        transposed=transposed, output_padding=_for_each_axis(output_padding, rank), groups=groups)
+        "convolution",
+        x,
+        weight,
+        stride=_for_each_axis(stride, rank),
+        padding=allowed,
+        dilation=dilation,
+        transposed=transposed,
+        output_padding=_for_each_axis(output_padding, rank),
+        groups=groups,
+    )
     if transposed:
         y = _pad(t, y, [-width for width in excess])
     return _scale_channels(y, None, bias)

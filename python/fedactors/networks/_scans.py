@@ -10,7 +10,8 @@ import numpy as np
 
 _MIN_OVERLAP = 0.75  # of the shorter one of a mask and its image, along each axis
 _OTHER_COORDINATES = (
-    "The coordinates of the mask do not match those of its image. Save the mask with the image's size and affine.")
+    "The coordinates of the mask do not match those of its image. Save the mask with the image's size and affine."
+)
 
 
 class ImageError(ValueError):
@@ -149,7 +150,8 @@ def _check_proportions(mask: Sequence[int], image: Sequence[int]) -> None:
     if lowest >= highest or any(own == other for own, other in sizes):
         raise AlignmentError(
             "The mask has other proportions than its image, and one of the two files has no coordinates. Save the "
-            "mask with the image's size and rotation.")
+            "mask with the image's size and rotation."
+        )
 
 
 def _spans(centres: np.ndarray, width: float, size: int) -> bool:

@@ -23,7 +23,8 @@ from ._rewrites import KEEPS_STATE, REWRITES
 
 _READS_VALUE = (
     "Python reads a tensor's value here, as in an if, item() or numpy(). A graph cannot branch on values. "
-    "Use torch.where(condition, a, b). To augment images, use random_flip and random_affine of fedactors.torch.")
+    "Use torch.where(condition, a, b). To augment images, use random_flip and random_affine of fedactors.torch."
+)
 _UNSET = {"empty", "empty_like", "empty_strided", "empty_permuted", "new_empty", "new_empty_strided"}
 _USES_ONLY_SHAPE = {"zeros_like", "ones_like", "full_like", "new_zeros", "new_ones", "new_full", "is_same_size"}
 _READERS = [getattr(torch.Tensor, name) for name in ["tolist", "numpy", "__array__", "__dlpack__", "__float__"]]
@@ -148,7 +149,8 @@ class Tracer(TorchDispatchMode):
             if result is NotImplemented:
                 raise ExportError(
                     f"Hospitals cannot run the operation '{self._rewriting[0]}' in this form. "
-                    "Write it with other tensor operations.")
+                    "Write it with other tensor operations."
+                )
             return result
         finally:
             self._rewriting.pop()
@@ -172,11 +174,13 @@ class Tracer(TorchDispatchMode):
             if not torch._C._is_fwd_grad_enabled() and not torch.is_inference_mode_enabled():
                 raise ExportError(
                     "A torch.autograd.Function has its own backward, which is code and cannot travel. "
-                    "Use plain operations and detach(). For example, 2 * x.detach() - x reverses a gradient.")
+                    "Use plain operations and detach(). For example, 2 * x.detach() - x reverses a gradient."
+                )
             if torch.is_grad_enabled() and not self.memory.varies(tensor):
                 raise ExportError(
                     "A tensor with requires_grad is no parameter of the model, so it would not train. "
-                    "Register it in the model, as nn.ModuleList does, or call requires_grad_(False) on it.")
+                    "Register it in the model, as nn.ModuleList does, or call requires_grad_(False) on it."
+                )
 
 
 class _PythonCalls(TorchFunctionMode):

@@ -46,8 +46,15 @@ _GRADIENT_TOLERANCE = 2e-2  # rounding can move a number across the kink of a Re
 
 
 def export(
-    model: nn.Module, *, images: Sequence[Image], terms: Sequence[str], outcome: str, classes: int = 0,
-    mask: Optional[Mask] = None, loss: Optional[Callable] = None, augment: Optional[Callable] = None,
+    model: nn.Module,
+    *,
+    images: Sequence[Image],
+    terms: Sequence[str],
+    outcome: str,
+    classes: int = 0,
+    mask: Optional[Mask] = None,
+    loss: Optional[Callable] = None,
+    augment: Optional[Callable] = None,
     trains: bool = True,
 ) -> bytes:
     """Returns a network's file. Equal definitions give equal bytes, and the module is left as it was.
@@ -74,7 +81,8 @@ def export(
         "format": FORMAT,
         "images": [
             {"column": image.column, "shape": shape, "window": image.window and list(map(float, image.window))}
-            for image, shape in zip(images, shapes)],
+            for image, shape in zip(images, shapes)
+        ],
         "mask": mask and {"column": mask.column, "shape": output_shape, "labels": mask.list_classes()},
         "terms": list(terms),
         "outcome": outcome,
@@ -96,7 +104,9 @@ def export(
     except Exception as error:
         raise ExportError(
             f"The network fails on a made-up row. {type(error).__name__}: {error}\nCheck that model and loss work for "
-            f"float32 inputs of the shapes {[(1, *shape) for shape in shapes]}.", find_line(error)) from error
+            f"float32 inputs of the shapes {[(1, *shape) for shape in shapes]}.",
+            find_line(error),
+        ) from error
 
 
 @dataclass(frozen=True)
@@ -129,11 +139,13 @@ class _Definition:
             raise ExportError(
                 f"The model returns a {type(output).__name__}, and the loss fails on it ({error}). Pass a loss that "
                 "takes all outputs, or wrap the model in a module that returns only the logits.",
-                find_line(error)) from error
+                find_line(error),
+            ) from error
         if len(_find_fitting(self._call_in_evaluation(self.make_batch(1)), (1, *self.output_shape))) > 1:
             warnings.warn(
                 "Several outputs have the target's shape, so evaluations and predictions use the first of them. To "
-                "choose another, return only that one when self.training is false.")
+                "choose another, return only that one when self.training is false."
+            )
         return whole
 
     def make_batch(self, rows: int) -> list[torch.Tensor]:
@@ -180,7 +192,9 @@ class _Definition:
         if not loss.requires_grad:
             raise ExportError(
                 "The loss has no gradient, so nothing would train. Remove the detach(), no_grad() or comparison "
-                "between the weights and the loss.", find_definition(self.loss) or find_definition(self.model))
+                "between the weights and the loss.",
+                find_definition(self.loss) or find_definition(self.model),
+            )
         return loss
 
     def call_loss(self, output: Any, target: torch.Tensor) -> torch.Tensor:
@@ -209,7 +223,8 @@ class _Definition:
         if not isinstance(changed, (list, tuple)) or len(changed) != len(places):
             raise ExportError(
                 f"augment gets {len(places)} tensors: the images, and the mask if there is one. Return all of them.",
-                find_definition(self.augment))
+                find_definition(self.augment),
+            )
         replaced = dict(zip(places, changed))
         return [replaced.get(place, tensor) for place, tensor in enumerate(batch)]
 
@@ -231,11 +246,13 @@ class _Definition:
         if self.outcome == "mask":
             remedy = (
                 "List the classes, as in fa.Mask('mask', labels=[1, 2, 4]). The last layer needs one channel for each "
-                "of them and none for the background, with a loss such as dice_loss.")
+                "of them and none for the background, with a loss such as dice_loss."
+            )
         if output.dim() == len(wanted) + 1:
             remedy = "Return stacked outputs only when self.training is true, and pass a loss that takes them."
         raise ExportError(
-            f"The model returns the shape {tuple(output.shape)}, but the target needs {wanted}. {remedy}", line)
+            f"The model returns the shape {tuple(output.shape)}, but the target needs {wanted}. {remedy}", line
+        )
 
 
 def _find_fitting(output: Any, wanted: Sequence[int]) -> list[torch.Tensor]:
@@ -337,14 +354,17 @@ class _Export:
             tracer.memory.bind(tensor, node)
         row = [
             tracer.add_source(self._graph.add_input(index, tensor.shape), tensor)
-            for index, tensor in enumerate(definition.make_batch(1))]
+            for index, tensor in enumerate(definition.make_batch(1))
+        ]
         with tracer.record():
             expected = definition.compute_loss(*row).reshape(()) if is_loss else definition.predict(*row).flatten()
         program = Program([tracer.memory.read(expected)])
         if program.draws and not is_loss:
             raise ExportError(
                 "A prediction must not be random. Draw only if self.training is true, as in "
-                "F.dropout(x, p, self.training), or move the draw to augment.", tracer.draws[program.draws[0]])
+                "F.dropout(x, p, self.training), or move the draw to augment.",
+                tracer.draws[program.draws[0]],
+            )
         self._constants |= tracer.memory.constants
         [actual] = program.run(self._state | self._constants | tracer.sources)
         self._compare("loss" if is_loss else "output", actual, expected, _OUTPUT_TOLERANCE)
@@ -362,11 +382,15 @@ class _Export:
             raise ExportError(
                 f"The {what} of a made-up row is not finite. Each row is computed alone, so use no statistic of the "
                 "batch, and give a loss that ignores some rows reduction='sum'. Keep divisors and the arguments of "
-                "log and sqrt above 0.", line)
+                "log and sqrt above 0.",
+                line,
+            )
         if _differs(actual, expected, tolerance):
             raise ExportError(
                 f"The graph's {what} differs from the module's on a made-up row. Use only tensor operations that work "
-                "in float32, and no hooks on gradients.", line)
+                "in float32, and no hooks on gradients.",
+                line,
+            )
 
 
 def _differs(actual: torch.Tensor, expected: torch.Tensor, tolerance: float = _OUTPUT_TOLERANCE) -> bool:
@@ -392,7 +416,8 @@ def _check_trainable(model: nn.Module) -> None:
         raise ExportError(
             f"The {type(model.get_submodule(name)).__name__} layer '{name}' has statistics from few or no batches, and "
             "cannot learn any, because each row is computed alone. Call fedactors.torch.replace_batch_norm(model) to "
-            "put GroupNorm in its place, or load pretrained weights and call model.eval() before any trial call.")
+            "put GroupNorm in its place, or load pretrained weights and call model.eval() before any trial call."
+        )
 
 
 def _refuse_probabilities(definition: _Definition) -> None:
@@ -409,25 +434,27 @@ def _refuse_probabilities(definition: _Definition) -> None:
         raise ExportError(
             "The model returns probabilities or their logarithms, but must return logits. Remove its last sigmoid or "
             "softmax, and any clamp after it. A loss must then take logits, as nn.BCEWithLogitsLoss does.",
-            find_definition(definition.model))
+            find_definition(definition.model),
+        )
 
 
 def _refuse_scaling_augment(definition: _Definition) -> None:
     """Evaluations and predictions skip augment, so the network must also see the original scale in training."""
     if definition.augment is None:
         return
-    others = definition.make_batch(1)[definition.image_count:]
+    others = definition.make_batch(1)[definition.image_count :]
 
     def augment(place, images):
         return definition.call_augment([*images, *(other.clone() for other in others)])[place]
 
     for place in range(definition.image_count):
-        if is_preprocessing(partial(augment, place), definition.input_shapes[:definition.image_count], place):
+        if is_preprocessing(partial(augment, place), definition.input_shapes[: definition.image_count], place):
             raise ExportError(
                 "augment changes the intensity scale or the channels, or makes the same change every time, but "
                 "evaluations and predictions skip it. Move the normalisation into the model, as in "
                 "nn.Sequential(Normalize(mean, std), model), and keep only random changes in augment.",
-                find_definition(definition.augment))
+                find_definition(definition.augment),
+            )
 
 
 def _refuse_competing_channels(definition: _Definition, loss: Program) -> None:
@@ -438,7 +465,8 @@ def _refuse_competing_channels(definition: _Definition, loss: Program) -> None:
         raise ExportError(
             "The loss has a softmax over the channels of the mask, as MONAI's DiceCELoss does even with sigmoid=True, "
             "but each channel is a yes or no of its own. Use dice_loss or DiceFocalLoss(sigmoid=True).",
-            find_definition(definition.loss))
+            find_definition(definition.loss),
+        )
 
 
 def _refuse_mixing_layers(definition: _Definition) -> None:
@@ -482,7 +510,8 @@ def _refuse_mixing_layers(definition: _Definition) -> None:
         raise ExportError(
             f"'{names[layer]}' ({type(layer).__name__}) {problem} Leave out dimension 0, as in "
             "x.mean((1, 2, 3), keepdim=True), and give attention and recurrent layers batch_first=True.",
-            find_definition(layer) or find_definition(definition.model))
+            find_definition(layer) or find_definition(definition.model),
+        )
 
 
 def _refuse_mixing_loss(definition: _Definition) -> None:
@@ -510,7 +539,8 @@ def _refuse_mixing_loss(definition: _Definition) -> None:
     if definition.outcome != "mask":
         raise ExportError(
             f"{problem} Return the mean of one loss for each row, and do not divide by a sum of class weights.",
-            find_definition(definition.loss))
+            find_definition(definition.loss),
+        )
     warnings.warn(f"{problem} So a Dice of the batch becomes the mean of each mask's Dice.")
 
 

@@ -16,8 +16,13 @@ FORMAT = 1
 CONSTANT = "#"  # begins the name of a tensor that belongs to a graph, and not to the module
 MAX_HEADER_BYTES = 8 << 20
 _TYPES = {
-    "F32": torch.float32, "I64": torch.int64, "I32": torch.int32, "I16": torch.int16, "I8": torch.int8,
-    "U8": torch.uint8, "BOOL": torch.bool,
+    "F32": torch.float32,
+    "I64": torch.int64,
+    "I32": torch.int32,
+    "I16": torch.int16,
+    "I8": torch.int8,
+    "U8": torch.uint8,
+    "BOOL": torch.bool,
 }
 
 

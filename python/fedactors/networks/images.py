@@ -110,7 +110,7 @@ def encode_mask(probabilities: np.ndarray, grid: Grid, labels: Labels = None) ->
 
     volume = nibabel.Nifti1Image((values[0] if grid.is_flat else values).T, grid.affine and np.array(grid.affine))
     if grid.affine is None and grid.spacing is not None:
-        volume.header.set_zooms(grid.spacing[:volume.ndim])
+        volume.header.set_zooms(grid.spacing[: volume.ndim])
     return gzip.compress(volume.to_bytes(), mtime=0), ".nii.gz"
 
 
@@ -149,7 +149,8 @@ def _split_classes(mask: Scan, channels: int, labels: Labels) -> np.ndarray:
             values = np.tensordot(np.float32([65536, 256, 1]), values, 1)[None]  # one number for each colour
         if labels or len(values) != channels:
             raise LabelError(
-                "The mask has colours or channels instead of the job's labels. Save it with one channel or a palette.")
+                "The mask has colours or channels instead of the job's labels. Save it with one channel or a palette."
+            )
         return np.stack([_find_only_label(channel) for channel in values])
     if labels is None and channels == 1:
         return _find_only_label(values).any(0, keepdims=True)

@@ -20,14 +20,34 @@ with optional_imports():
 _FLOAT = onnx.TensorProto.FLOAT
 # These have the same operands in ONNX. So has each operation that this file does not name.
 _RENAMED = {
-    "detach": "Identity", "maximum": "Max", "mm": "MatMul", "bmm": "MatMul", "cat": "Concat", "permute": "Transpose",
-    "_softmax": "Softmax", "_log_softmax": "LogSoftmax", "leaky_relu": "LeakyRelu", "avg_pool2d": "AveragePool",
-    "max_pool2d": "MaxPool", "eq": "Equal", "le": "LessOrEqual", "lt": "Less", "view": "Reshape", "sum": "ReduceSum",
-    "amax": "ReduceMax", "cumsum": "CumSum",
+    "detach": "Identity",
+    "maximum": "Max",
+    "mm": "MatMul",
+    "bmm": "MatMul",
+    "cat": "Concat",
+    "permute": "Transpose",
+    "_softmax": "Softmax",
+    "_log_softmax": "LogSoftmax",
+    "leaky_relu": "LeakyRelu",
+    "avg_pool2d": "AveragePool",
+    "max_pool2d": "MaxPool",
+    "eq": "Equal",
+    "le": "LessOrEqual",
+    "lt": "Less",
+    "view": "Reshape",
+    "sum": "ReduceSum",
+    "amax": "ReduceMax",
+    "cumsum": "CumSum",
 }
 _ATTRIBUTES = {
-    "dim": "axis", "dims": "perm", "slope": "alpha", "kernel": "kernel_shape", "stride": "strides", "eps": "epsilon",
-    "dilation": "dilations", "groups": "group",
+    "dim": "axis",
+    "dims": "perm",
+    "slope": "alpha",
+    "kernel": "kernel_shape",
+    "stride": "strides",
+    "eps": "epsilon",
+    "dilation": "dilations",
+    "groups": "group",
 }
 
 
@@ -93,7 +113,7 @@ class _Writer:
             return add(name, x, [settings["start"]], [settings["start"] + settings["length"]], [settings["dim"]])
         if op == "flip":
             backwards = [-1] * len(settings["dims"])
-            return add("Slice", x, backwards, [-2**62] * len(backwards), settings["dims"], backwards)
+            return add("Slice", x, backwards, [-(2**62)] * len(backwards), settings["dims"], backwards)
         if op == "gather":
             return add("GatherElements", x, self._clamp_index(node, others[0], node.shape), **attributes)
         if op == "scatter_add":

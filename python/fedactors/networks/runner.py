@@ -45,7 +45,7 @@ class Runner:
         self._inputs = []
         for image, encoder in zip(network.images, self._encoders):
             self._inputs += encoder.outputs or [image]
-        self._inputs += network.inputs[len(network.images):]
+        self._inputs += network.inputs[len(network.images) :]
         self._loss = Program([network.loss], set(self._inputs))
         self._prediction = Program([network.prediction], set(self._inputs))
         self._probe_inputs = Program(network.probe_inputs, set(self._inputs))
@@ -167,7 +167,8 @@ class Runner:
         require(
             shared_bytes + row_bytes <= memory,
             f"The network needs {(shared_bytes + row_bytes) >> 20} MB for one row, but the environment's memory is "
-            f"{memory >> 20} MB. Use smaller images, or train fewer weights.")
+            f"{memory >> 20} MB. Use smaller images, or train fewer weights.",
+        )
         return (memory - shared_bytes) // row_bytes
 
     def _choose_block(self) -> int:
@@ -283,7 +284,7 @@ class Session:
 
     def _read_rows(self, body: bytearray, count: int) -> tuple[torch.Tensor, list[int]]:
         end = count * SEED_BYTES
-        seeds = [int.from_bytes(body[first:first + SEED_BYTES], "little") for first in range(0, end, SEED_BYTES)]
+        seeds = [int.from_bytes(body[first : first + SEED_BYTES], "little") for first in range(0, end, SEED_BYTES)]
         return self._read_numbers(body, end).view(count, self._runner.row_length), seeds
 
     def _read_numbers(self, body: bytearray, offset: int = 0) -> torch.Tensor:

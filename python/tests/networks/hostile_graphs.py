@@ -13,8 +13,34 @@ from fedactors.networks.file import serialize
 
 EXTREMES = [nan, inf, -inf, 0.0, -0.0, 1e-42, 2e-38, 1e-20, -1.0, -100.0, -87.5, 88.5, 9e3, 2.0**31, -1e19, 3e38]
 _JUNK = [
-    -1, 0, 1, 2, 3, 1000, 2**24, 2**31 - 1, 2**64, 0.5, nan, True, None, [], {}, [0], [-1], [1] * 99, [2**15] * 2,
-    "/etc/passwd", "from_file", "add_", "empty", "as_strided", "_local_scalar_dense", "__class__", "rand", "input",
+    -1,
+    0,
+    1,
+    2,
+    3,
+    1000,
+    2**24,
+    2**31 - 1,
+    2**64,
+    0.5,
+    nan,
+    True,
+    None,
+    [],
+    {},
+    [0],
+    [-1],
+    [1] * 99,
+    [2**15] * 2,
+    "/etc/passwd",
+    "from_file",
+    "add_",
+    "empty",
+    "as_strided",
+    "_local_scalar_dense",
+    "__class__",
+    "rand",
+    "input",
 ]
 BINARY = {"add", "sub", "mul", "div", "eq", "le", "lt", "maximum"}
 
@@ -79,13 +105,21 @@ class Builder:
         prediction = factors if DRAWS in flat.origins else flat
         graphs = {"loss": Program([loss]).describe(), "prediction": Program([prediction]).describe()}
         description = {
-            "format": 1, "images": [{"column": "file", "shape": [self.row.size]}], "mask": None, "terms": [],
-            "outcome": "real", "outputs": result.size, "trained": self.trained, "graphs": graphs}
+            "format": 1,
+            "images": [{"column": "file", "shape": [self.row.size]}],
+            "mask": None,
+            "terms": [],
+            "outcome": "real",
+            "outputs": result.size,
+            "trained": self.trained,
+            "graphs": graphs,
+        }
         return serialize(description, self.tensors)
 
 
 def propose(rng, op):
     """Returns shapes and settings for an operation. Some are invalid."""
+
     def sizes(count):
         return rng.choices([1, 1, 2, 3, 4, 5, 8, 16, 17, 33], k=count)
 
@@ -95,14 +129,19 @@ def propose(rng, op):
     x = sizes(rng.randint(0, 4))
     dim = rng.randrange(max(1, len(x)))
     narrow = [rng.choice([1, size]) for size in x]
-    other = x[:dim] + sizes(1) + x[dim + 1:]
+    other = x[:dim] + sizes(1) + x[dim + 1 :]
     b, m, k, n = sizes(4)
     if op == "convolution":
         rank, groups, transposed = rng.randint(1, 3), rng.choice([1, 1, 2, 8]), rng.random() < 0.3
         weight = [m * groups, n] if transposed else [n * groups, m]
         return [[*small(1), m * groups, *sizes(rank)], weight + small(rank)], dict(
-            stride=small(rank), padding=small(rank, 0), dilation=small(rank), transposed=transposed,
-            output_padding=small(rank, 0) if transposed else [0] * rank, groups=groups)
+            stride=small(rank),
+            padding=small(rank, 0),
+            dilation=small(rank),
+            transposed=transposed,
+            output_padding=small(rank, 0) if transposed else [0] * rank,
+            groups=groups,
+        )
     if op in BINARY:
         return rng.sample([x, narrow[dim:]], 2), {}
     if op in ("sum", "amax", "flip"):
@@ -158,7 +197,7 @@ def damage(rng, content):
     header = json.loads(stream.read(int.from_bytes(stream.read(8), "little")))
     if rng.random() < 0.1:
         at = rng.randrange(stream.tell())
-        return rng.choice([content[:2 * at], content[:at] + rng.randbytes(1) + content[at + 1:]])
+        return rng.choice([content[: 2 * at], content[:at] + rng.randbytes(1) + content[at + 1 :]])
     network = json.loads(header.pop("__metadata__")["network"])
     parent, key = rng.choice(list(_list_values(rng.choice([header, network, network["graphs"]["loss"]]))))
     parent[key] = rng.choice(rng.choice([_JUNK, sorted(OPERATIONS) if key == "op" else range(-1, 6)]))

@@ -22,7 +22,10 @@ class SimulationCase(unittest.TestCase):
 
     def setUp(self):
         self.enterContext(contextlib.chdir(self.enterContext(tempfile.TemporaryDirectory())))
-        self.enterContext(mock.patch.dict(
-            os.environ, FEDACTORS_PROGRAM=str(PROGRAM), FEDACTORS_PYTHON=sys.executable, OMP_NUM_THREADS="1"))
+        self.enterContext(
+            mock.patch.dict(
+                os.environ, FEDACTORS_PROGRAM=str(PROGRAM), FEDACTORS_PYTHON=sys.executable, OMP_NUM_THREADS="1"
+            )
+        )
         self.enterContext(warnings.catch_warnings(action="ignore", category=fa.JobWarning))
         self.progress = self.enterContext(contextlib.redirect_stderr(io.StringIO()))

@@ -31,16 +31,21 @@ def draw_patients(masks):
         nibabel.save(nibabel.Nifti1Image(np.uint8(200) * (mask > 0), np.eye(4)), f"{number}.nii")
         nibabel.save(nibabel.Nifti1Image(mask, np.eye(4)), f"mask-{number}.nii")
     numbers = np.arange(len(masks))
-    return pd.DataFrame({
-        "file": [f"{number}.nii" for number in numbers], "mask": [f"mask-{number}.nii" for number in numbers],
-        "hospital": [f"h{number % 3}" for number in numbers], "held_out": numbers >= len(masks) // 2})
+    return pd.DataFrame(
+        {
+            "file": [f"{number}.nii" for number in numbers],
+            "mask": [f"mask-{number}.nii" for number in numbers],
+            "hospital": [f"h{number % 3}" for number in numbers],
+            "held_out": numbers >= len(masks) // 2,
+        }
+    )
 
 
 def draw_tumour(labels):
     """A block of 48 voxels with label 2, of which each other label takes one."""
     mask = np.zeros((10, 8, 6), np.uint8)
     mask[1:5, 1:5, 2:5] = 2
-    mask[1:1 + len(labels), 1, 4] = labels
+    mask[1 : 1 + len(labels), 1, 4] = labels
     return mask
 
 
@@ -59,7 +64,8 @@ class DiceTests(SimulationCase):
         frame = draw_patients([draw_tumour([]) * (number % 10 < 3) for number in range(60)])
 
         fit = fa.simulation(frame, files=".").train(
-            fa.Mask("mask"), model=mark_bright_voxels([0.0]), inputs=[VOLUME], training=STILL)
+            fa.Mask("mask"), model=mark_bright_voxels([0.0]), inputs=[VOLUME], training=STILL
+        )
 
         self.assertEqual(fit.metrics["dice"], 0)
         self.assertEqual(fit.metrics["byClass"][0]["falseFindings"]["mean"], 0)
@@ -69,8 +75,12 @@ class DiceTests(SimulationCase):
         study = fa.simulation(frame, files=".")
 
         fit = study.train(
-            fa.Mask("mask", labels=[1, [2, 7], 4, 7]), model=mark_bright_voxels([0.0, 30, 0, 0]), inputs=[VOLUME],
-            training=STILL, evaluation={"keep": "best", "validation": 0.3, "minimum-patients": 5})
+            fa.Mask("mask", labels=[1, [2, 7], 4, 7]),
+            model=mark_bright_voxels([0.0, 30, 0, 0]),
+            inputs=[VOLUME],
+            training=STILL,
+            evaluation={"keep": "best", "validation": 0.3, "minimum-patients": 5},
+        )
 
         found = 2 * 46 / (46 + 48)
         for result in [fit, study.validate(fit)]:
@@ -89,8 +99,11 @@ class DiceTests(SimulationCase):
         frame["t2"] = ["half.nii"] * 10 + frame.file[10:].tolist()
 
         fit = fa.simulation(frame, files=".").train(
-            fa.Mask("mask"), model=Net(lambda t1, t2, layer: layer(t1 + t2), nn.Conv3d(1, 1, 1)),
-            inputs=[VOLUME, fa.Image("t2", VOLUME.shape)], training=STILL)
+            fa.Mask("mask"),
+            model=Net(lambda t1, t2, layer: layer(t1 + t2), nn.Conv3d(1, 1, 1)),
+            inputs=[VOLUME, fa.Image("t2", VOLUME.shape)],
+            training=STILL,
+        )
 
         self.assertRegex(" ".join(fit.warnings), "FA-4093[^.]*'t2' does not fit its row's first image")
 

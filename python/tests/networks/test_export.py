@@ -112,6 +112,7 @@ class OrdinaryNetworks(Case):
 
     def test_the_frozen_layers_of_a_resnet_run_once_for_an_image(self):
         import torchvision
+
         net = pretrain(torchvision.models.resnet18(), 3, 32, 32).requires_grad_(False)
         net.fc = nn.Linear(512, 3)
         self.assertEqual(self.compare(net, [(3, 32, 32)], outcome="class", classes=3).encoded, [512])
@@ -121,14 +122,17 @@ class OrdinaryNetworks(Case):
     def test_a_vit_with_lora_equals_pytorch(self):
         import peft
         import transformers
+
         sizes = dict(hidden_size=24, num_hidden_layers=2, num_attention_heads=3, intermediate_size=48, num_labels=1)
         vit = transformers.ViTForImageClassification(transformers.ViTConfig(image_size=16, patch_size=8, **sizes))
         lora = peft.LoraConfig(
-            target_modules=r".*\.(query|value|q_proj|v_proj)", modules_to_save=["classifier"], init_lora_weights=False)
+            target_modules=r".*\.(query|value|q_proj|v_proj)", modules_to_save=["classifier"], init_lora_weights=False
+        )
         self.compare(peft.get_peft_model(vit, lora), [(3, 16, 16)])
 
     def test_monais_u_net_equals_pytorch_in_two_and_three_dimensions(self):
         import monai
+
         for shape, loss in [((1, 16, 16), monai.losses.DiceCELoss(sigmoid=True)), ((1, 8, 16, 16), dice_loss)]:
             net = monai.networks.nets.UNet(len(shape) - 1, 1, 1, (4, 8, 8), (2, 2), num_res_units=2)
             self.compare(net, [shape], outcome="mask", loss=loss)
@@ -141,32 +145,66 @@ class OrdinaryNetworks(Case):
     def test_a_network_gets_its_images_and_then_the_terms(self):
         net = Net(
             lambda a, b, terms, frozen, head: head(torch.cat([a.flatten(1), frozen(b).flatten(1), terms], 1)),
-            nn.Conv2d(3, 2, 3).requires_grad_(False), nn.Linear(15, 1))
+            nn.Conv2d(3, 2, 3).requires_grad_(False),
+            nn.Linear(15, 1),
+        )
         self.assertEqual(self.compare(net, [(1, 2, 2), (3, 4, 4)], 3).encoded, [0, 8])
 
     def test_activations_equal_pytorch(self):
         self.compare_layers(
-            nn.ReLU6(True), nn.LeakyReLU(0.2, True), nn.PReLU(4), nn.ELU(), nn.SELU(), nn.CELU(), nn.GELU(), nn.GLU(1),
-            nn.GELU("tanh"), nn.SiLU(True), nn.Mish(), nn.Hardswish(True), nn.Hardsigmoid(), nn.Softplus(),
-            nn.Softsign(), nn.LogSigmoid(), nn.Softmax(1), nn.Threshold(0.1, 2), nn.Softshrink(0.1))
+            nn.ReLU6(True),
+            nn.LeakyReLU(0.2, True),
+            nn.PReLU(4),
+            nn.ELU(),
+            nn.SELU(),
+            nn.CELU(),
+            nn.GELU(),
+            nn.GLU(1),
+            nn.GELU("tanh"),
+            nn.SiLU(True),
+            nn.Mish(),
+            nn.Hardswish(True),
+            nn.Hardsigmoid(),
+            nn.Softplus(),
+            nn.Softsign(),
+            nn.LogSigmoid(),
+            nn.Softmax(1),
+            nn.Threshold(0.1, 2),
+            nn.Softshrink(0.1),
+        )
 
     def test_layers_equal_pytorch(self):
         volume = nn.Unflatten(1, (1, 4))
         self.compare_layers(
-            nn.Conv2d(4, 4, 3, padding="same", dilation=2, groups=2, padding_mode="reflect"), nn.Conv2d(4, 2, 1, 2, 2),
-            nn.Conv2d(4, 2, 3, padding=1, padding_mode="circular"), nn.ConvTranspose2d(4, 2, 3, 2, 1, 1),
-            nn.utils.parametrizations.weight_norm(nn.Conv2d(4, 2, 3)), nn.ReplicationPad2d(2), nn.PixelShuffle(2),
+            nn.Conv2d(4, 4, 3, padding="same", dilation=2, groups=2, padding_mode="reflect"),
+            nn.Conv2d(4, 2, 1, 2, 2),
+            nn.Conv2d(4, 2, 3, padding=1, padding_mode="circular"),
+            nn.ConvTranspose2d(4, 2, 3, 2, 1, 1),
+            nn.utils.parametrizations.weight_norm(nn.Conv2d(4, 2, 3)),
+            nn.ReplicationPad2d(2),
+            nn.PixelShuffle(2),
             nn.Sequential(nn.Flatten(2), nn.Conv1d(4, 2, 3), nn.MaxPool1d(2), nn.AdaptiveAvgPool1d(3)),
-            nn.MaxPool2d(3, 2, 1, ceil_mode=True), nn.AvgPool2d(3, 2, 1, True, False), nn.AdaptiveAvgPool2d((4, 5)),
-            nn.AdaptiveMaxPool2d((1, 4)), nn.Sequential(nn.Unfold(2), nn.Fold(6, 2)), nn.LocalResponseNorm(2),
+            nn.MaxPool2d(3, 2, 1, ceil_mode=True),
+            nn.AvgPool2d(3, 2, 1, True, False),
+            nn.AdaptiveAvgPool2d((4, 5)),
+            nn.AdaptiveMaxPool2d((1, 4)),
+            nn.Sequential(nn.Unfold(2), nn.Fold(6, 2)),
+            nn.LocalResponseNorm(2),
             nn.Sequential(volume, nn.MaxPool3d(3, 1, 1), nn.AvgPool3d(2), nn.Upsample(5, mode="trilinear")),
-            nn.GroupNorm(2, 4), nn.LayerNorm([6, 6]), nn.RMSNorm(6), nn.InstanceNorm2d(4, affine=True),
-            pretrain(nn.BatchNorm2d(4), 4, 6, 6), nn.Dropout2d(), nn.AlphaDropout(), nn.UpsamplingBilinear2d(9),
+            nn.GroupNorm(2, 4),
+            nn.LayerNorm([6, 6]),
+            nn.RMSNorm(6),
+            nn.InstanceNorm2d(4, affine=True),
+            pretrain(nn.BatchNorm2d(4), 4, 6, 6),
+            nn.Dropout2d(),
+            nn.AlphaDropout(),
+            nn.UpsamplingBilinear2d(9),
             *(nn.Upsample(scale_factor=1.7, mode=mode) for mode in ["nearest", "nearest-exact", "bilinear", "bicubic"]),
             lambda x: F.interpolate(x, (3, 4), mode="bilinear", antialias=True),
             lambda x: F.grid_sample(x, 3 * x[..., :2], align_corners=False),
             lambda x: F.grid_sample(x, 5 * x[..., :2], "nearest", "reflection", True),
-            lambda x: F.grid_sample(x[:, None], 3 * x[:, None, ..., :3], "bilinear", "border", False))
+            lambda x: F.grid_sample(x[:, None], 3 * x[:, None, ..., :3], "bilinear", "border", False),
+        )
 
     def test_layers_for_sequences_equal_pytorch(self):
         encoder = nn.TransformerEncoder(nn.TransformerEncoderLayer(6, 2, 8, batch_first=True), 2)
@@ -175,7 +213,8 @@ class OrdinaryNetworks(Case):
             Net(lambda x, gru: gru(x[:, 0])[1][-1], nn.GRU(6, 3, 2, batch_first=True)),
             Net(lambda x, encoder: encoder(x[:, 0]), encoder),
             Net(lambda x, table: table((9 * x).long() % 5), nn.Embedding(5, 2, padding_idx=1)),
-            lambda x: F.scaled_dot_product_attention(x, x, x, is_causal=True))
+            lambda x: F.scaled_dot_product_attention(x, x, x, is_causal=True),
+        )
 
     def test_ordinary_lines_equal_pytorch(self):
         def overwrite(x):
@@ -200,14 +239,21 @@ class OrdinaryNetworks(Case):
             lambda x: x[:, [0, -1], :, [1, 2]].transpose(0, 1) + x.diagonal(0, 2, 3).chunk(2, 1)[1],
             lambda x: torch.einsum("bchw,bdhw->bcd", x, x) @ torch.ones(4),
             lambda x: x.masked_fill((x > 0) & ~(x > 0.2).all(1, True), 1).nan_to_num().double(),
-            lambda x: F.one_hot(x.argmax(3), 6) * x.contiguous(memory_format=torch.channels_last))
+            lambda x: F.one_hot(x.argmax(3), 6) * x.contiguous(memory_format=torch.channels_last),
+        )
 
     def test_losses_equal_pytorch(self):
         from torchvision.ops import sigmoid_focal_loss
+
         net = nn.Linear(4, 1)
         for loss in [
-            nn.BCEWithLogitsLoss(pos_weight=torch.tensor([3.0])), nn.L1Loss(), nn.HuberLoss(), nn.SmoothL1Loss(),
-            nn.PoissonNLLLoss(), sigmoid_focal_loss, lambda o, y: F.binary_cross_entropy(o.sigmoid(), y),
+            nn.BCEWithLogitsLoss(pos_weight=torch.tensor([3.0])),
+            nn.L1Loss(),
+            nn.HuberLoss(),
+            nn.SmoothL1Loss(),
+            nn.PoissonNLLLoss(),
+            sigmoid_focal_loss,
+            lambda o, y: F.binary_cross_entropy(o.sigmoid(), y),
             lambda o, y: F.mse_loss(o, y) + net.weight.norm(1),
         ]:
             with self.subTest(loss):
@@ -228,8 +274,12 @@ class OrdinaryNetworks(Case):
 
     def test_draws_have_pytorchs_distributions(self):
         for draw in [
-            torch.randn_like, lambda x: F.dropout(x + 1, 0.2), lambda x: torch.randint(2, 5, x.shape).float(),
-            lambda x: x.clone().uniform_(-1, 2), lambda x: x.clone().normal_(1, 2), lambda x: torch.normal(x, 0.5),
+            torch.randn_like,
+            lambda x: F.dropout(x + 1, 0.2),
+            lambda x: torch.randint(2, 5, x.shape).float(),
+            lambda x: x.clone().uniform_(-1, 2),
+            lambda x: x.clone().normal_(1, 2),
+            lambda x: torch.normal(x, 0.5),
         ]:
             noise = Net(lambda x: draw(x) if noise.training else x)
             net = nn.Sequential(noise, nn.Flatten(), nn.Linear(40000, 1, bias=False))
@@ -253,6 +303,7 @@ class Files(Case):
 
     def test_pytorch_loads_tied_weights_and_buffers_strictly(self):
         import safetensors.torch
+
         net = nn.Sequential(nn.Linear(3, 3), nn.BatchNorm1d(3), nn.Linear(3, 3), nn.Linear(3, 1))
         net[2].weight = net[0].weight
         self.compare(pretrain(net, 3), [], 3)
@@ -339,8 +390,14 @@ class Refusals(Case):
         from monai.losses import DiceCELoss, DiceFocalLoss
 
         def segment(channels, loss):
-            export(nn.Conv2d(1, channels, 1), images=[Image("file", (1, 4, 4))], terms=[], outcome="mask",
-                   mask=Mask("mask", (2, 4, 4)), loss=loss)
+            export(
+                nn.Conv2d(1, channels, 1),
+                images=[Image("file", (1, 4, 4))],
+                terms=[],
+                outcome="mask",
+                mask=Mask("mask", (2, 4, 4)),
+                loss=loss,
+            )
 
         with self.assertRaisesRegex(ExportError, "none for the background.*dice_loss.*scripts.md"):
             segment(3, DiceCELoss(to_onehot_y=True, softmax=True))

@@ -36,8 +36,12 @@ class FedSgdTests(SimulationCase):
     def assert_pooled(self, frame, target, loss, training, create_optimizer):
         """Every step of the reference uses all rows."""
         fit = fa.simulation(frame).train(
-            target, model=self.net, inputs=[IMAGE], training={"algorithm": "fedsgd", "rounds": 6, **training},
-            evaluation={"held-out": 0})
+            target,
+            model=self.net,
+            inputs=[IMAGE],
+            training={"algorithm": "fedsgd", "rounds": 6, **training},
+            evaluation={"held-out": 0},
+        )
 
         net = copy.deepcopy(self.net)
         images = torch.from_numpy(np.stack([fa.read_image(file, IMAGE) for file in frame.file]))
@@ -56,16 +60,24 @@ class FedSgdTests(SimulationCase):
         self.net[3].weight.data *= 1e-5  # the first layer's gradients are then near 1e-7
 
         self.assert_pooled(
-            frame, "sick", F.binary_cross_entropy_with_logits, {"epochs": 1, "learning-rate": 1e-3, "weight-decay": 2},
-            lambda weights: torch.optim.AdamW(weights, 1e-3, weight_decay=2))
+            frame,
+            "sick",
+            F.binary_cross_entropy_with_logits,
+            {"epochs": 1, "learning-rate": 1e-3, "weight-decay": 2},
+            lambda weights: torch.optim.AdamW(weights, 1e-3, weight_decay=2),
+        )
 
     def test_full_batches_give_the_weights_of_sgd_even_for_a_target_in_grams(self):
         frame = self.draw([f"{row}.png" for row in range(100)]).assign(grams=self.random.normal(3400, 500, 100).round())
         training = {"epochs": 1, "optimizer": "sgd", "learning-rate": 1e-5, "schedule": "constant", "weight-decay": 90}
 
         self.assert_pooled(
-            frame, "grams", F.mse_loss, training,
-            lambda weights: torch.optim.SGD(weights, 1e-5, momentum=0.9, weight_decay=90))
+            frame,
+            "grams",
+            F.mse_loss,
+            training,
+            lambda weights: torch.optim.SGD(weights, 1e-5, momentum=0.9, weight_decay=90),
+        )
 
     def test_a_hospital_with_three_patients_has_their_weight_although_its_batch_is_rounded_up(self):
         # All patients of a hospital are alike, so any batch has the gradient of the whole hospital.
@@ -73,16 +85,24 @@ class FedSgdTests(SimulationCase):
         frame["sick"] = frame.hospital != "large"
 
         self.assert_pooled(
-            frame, "sick", F.binary_cross_entropy_with_logits, {"epochs": 0.05, "learning-rate": 0.01},
-            lambda weights: torch.optim.Adam(weights, 0.01))
+            frame,
+            "sick",
+            F.binary_cross_entropy_with_logits,
+            {"epochs": 0.05, "learning-rate": 0.01},
+            lambda weights: torch.optim.Adam(weights, 0.01),
+        )
 
     def test_an_unlucky_batch_of_rows_without_a_finite_loss_does_not_end_the_job(self):
         frame = self.draw([f"{row}.png" for row in range(100)]).assign(dose=self.random.uniform(0, 3, 100).round(1))
 
         fit = fa.simulation(frame).train(
-            "dose", model=self.net, inputs=[IMAGE], training={"algorithm": "fedsgd", "rounds": 30, "epochs": 0.05},
+            "dose",
+            model=self.net,
+            inputs=[IMAGE],
+            training={"algorithm": "fedsgd", "rounds": 30, "epochs": 0.05},
             loss=lambda output, target: (output - (2 - target).sqrt()).square().mean(),
-            evaluation={"held-out": 0})
+            evaluation={"held-out": 0},
+        )
 
         self.assertRegex(" ".join(fit.warnings), "FA-4093.*not finite")
 
@@ -92,7 +112,8 @@ class FedSgdTests(SimulationCase):
         frame["sick"] = self.random.logistic(size=1500) < frame.age + np.array(intercepts)[rows % 3]
         net = nn.Sequential(nn.Linear(1, 4), nn.Tanh(), nn.Linear(4, 1))
         fit = fa.simulation(frame).train(
-            "sick", model=net, inputs=["age"], training=training, evaluation={"metric": "log-loss"})
+            "sick", model=net, inputs=["age"], training=training, evaluation={"metric": "log-loss"}
+        )
         return "\n".join(fit.warnings)
 
     def test_drift_is_named_if_local_steps_fall_behind_the_pooled_model(self):

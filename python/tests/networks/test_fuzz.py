@@ -21,8 +21,13 @@ from fedactors.networks.runner import BASE_BYTES, Runner
 
 NAMES = sorted(OPERATIONS)
 FAST_RANGES = {
-    "exp": (-87, 87), "log": (1e-38, 1e38), "sqrt": (1e-38, 1e38), "sin": (-1e4, 1e4), "cos": (-1e4, 1e4),
-    "erf": (-4, 4), "tanh": (-9, 9),
+    "exp": (-87, 87),
+    "log": (1e-38, 1e38),
+    "sqrt": (1e-38, 1e38),
+    "sin": (-1e4, 1e4),
+    "cos": (-1e4, 1e4),
+    "erf": (-4, 4),
+    "tanh": (-9, 9),
 }
 
 
@@ -157,8 +162,13 @@ class Fuzz(unittest.TestCase):
             ("bits of another", "abs", write_next),
             ("bits of another", "abs", lambda x: x + torch.empty_like(x)),
             ("fail a block", "abs", lambda x: x + torch.remainder(1, (x < 1e9).long())),
-            ("fail a block", "gather", lambda x, index, dim: x.gather(dim, (index > 1e9).long().mul(99).expand(
-                *x.shape[:dim], -1, *x.shape[dim + 1:]))),
+            (
+                "fail a block",
+                "gather",
+                lambda x, index, dim: x.gather(
+                    dim, (index > 1e9).long().mul(99).expand(*x.shape[:dim], -1, *x.shape[dim + 1 :])
+                ),
+            ),
             ("exceeds its memory", "abs", lambda x: x + torch.zeros(8 << 20)[0]),
             *(("slow path", name, getattr(torch, name)) for name in FAST_RANGES),
         ]:

@@ -113,6 +113,7 @@ class Augmentations(Case):
             ("z-score", lambda x: (x - x.mean(axes, True)) / x.std(axes, keepdim=True)),
             ("min-max", lambda x: (x - x.amin(axes, True)) / (x.amax(axes, True) - x.amin(axes, True))),
         ]:
+
             def jitter(x):
                 return random_affine()(x + draw(x, -0.3, 0.3))[0]
 
@@ -196,8 +197,11 @@ class RunningStatistics(Case):
             ("InstanceNorm", 2, [nn.InstanceNorm2d(4, track_running_stats=True)]),
             ("after a checkpoint", 1, [self.load([0.1, 1, 2, 3], 5000), nn.BatchNorm2d(4)]),
             ("after an old checkpoint", 1, [self.load([0.1, 1, 2, 3]), nn.BatchNorm2d(4)]),
-            ("large inputs after an old checkpoint", 1,
-             [self.load([0.1, 1, 2, 3]), lambda x: 10 * x, nn.BatchNorm2d(4)]),
+            (
+                "large inputs after an old checkpoint",
+                1,
+                [self.load([0.1, 1, 2, 3]), lambda x: 10 * x, nn.BatchNorm2d(4)],
+            ),
             ("InstanceNorm, ten calls", 10, [nn.InstanceNorm2d(4, track_running_stats=True)]),
             ("InstanceNorm, large inputs", 1, [lambda x: 255 * x, nn.InstanceNorm2d(4, track_running_stats=True)]),
         ]:
@@ -212,8 +216,11 @@ class RunningStatistics(Case):
             ("trained here", 40, [nn.BatchNorm2d(4)]),
             ("cumulative", 40, [nn.BatchNorm2d(4, momentum=None)]),
             ("InstanceNorm", 40, [nn.InstanceNorm2d(4, track_running_stats=True)]),
-            ("InstanceNorm checkpoint", 1,
-             [self.load([20, 30, 40, 50], norm=nn.InstanceNorm2d(4, affine=True, track_running_stats=True))]),
+            (
+                "InstanceNorm checkpoint",
+                1,
+                [self.load([20, 30, 40, 50], norm=nn.InstanceNorm2d(4, affine=True, track_running_stats=True))],
+            ),
             ("no count", 0, [self.load([1, 1, 1, 1])]),
             ("checkpoint", 1, [self.load([1, 1, 2, 3], 5000)]),
             ("old checkpoint", 1, [self.load([0.1, 1, 2, 3]), self.load([20, 30, 40, 50])]),
@@ -268,11 +275,13 @@ class SeveralOutputs(Case):
         with warnings.catch_warnings(action="error", category=UserWarning):
             self.assert_computed(
                 self.build(lambda main, side: (F.avg_pool2d(side, 2), main), in_evaluation=True),
-                lambda heads, mask: dice_loss(heads[0], F.avg_pool2d(mask, 2)) + dice_loss(heads[1], mask))
+                lambda heads, mask: dice_loss(heads[0], F.avg_pool2d(mask, 2)) + dice_loss(heads[1], mask),
+            )
         with self.assertWarnsRegex(UserWarning, "use the first of them"):
             self.assert_computed(
                 self.build(lambda *heads: heads, in_evaluation=True),
-                lambda heads, mask: dice_loss(heads[0], mask) + dice_loss(heads[1], mask))
+                lambda heads, mask: dice_loss(heads[0], mask) + dice_loss(heads[1], mask),
+            )
 
     def test_several_outputs_are_refused_if_no_loss_takes_them(self):
         for options in [{}, {"loss": dice_loss}, {"trains": False}]:

@@ -44,13 +44,19 @@ def list_orientations(volume):
 
 def write_series(values, slices=range(10), tilt=0):
     return [
-        write_dicom(values[z], ImagePositionPatient=[-30, -20 + tilt * z, 5 * z - 10], ImageOrientationPatient=AXIAL,
-                    PixelSpacing=[0.9, 0.8])
-        for z in slices]
+        write_dicom(
+            values[z],
+            ImagePositionPatient=[-30, -20 + tilt * z, 5 * z - 10],
+            ImageOrientationPatient=AXIAL,
+            PixelSpacing=[0.9, 0.8],
+        )
+        for z in slices
+    ]
 
 
 def write_segmentation(*segments):
     """As DICOM SEG writers do, it stores one frame for each segment and slice that is not empty."""
+
     def group(**sequences):
         item = pydicom.Dataset()
         for name, attributes in sequences.items():
@@ -59,12 +65,17 @@ def write_segmentation(*segments):
         return item
 
     frames = [(number, z) for number, own in enumerate(segments) for z in range(9, -1, -1) if own[z].any()]
-    shared = group(PlaneOrientationSequence={"ImageOrientationPatient": AXIAL},
-                   PixelMeasuresSequence={"PixelSpacing": [0.9, 0.8], "SliceThickness": 12})
+    shared = group(
+        PlaneOrientationSequence={"ImageOrientationPatient": AXIAL},
+        PixelMeasuresSequence={"PixelSpacing": [0.9, 0.8], "SliceThickness": 12},
+    )
     own = [
-        group(PlanePositionSequence={"ImagePositionPatient": [-30, -20, 5 * z - 10]},
-              SegmentIdentificationSequence={"ReferencedSegmentNumber": number + 1})
-        for number, z in frames]
+        group(
+            PlanePositionSequence={"ImagePositionPatient": [-30, -20, 5 * z - 10]},
+            SegmentIdentificationSequence={"ReferencedSegmentNumber": number + 1},
+        )
+        for number, z in frames
+    ]
     values = np.stack([segments[number][z] for number, z in frames])
     return write_dicom(values, SharedFunctionalGroupsSequence=[shared], PerFrameFunctionalGroupsSequence=own)
 
@@ -204,8 +215,13 @@ class LabelTests(unittest.TestCase):
 
     def test_with_labels_every_other_value_is_background(self):
         brats = np.uint8([255, 1, 4])[LABELS]
-        for file in (write_picture(brats), write_picture(brats, mode="RGB"), write_picture(brats.astype(np.uint16)),
-                     write_dicom(brats, "MONOCHROME1"), to_nifti(brats).to_bytes()):
+        for file in (
+            write_picture(brats),
+            write_picture(brats, mode="RGB"),
+            write_picture(brats.astype(np.uint16)),
+            write_dicom(brats, "MONOCHROME1"),
+            to_nifti(brats).to_bytes(),
+        ):
             self.assertEqual(self.count(file, [[1], [2], [4]]), [16, 0, 4])
             self.assertEqual(self.count(file, [[1, 2, 4], [4]]), [20, 4])
 
@@ -220,9 +236,14 @@ class LabelTests(unittest.TestCase):
 
     def test_without_labels_any_single_value_or_colour_is_inside(self):
         inside = LABELS % 2
-        for file in (write_picture(inside), write_picture(127 * inside), write_picture(inside > 0),
-                     write_picture(255 * inside, "JPEG"), write_picture(np.uint8([[0, 0, 0], [0, 90, 0]])[inside]),
-                     write_picture(np.uint8([[9, 9, 9, 0], [200, 0, 0, 60]])[inside])):
+        for file in (
+            write_picture(inside),
+            write_picture(127 * inside),
+            write_picture(inside > 0),
+            write_picture(255 * inside, "JPEG"),
+            write_picture(np.uint8([[0, 0, 0], [0, 90, 0]])[inside]),
+            write_picture(np.uint8([[9, 9, 9, 0], [200, 0, 0, 60]])[inside]),
+        ):
             self.assertEqual(self.count(file), [16])
 
     def test_a_mask_is_refused_if_its_values_would_need_a_guess(self):

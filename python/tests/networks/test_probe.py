@@ -43,9 +43,11 @@ class Net(nn.Module):
 
 def between(scale):
     """The terms stand between the features, whose size is ``scale``."""
+
     def formula(net, pixels, terms):
         joined = torch.cat([scale * pixels[:, :2], terms, scale * pixels[:, 2:]], 1)
         return net.head(F.dropout(joined, 0.5, net.training))
+
     return formula
 
 
@@ -88,8 +90,10 @@ class Recognition(unittest.TestCase):
             (Net(lambda net, x, terms: net.head(torch.cat([x, terms], 1)), 8, bias=False), "no bias"),
             (Net(lambda net, x, terms: net.head(torch.cat([x, terms], 1)) / 2, 8), "not simply"),
             (Net(lambda net, x, terms: net.head(torch.cat([x, terms], 1)) + terms[:, :1], 8), "not simply"),
-            *((Net(lambda net, x, terms, n=n: net.head(torch.cat([x[:, :n], terms], 1)).relu(), n + 2), "not simply")
-              for n in range(1, 7)),
+            *(
+                (Net(lambda net, x, terms, n=n: net.head(torch.cat([x[:, :n], terms], 1)).relu(), n + 2), "not simply")
+                for n in range(1, 7)
+            ),
             (Net(lambda net, x, terms: net.head(torch.cat([x, terms], 1)).clamp(-1e4, 1e4), 8), "not simply"),
             (Net(lambda net, x, terms: net.head(torch.cat([x, terms], 1).view(-1, 2, 4)).mean(1), 4), "not simply"),
             (Net(lambda net, x, terms: net.head(torch.cat([x, terms.relu()], 1)), 8), "unchanged"),
@@ -125,9 +129,12 @@ class Training(SimulationCase):
         for row, image in enumerate(pixels):
             PIL.Image.fromarray(image).save(f"{row}.png")
         self.frame = pd.DataFrame(pixels.reshape(-1, 6) / 255, columns=PIXELS).assign(
-            hospital=[f"h{row % 3}" for row in range(self.ROWS)], held_out=np.arange(self.ROWS) >= 600,
-            file=[f"{row}.png" for row in range(self.ROWS)], age=random.normal(60, 10, self.ROWS).round(1),
-            sex=random.choice(["F", "M"], self.ROWS))
+            hospital=[f"h{row % 3}" for row in range(self.ROWS)],
+            held_out=np.arange(self.ROWS) >= 600,
+            file=[f"{row}.png" for row in range(self.ROWS)],
+            age=random.normal(60, 10, self.ROWS).round(1),
+            sex=random.choice(["F", "M"], self.ROWS),
+        )
         score = 20 * (self.frame.pixel0 - self.frame.pixel5) + (self.frame.age - 60) / 10 + (self.frame.sex == "M")
         self.frame["sick"] = score + random.logistic(size=self.ROWS) / 2 > 0.5
         stages = np.digitize(score + random.normal(0, 0.5, self.ROWS), [-0.5, 1.5])
@@ -148,7 +155,9 @@ class Training(SimulationCase):
         self.frame["age"] = self.frame.age.fillna(60)  # a table would add an indicator for missing values
         table = fa.simulation(self.frame.drop(columns="file"), compare=False)
         for target, kind, scale in [
-            ("sick", "logistic-regression", 100), ("stage", "softmax", 0.01), ("size", "linear-regression", 1),
+            ("sick", "logistic-regression", 100),
+            ("stage", "softmax", 0.01),
+            ("size", "linear-regression", 1),
         ]:
             with self.subTest(target):
                 expected = table.train(target, model=kind, inputs=[*PIXELS, "age", "sex"], training={"l2": 1.5})
@@ -158,7 +167,9 @@ class Training(SimulationCase):
 
     def test_with_noise_a_probe_learns_from_features_of_any_size(self):
         for target, scale, metric, least in [
-            ("sick", 1e-3, "auroc", 0.8), ("stage", 100, "accuracy", 0.6), ("size", 1e4, "rSquared", 0.6),
+            ("sick", 1e-3, "auroc", 0.8),
+            ("stage", 100, "accuracy", 0.6),
+            ("size", 1e4, "rSquared", 0.6),
         ]:
             with self.subTest(target):
                 fit = self.train(target, scale, epsilon=8)

@@ -62,12 +62,14 @@ class Requests(unittest.TestCase):
             ({**LOAD, "private": True}, b""),
             ({"type": "weights"}, pack(torch.tensor([2.0, 1.0]))),
             ({"type": "gradients"}, pack(torch.tensor([3.0, 5.0] * 32), 32)),
-            ({"type": "gradients"}, pack(torch.ones(5), 32))]
+            ({"type": "gradients"}, pack(torch.ones(5), 32)),
+        ]
         replies = [
             ({"block": 32, "encoded": [], "sizes": [1, 1, 1, 1]}, b""),
             ({}, b""),
             ({}, pack(torch.tensor([12.0, 4.0, 4.0] * 32))),
-            ({"error": "RuntimeError"}, b"")]
+            ({"error": "RuntimeError"}, b""),
+        ]
 
         def frame(messages):
             texts = [(json.dumps(message).encode(), body) for message, body in messages]
@@ -75,8 +77,13 @@ class Requests(unittest.TestCase):
 
         path = self.save(write(nn.Linear(1, 1), [], 1, "real"))
         process = subprocess.run(
-            [sys.executable, "-B", "-X", "importtime", "-m", "fedactors.networks.runner", path], input=frame(requests),
-            cwd=needs_torch.PACKAGE_FOLDER, env={**os.environ, "OMP_NUM_THREADS": "4"}, capture_output=True, check=True)
+            [sys.executable, "-B", "-X", "importtime", "-m", "fedactors.networks.runner", path],
+            input=frame(requests),
+            cwd=needs_torch.PACKAGE_FOLDER,
+            env={**os.environ, "OMP_NUM_THREADS": "4"},
+            capture_output=True,
+            check=True,
+        )
         self.assertEqual(process.stdout, frame(replies))
         self.assertFalse(b"torch._dynamo" in process.stderr, "The compiler doubles the time of a start.")
 
@@ -86,7 +93,9 @@ class Requests(unittest.TestCase):
 
     def test_a_graph_beyond_the_limits_is_refused_before_it_allocates(self):
         for refusal, op, size, count in [
-            ("memory", "add", 30000, 1), ("multiplications", "mm", 30000, 1), ("operations", "add", 1, 50000),
+            ("memory", "add", 30000, 1),
+            ("multiplications", "mm", 30000, 1),
+            ("operations", "add", 1, 50000),
         ]:
             builder = Builder(random.Random(1))
             x = builder.graph.add("expand", builder.take([]), shape=[size, size])

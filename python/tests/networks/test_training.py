@@ -27,8 +27,13 @@ IMAGE = fa.Image("file", shape=(1, 8, 8))
 PRIVACY = {"mode": "patient-distributed", "epsilon": 8}
 DICTIONARY = {"file": {"type": "file"}, "sick": {"type": "boolean"}}
 PLAN = {
-    "name": "scans", "purpose": "A test.", "ends": "2099-01-01", "people": ["ada"], "dataset": "scans",
-    "hospitals": ["h0", "h1", "h2"], "columns": ["*"],
+    "name": "scans",
+    "purpose": "A test.",
+    "ends": "2099-01-01",
+    "people": ["ada"],
+    "dataset": "scans",
+    "hospitals": ["h0", "h1", "h2"],
+    "columns": ["*"],
 }
 
 
@@ -40,7 +45,7 @@ def draw_patients(folder, count):
     for row in rows:
         mask = np.zeros((16, 16), np.uint8)
         top, left = 2 * random.integers(0, 5, 2)
-        mask[top:top + 8, left:left + 8] = row % 2
+        mask[top : top + 8, left : left + 8] = row % 2
         PIL.Image.fromarray(random.integers(0, 50, mask.shape, np.uint8) + 200 * mask).save(folder / f"{row}.png")
         PIL.Image.fromarray(mask).save(folder / f"mask-{row}.png")
     frame = pd.DataFrame({"hospital": [f"h{row % 3}" for row in rows], "sick": rows % 2 == 1})
@@ -103,8 +108,14 @@ class TrainingTests(SimulationCase):
         frame = draw_patients(Path("scans"), 120)
         study = fa.simulation(frame, files="scans")
 
-        fit = study.train(fa.Mask("mask"), model=nn.Conv2d(1, 1, 1), inputs=[IMAGE], loss=dice_loss,
-                          augment=random_flip(), training={"rounds": 4, "learning-rate": 0.3, "batch-size": 16})
+        fit = study.train(
+            fa.Mask("mask"),
+            model=nn.Conv2d(1, 1, 1),
+            inputs=[IMAGE],
+            loss=dice_loss,
+            augment=random_flip(),
+            training={"rounds": 4, "learning-rate": 0.3, "batch-size": 16},
+        )
 
         self.assert_compared(fit, "dice", 0.9)
         self.assertGreater(min(fit.metrics["dice"], study.validate(fit).metrics["dice"]), 0.9)
@@ -124,7 +135,8 @@ class TrainingTests(SimulationCase):
         frame.to_csv("new.csv")
 
         fit = fa.simulation(frame.drop(columns="mask"), files="scans").train(
-            "sick", model=self.cnn, inputs=[fa.Image("scan", (1, 8, 8))], training={"rounds": 1})
+            "sick", model=self.cnn, inputs=[fa.Image("scan", (1, 8, 8))], training={"rounds": 1}
+        )
         run("predict", fit.folder, "--data", "new.csv", "--data", "scans", "--report", "images.html")
 
         for page in (fit.folder / "report.html", Path("images.html")):
@@ -172,7 +184,8 @@ class TrainingTests(SimulationCase):
 
         with self.assertRaisesRegex(fa.JobError, "FA-4154.*mask"):
             fa.simulation(frame, files="scans").train(
-                fa.Mask("mask"), model=nn.Conv2d(1, 1, 1), inputs=[IMAGE], epsilon=8)
+                fa.Mask("mask"), model=nn.Conv2d(1, 1, 1), inputs=[IMAGE], epsilon=8
+            )
 
     def test_a_perceptron_gets_the_listed_terms_and_goes_on_from_a_result(self):
         rows = np.arange(300)
@@ -234,10 +247,19 @@ class TrainingTests(SimulationCase):
         job = {"analysis": "validate", "target": "sick", "model": self.cnn, "inputs": [IMAGE]}
         fa.write_study({**PLAN, "jobs": {"cnn": job}}, "study", DICTIONARY)
         file = fa.write_network("cnn.safetensors", "sick", self.cnn.requires_grad_(False), [IMAGE], DICTIONARY)
-        Path("job.conf").write_text("job " + json.dumps({
-            "name": "cnn", "model": {"kind": "torch", "file": "cnn.safetensors"}, "inputs": ["file"], "target": "sick",
-            "data": {"query": "SELECT * FROM 'index.csv'"},
-        }, indent=1))
+        Path("job.conf").write_text(
+            "job "
+            + json.dumps(
+                {
+                    "name": "cnn",
+                    "model": {"kind": "torch", "file": "cnn.safetensors"},
+                    "inputs": ["file"],
+                    "target": "sick",
+                    "data": {"query": "SELECT * FROM 'index.csv'"},
+                },
+                indent=1,
+            )
+        )
 
         validated = run("simulate", "job.conf", "--data", "scans", "--set", "job.analysis=validate")
         trained = run("simulate", "job.conf", "--data", "scans")
@@ -260,10 +282,21 @@ class TrainingTests(SimulationCase):
     def test_real_nodes_train_a_private_network_and_sign_its_graph(self):
         draw_patients(Path("scans"), 900).to_csv("scans/index.csv", index=False)
         fa.write_network("cnn.safetensors", "sick", self.cnn, [IMAGE], DICTIONARY)
-        Path("job.conf").write_text("job " + json.dumps({
-            "name": "cnn", "model": {"kind": "torch", "file": "cnn.safetensors"}, "inputs": ["file"], "target": "sick",
-            "privacy": PRIVACY, "training": {"rounds": 3}, "data": {"query": "SELECT * FROM 'index.csv'"},
-        }, indent=1))
+        Path("job.conf").write_text(
+            "job "
+            + json.dumps(
+                {
+                    "name": "cnn",
+                    "model": {"kind": "torch", "file": "cnn.safetensors"},
+                    "inputs": ["file"],
+                    "target": "sick",
+                    "privacy": PRIVACY,
+                    "training": {"rounds": 3},
+                    "data": {"query": "SELECT * FROM 'index.csv'"},
+                },
+                indent=1,
+            )
+        )
 
         done = run("rehearse", "job.conf", "--data", "scans", "--out", "nodes")
 

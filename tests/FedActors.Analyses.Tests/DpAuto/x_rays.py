@@ -33,7 +33,15 @@ with open("patients.csv", "w", newline="") as table:
 
 torch.manual_seed(1)
 net = nn.Sequential(
-    Standardize(), nn.Conv2d(1, 8, 5, 2), nn.ReLU(), nn.Conv2d(8, 16, 3, 2), nn.ReLU(), nn.Flatten(),
-    nn.Linear(576, 16), nn.ReLU(), nn.Linear(16, 1))
+    Standardize(),
+    nn.Conv2d(1, 8, 5, 2),
+    nn.ReLU(),
+    nn.Conv2d(8, 16, 3, 2),
+    nn.ReLU(),
+    nn.Flatten(),
+    nn.Linear(576, 16),
+    nn.ReLU(),
+    nn.Linear(16, 1),
+)
 dictionary = {"file": {"type": "file"}, "sick": {"type": "boolean"}}
 fa.write_network("cnn.safetensors", "sick", net, [fa.Image("file", shape=(1, 32, 32))], dictionary)

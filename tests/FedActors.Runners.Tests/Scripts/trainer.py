@@ -1,4 +1,5 @@
 """A script for tests: adds 1 to each weight. The name under which it travels says how it misbehaves."""
+
 import json
 import os
 import socket
@@ -71,12 +72,18 @@ def train(line, lines, task):
         subprocess.Popen(command, stdout=subprocess.PIPE, start_new_session=True).stdout.readline()
     if manner == "looks around":
         key, port = bytes.fromhex(arguments[0]), arguments[1]
-        result = [weight + seen for weight, seen in zip(weights, [
-            can(lambda: open(key)),
-            can(lambda: socket.create_connection(("127.0.0.1", int(port)), 1)),
-            can(lambda: open(table, "a")),
-            can(lambda: os.listdir("/home")),
-        ])]
+        result = [
+            weight + seen
+            for weight, seen in zip(
+                weights,
+                [
+                    can(lambda: open(key)),
+                    can(lambda: socket.create_connection(("127.0.0.1", int(port)), 1)),
+                    can(lambda: open(table, "a")),
+                    can(lambda: os.listdir("/home")),
+                ],
+            )
+        ]
     if manner == "leaves deep folders" and is_first:
         for place in (home + "/results", tempfile.gettempdir()):
             os.chdir(place)
@@ -94,14 +101,16 @@ def train(line, lines, task):
     with open(table) as file:
         patients = len(file.readlines()) - 1
     if manner == "predicts":
-        header = json.dumps({
-            "predictions": {"dtype": "F64", "shape": [2], "data_offsets": [0, 16]},
-            "outcomes": {"dtype": "F64", "shape": [2], "data_offsets": [16, 32]},
-        }).encode()
+        header = json.dumps(
+            {
+                "predictions": {"dtype": "F64", "shape": [2], "data_offsets": [0, 16]},
+                "outcomes": {"dtype": "F64", "shape": [2], "data_offsets": [16, 32]},
+            }
+        ).encode()
         with open(result_file + ".predictions.safetensors", "wb") as file:
             file.write(struct.pack("<Q", len(header)) + header + struct.pack("<4d", weights[3] / 10, 0.5, 1, 0))
     if manner == "claims too much":
-        patients = 10 ** 15
+        patients = 10**15
     said = {"type": "result", "task": task["task"], "patients": patients, "loss": 0.5}
     with open(result_file + ".json.part", "w") as file:
         json.dump(said, file)

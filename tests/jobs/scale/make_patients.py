@@ -30,7 +30,9 @@ with open("patients.csv", "w", newline="\n") as file:
             pressure = min(220, max(80, round(bell(140, 20))))
             glucose = min(300, max(50, round(bell(105, 25))))
             smoker = int(uniform() < 0.3)
-            risk = (age - 60) / 12 + 0.5 * (pressure - 140) / 20 + 0.7 * (glucose - 105) / 25 + 0.8 * smoker - 1 + sicker
+            risk = (
+                (age - 60) / 12 + 0.5 * (pressure - 140) / 20 + 0.7 * (glucose - 105) / 25 + 0.8 * smoker - 1 + sicker
+            )
             # A logistic coin: uniform() < 1 / (1 + exp(-risk)), by a power series that no platform rounds its own way.
             power, term = 1.0, 1.0
             for k in range(1, 60):
