@@ -29,12 +29,23 @@ Task("Clean").Does(() =>
     CleanDirectories($"tests/*/bin/{configuration}");
 });
 
-// The layout, the analyzers and the code style. An ordinary build runs none of them.
-Task("Lint").Does(() =>
+// The layout, the analyzers and the code style of C#, and the same for Python. An ordinary build runs none of them.
+Task("Lint").IsDependentOn("LintPython").Does(() =>
 {
     if (StartProcess("dotnet", "format whitespace --folder --include src/ tests/ --verify-no-changes") != 0)
         throw new CakeException("Some files are not formatted. Run: dotnet format whitespace --folder");
     BuildProject(solution, isLint: true);
+});
+
+Task("LintPython").Does(() =>
+{
+    var python = FindPythonTools();
+    if (StartProcess(python, "-m ruff check") != 0)
+        throw new CakeException($"Ruff has found problems. To fix the simple ones, run: {python} -m ruff check --fix");
+    if (StartProcess(python, "-m ruff format --check") != 0)
+        throw new CakeException($"Some Python files are not formatted. Run: {python} -m ruff format");
+    if (StartProcess(python, new ProcessSettings { Arguments = "-m mypy", WorkingDirectory = "python" }) != 0)
+        throw new CakeException("mypy has found type errors in the Python package.");
 });
 
 Task("Build").Does(() => BuildProject(solution, isLint: false));
