@@ -29,19 +29,22 @@ def choose_mode(path):
 
 
 def write_tar(entries, file):
-    with open(file, "wb") as raw, gzip.GzipFile("", "wb", 6, raw, mtime=0) as compressed:
-        with tarfile.open(fileobj=compressed, mode="w", format=tarfile.GNU_FORMAT) as archive:
-            for name, path in entries:
-                entry = tarfile.TarInfo(name)
-                entry.mtime = EPOCH
-                entry.mode = choose_mode(path)
-                if path.is_dir():
-                    entry.type = tarfile.DIRTYPE
-                    archive.addfile(entry)
-                    continue
-                entry.size = path.stat().st_size
-                with path.open("rb") as content:
-                    archive.addfile(entry, content)
+    with (
+        open(file, "wb") as raw,
+        gzip.GzipFile("", "wb", 6, raw, mtime=0) as compressed,
+        tarfile.open(fileobj=compressed, mode="w", format=tarfile.GNU_FORMAT) as archive,
+    ):
+        for name, path in entries:
+            entry = tarfile.TarInfo(name)
+            entry.mtime = EPOCH
+            entry.mode = choose_mode(path)
+            if path.is_dir():
+                entry.type = tarfile.DIRTYPE
+                archive.addfile(entry)
+                continue
+            entry.size = path.stat().st_size
+            with path.open("rb") as content:
+                archive.addfile(entry, content)
 
 
 def write_zip(entries, file):

@@ -1,6 +1,7 @@
 """Lets MkDocs render pages that are written for GitHub.
 
-A link that leaves docs/ leads to the file below FEDACTORS_SOURCE_URL. Without that variable, it leads into the checkout.
+A link that leaves docs/ leads to the file below FEDACTORS_SOURCE_URL. Without that variable, it
+leads into the checkout.
 """
 
 import os

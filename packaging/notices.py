@@ -68,7 +68,8 @@ def write_notices(parts, file):
         (HERE.parent / "samples" / "cancer-prognosis" / "LICENSE.rotterdam.txt").read_text(encoding="utf-8").strip()
     )
     lines += [
-        "rotterdam.csv, the data set 'rotterdam' from the R package survival. 'fedactors demo' writes it out with its licence.",
+        "rotterdam.csv, the data set 'rotterdam' from the R package survival. "
+        "'fedactors demo' writes it out with its licence.",
         "    Terry M. Therneau and contributors; Royston and Altman, BMC Medical Research Methodology 13:33 (2013)",
         f"    LGPL-2.0-or-later: [{numbers.setdefault(licence, len(numbers) + 1)}]",
     ]

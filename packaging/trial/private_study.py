@@ -1,4 +1,7 @@
-"""private_study.py propose | report FINGERPRINT: a study with differential privacy, as in docs/research/python-and-r.md."""
+"""A study with differential privacy, as in docs/research/python-and-r.md.
+
+private_study.py propose | report FINGERPRINT
+"""
 
 import datetime
 import sys

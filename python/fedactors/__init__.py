@@ -20,13 +20,14 @@ A researcher works as with statsmodels. docs/research/python-and-r.md is the gui
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator, Mapping
 from operator import length_hint
-from typing import Any, Iterable, Iterator, Mapping, Optional, TypeVar
+from typing import Any, TypeVar
 
 from . import safetensors, torch
 from ._command import JobError, unlock
-from ._program import Program, Stopped
 from ._networks import read_image
+from ._program import Program, Stopped
 from ._results import AdaptedModel, JobWarning, Report, Result
 from ._studies import (
     Simulation,
@@ -48,6 +49,7 @@ from ._version import VERSION as __version__
 from .networks._inputs import Image, Mask
 
 __all__ = [
+    "__version__",
     # For networks.
     "Image",
     "Mask",
@@ -85,7 +87,7 @@ __all__ = [
     "torch",
 ]
 
-_program: Optional[Program] = None
+_program: Program | None = None
 _Batch = TypeVar("_Batch")
 
 
@@ -120,11 +122,11 @@ def receive() -> Task:
 def send(
     weights: Mapping[str, Any],
     patients: int,
-    loss: Optional[float] = None,
+    loss: float | None = None,
     predictions: Any = None,
     outcomes: Any = None,
-    metrics: Optional[Mapping[str, Any]] = None,
-    pictures: Optional[Mapping[str, bytes]] = None,
+    metrics: Mapping[str, Any] | None = None,
+    pictures: Mapping[str, bytes] | None = None,
 ) -> None:
     """Gives the task's result to the node. Predictions and metrics count only in round 0, which only tests.
 
@@ -143,7 +145,7 @@ def send(
     _begun().send(weights, patients, loss, predictions, outcomes, metrics or {}, pictures or {})
 
 
-def progress(done: int, total: Optional[int] = None) -> None:
+def progress(done: int, total: int | None = None) -> None:
     """Tells the hospital's node how many steps of this task are done. The federation's hub does not learn it."""
     if _program is not None:
         _program.progress(done, total)

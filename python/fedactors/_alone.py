@@ -6,7 +6,6 @@ import shutil
 import sys
 import tempfile
 from pathlib import Path
-from typing import Dict, Optional
 
 import numpy as np
 
@@ -19,12 +18,12 @@ START = "start.safetensors"
 class Alone:
     """Stands in for the node when a data scientist runs the script on its own: one round, with the script's weights."""
 
-    def __init__(self, weights: Dict[str, np.ndarray]) -> None:
+    def __init__(self, weights: dict[str, np.ndarray]) -> None:
         # All numbers of a job have one type.
         safetensors.write(START, weights, np.result_type(np.float32, *(array.dtype for array in weights.values())))
         self._has_begun = False
 
-    def next(self) -> Optional[Task]:
+    def next(self) -> Task | None:
         if self._has_begun:
             return None
         self._has_begun = True
@@ -34,7 +33,7 @@ class Alone:
         atexit.register(shutil.rmtree, folder, ignore_errors=True)
         return Task(safetensors.read(START), data, round=1, seed=1, job="alone", settings={}, folder=folder)
 
-    def progress(self, done: int, total: Optional[int]) -> None:
+    def progress(self, done: int, total: int | None) -> None:
         pass
 
     def finish(self, result: Result) -> None:

@@ -1,14 +1,15 @@
 """Finds and starts the programs that the wheel of a platform holds."""
 
+from __future__ import annotations
+
 import os
 import shutil
 import subprocess
 import sys
 from pathlib import Path
-from typing import Optional
 
 
-def find_program(name: str) -> Optional[str]:
+def find_program(name: str) -> str | None:
     """Returns the path of a program, or None if this package was installed without programs."""
     return shutil.which(name, path=str(Path(__file__).parent / "bin"))
 

@@ -7,7 +7,8 @@ import json
 import os
 import shutil
 import sys
-from typing import Any, Mapping, Optional, Sequence, Union
+from collections.abc import Mapping, Sequence
+from typing import Any, Union
 
 import numpy as np
 
@@ -33,7 +34,7 @@ class JobError(RuntimeError):
         return "\n".join(_describe(fault) for fault in self.faults)
 
 
-def call(*arguments: str, request: Optional[Mapping[str, Any]] = None, identity: Optional[PathLike] = None) -> Any:
+def call(*arguments: str, request: Mapping[str, Any] | None = None, identity: PathLike | None = None) -> Any:
     """Runs a command, shows its progress, and returns its answer. The request is piped, so it reaches no file."""
     text = b"" if request is None else json.dumps(request, default=_simplify, allow_nan=False).encode()
     options = [] if identity is None else ["--identity", locate(identity)]
@@ -50,7 +51,7 @@ def call(*arguments: str, request: Optional[Mapping[str, Any]] = None, identity:
     return _run(command, text, folder)
 
 
-def unlock(passphrase: str, identity: Optional[PathLike] = None) -> None:
+def unlock(passphrase: str, identity: PathLike | None = None) -> None:
     """Gives the passphrase of your key, for example from a password manager. Otherwise the first call asks for it.
 
     :param identity: Your folder from ``fedactors join``. Default: the variable ``FEDACTORS_IDENTITY``.
@@ -92,7 +93,7 @@ def _ask(
     text: bytes,
     folder: str,
     is_kept: bool,
-) -> Optional[_server.Answer]:
+) -> _server.Answer | None:
     try:
         answer = server.ask(command, text, _passphrases.known.get(folder))
         return None if is_kept and not server.has_begun else answer

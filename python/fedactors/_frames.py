@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import base64
-from typing import TYPE_CHECKING, Any, Mapping, Optional, Sequence
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
@@ -23,7 +24,7 @@ def encode(frame: pd.DataFrame) -> dict[str, Any]:
     return {"columns": [_encode_column(name, column, frame.attrs) for name, column in frame.items()]}
 
 
-def assign_roles(frame: pd.DataFrame, hospital: Optional[str], patient: Optional[str]) -> pd.DataFrame:
+def assign_roles(frame: pd.DataFrame, hospital: str | None, patient: str | None) -> pd.DataFrame:
     """Returns the frame with the columns ``hospital`` and ``patient``. A running number replaces each patient's id."""
     require_frame(frame)
     special = {str(name).lower(): name for name in frame.columns}  # the program ignores upper and lower case
@@ -117,7 +118,7 @@ def _decode(column: Mapping[str, Any]) -> Any:
     if "values" in column:
         return pd.Categorical(column["cells"], categories=column["values"])
     cells = [np.nan if cell is None else cell for cell in column["cells"]]
-    return pd.Series(cells, dtype=None if cells else float)
+    return pd.Series(cells) if cells else pd.Series(cells, dtype=float)
 
 
 def _pack(cells: np.ndarray) -> str:

@@ -1,6 +1,7 @@
 from __future__ import annotations
 
-from typing import Any, Dict, List, Mapping, Tuple
+from collections.abc import Mapping
+from typing import Any
 
 import numpy as np
 
@@ -24,13 +25,13 @@ class Layout:
         for name, array in arrays.items():
             if array.dtype.kind not in "fiub":
                 raise TypeError(f"{name} has the type {array.dtype}. Weights are real numbers.")
-        self._types: Dict[str, np.dtype] = {name: array.dtype for name, array in arrays.items()}
+        self._types: dict[str, np.dtype] = {name: array.dtype for name, array in arrays.items()}
         self._shapes = {name: array.shape for name, array in arrays.items()}
-        self._integers: Dict[str, np.ndarray] = {}
+        self._integers: dict[str, np.ndarray] = {}
         if not self.split(arrays):
             raise ValueError("There are no weights to train: no tensor has a floating-point type.")
 
-    def split(self, weights: Mapping[str, Any]) -> Dict[str, np.ndarray]:
+    def split(self, weights: Mapping[str, Any]) -> dict[str, np.ndarray]:
         """Keeps the integer tensors, and returns the others: they go to the node.
 
         :raises ValueError: a name or a shape differs from the weights given to ``init``.
@@ -42,7 +43,7 @@ class Layout:
 
     def join(
         self, floats: Mapping[str, np.ndarray], fault: str = "The job's weights differ from those given to init"
-    ) -> Dict[str, np.ndarray]:
+    ) -> dict[str, np.ndarray]:
         """Returns all weights in the script's types and order.
 
         :param fault: the start of the error's message.
@@ -56,8 +57,8 @@ class Layout:
         }
 
     @staticmethod
-    def _check(what: str, expected: Mapping[str, Tuple[int, ...]], found: Mapping[str, np.ndarray]) -> None:
-        faults: List[str] = [f"{name} is missing" for name in expected if name not in found]
+    def _check(what: str, expected: Mapping[str, tuple[int, ...]], found: Mapping[str, np.ndarray]) -> None:
+        faults: list[str] = [f"{name} is missing" for name in expected if name not in found]
         faults += [f"{name} is unknown" for name in found if name not in expected]
         faults += [
             f"{name} has the shape {found[name].shape} instead of {shape}"

@@ -7,9 +7,9 @@ import os
 import socket
 import sys
 from pathlib import Path
-from typing import Any, Dict, List
+from typing import Any
 
-Message = Dict[str, Any]
+Message = dict[str, Any]
 
 TURN = 1.0
 """``receive`` waits at most this long, in seconds."""
@@ -48,7 +48,7 @@ class Line:
     def send(self, message: Message) -> None:
         self._socket.sendall(json.dumps(message).encode() + b"\n")
 
-    def receive(self) -> List[Message]:
+    def receive(self) -> list[Message]:
         try:
             received = self._socket.recv(65536)
         except socket.timeout:

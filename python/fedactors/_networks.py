@@ -5,8 +5,9 @@ from __future__ import annotations
 import base64
 import hashlib
 import json
+from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Any, Callable, Mapping, Optional, Sequence, Union
+from typing import Any, Callable, Union
 
 import numpy as np
 
@@ -21,7 +22,7 @@ Describe = Callable[[Mapping[str, Any]], Mapping[str, Any]]
 """Sends a job to ``fedactors notebook terms``, which answers with its terms, its outcome and its classes."""
 
 
-def read_image(path: PathLike, column: Union[Image, Mask], *, image: Optional[PathLike] = None) -> np.ndarray:
+def read_image(path: PathLike, column: Image | Mask, *, image: PathLike | None = None) -> np.ndarray:
     """Returns the float32 array that a network receives for a file, or for a folder with a DICOM series.
 
     :param image: For a mask, the path of its row's first image. The mask is then read onto that image's grid, as it is
@@ -45,7 +46,8 @@ def restore_masks(cells: Sequence[Any], grids: Sequence[Any], shape: Sequence[in
     :param cells: The network's probabilities for each row, as base64.
     :returns: One array if all rows have the same size, or else a list of arrays.
     """
-    from .networks.images import Grid, restore
+    from .networks._scans import Grid
+    from .networks.images import restore
 
     masks = {
         row: restore(np.frombuffer(base64.b64decode(cell), "<f4").reshape(shape), Grid(**json.loads(grid)))
@@ -138,5 +140,5 @@ def _read_files(path: PathLike) -> list[bytes]:
     return [file.read_bytes() for file in files]
 
 
-def _to_list(inputs: Inputs) -> list[Union[str, Image]]:
+def _to_list(inputs: Inputs) -> list[str | Image]:
     return [inputs] if isinstance(inputs, (str, Image)) else list(inputs)

@@ -6,8 +6,10 @@ import logging
 import os
 import threading
 import time
+from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
-from typing import Any, Callable, Mapping, Optional, Tuple
+from typing import Any, Callable
 
 import numpy as np
 
@@ -39,22 +41,22 @@ class Node:
         self._number_type: Any = np.float32
 
         self._changed = threading.Condition()  # guards the next four fields
-        self._next: Optional[Message] = None  # the newest task that the script has not begun
+        self._next: Message | None = None  # the newest task that the script has not begun
         self._is_stopped = False
-        self._task: Optional[Message] = None  # the last task that the script began
+        self._task: Message | None = None  # the last task that the script began
         self._is_open = False  # whether that task has no result yet
 
-        self._steps: Tuple[Optional[int], Optional[int]] = (None, None)
-        self._reported_steps: Tuple[Optional[int], Optional[int]] = (None, None)
+        self._steps: tuple[int | None, int | None] = (None, None)
+        self._reported_steps: tuple[int | None, int | None] = (None, None)
         self._reported = -BEAT
 
-        self._line: Optional[Line] = None
+        self._line: Line | None = None
         self._speaking = threading.Lock()  # two threads speak on the line
         self._closed = threading.Event()
         self._thread = threading.Thread(target=self._keep_line, name="fedactors", daemon=True)
         self._thread.start()
 
-    def next(self) -> Optional[Task]:
+    def next(self) -> Task | None:
         """Waits for a task. Returns None if the node has no further one."""
         while True:
             with self._changed:
@@ -85,7 +87,7 @@ class Node:
                 wants_pictures=task.get("show", False),
             )
 
-    def progress(self, done: int, total: Optional[int]) -> None:
+    def progress(self, done: int, total: int | None) -> None:
         """The thread tells the node, at most once a second."""
         self._steps = (done, total)
 
@@ -121,10 +123,9 @@ class Node:
                 raise
             _log.warning("Round %s ended before the script did. Its result is not needed.", task["round"])
         self._is_open = False
-        try:
+        # If this fails, the thread will notice, and say hello to the next node. That finds the result's file.
+        with suppress(OSError):
             self._say(message)
-        except OSError:
-            pass  # The thread will notice, and say hello to the next node. That finds the result's file.
 
     def close(self) -> None:
         """Ends the line. The node keeps the task."""

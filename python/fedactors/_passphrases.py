@@ -5,7 +5,6 @@ from __future__ import annotations
 import getpass
 import os
 import sys
-from typing import Optional
 
 REFUSED = "FA-7205"
 
@@ -13,12 +12,12 @@ known: dict[str, str] = {}
 """By the absolute path of the identity folder."""
 
 
-def find_folder(identity: Optional[str]) -> str:
+def find_folder(identity: str | None) -> str:
     """Returns the folder whose key the program will open."""
-    return os.path.abspath(identity or os.environ.get("FEDACTORS_IDENTITY", ""))
+    return os.path.abspath(identity or os.environ.get("FEDACTORS_IDENTITY") or "")
 
 
-def ask(folder: str) -> Optional[str]:
+def ask(folder: str) -> str | None:
     """Asks without an echo. Returns None if nobody can answer, as in a script or a notebook that runs unattended."""
     has_keyboard = sys.stdin is not None and sys.stdin.isatty()
     if not has_keyboard and "ipykernel" not in sys.modules:

@@ -5,8 +5,9 @@ import math
 import os
 import random
 import sys
+from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, Dict, Mapping, Optional, Union
+from typing import Any
 
 import numpy as np
 
@@ -28,8 +29,8 @@ class Program:
         self._layout = Layout(weights)
         _tests.begin(None)
         self._node = _connect(self._layout.split(weights))
-        self._ready: Optional[Task] = None  # the script has not received it yet
-        self._open: Optional[Task] = None  # the script has not sent its result yet
+        self._ready: Task | None = None  # the script has not received it yet
+        self._open: Task | None = None  # the script has not sent its result yet
 
     def is_running(self) -> bool:
         if self._open is not None:
@@ -49,7 +50,7 @@ class Program:
         _seed(self._open.seed)
         return self._open
 
-    def progress(self, done: int, total: Optional[int]) -> None:
+    def progress(self, done: int, total: int | None) -> None:
         self._node.progress(done, total)
 
     def send(
@@ -86,7 +87,7 @@ class Program:
         self._node.close()
 
 
-def _connect(weights: Dict[str, np.ndarray]) -> Union[Node, Alone]:
+def _connect(weights: dict[str, np.ndarray]) -> Node | Alone:
     folder = os.environ.get("FEDACTORS_TRAINER")
     if not folder:
         return Alone(weights)

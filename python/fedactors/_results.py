@@ -9,8 +9,9 @@ import math
 import re
 import sys
 import warnings
+from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Callable, Literal, Mapping, Optional, Sequence
+from typing import TYPE_CHECKING, Any, Callable, Literal
 
 from . import _frames
 from ._command import JobError, PathLike, call, locate
@@ -66,7 +67,7 @@ class Model:
     json: dict[str, Any]
     job: Any = None
     _shared: Mapping[str, Any]
-    _patients: Optional[pd.DataFrame] = None
+    _patients: pd.DataFrame | None = None
 
     @property
     def name(self) -> str:
@@ -74,10 +75,10 @@ class Model:
 
     def predict(
         self,
-        frame: Optional[pd.DataFrame] = None,
+        frame: pd.DataFrame | None = None,
         which: Literal["mean", "linear"] = "mean",
         *,
-        files: Optional[PathLike] = None,
+        files: PathLike | None = None,
     ) -> Any:
         """Applies the model on this machine. A row with a missing value gets NaN from a regression.
 
@@ -94,7 +95,8 @@ class Model:
         """
         columns = self._predict(frame, files)
         if "mask" in columns and which == "mean":
-            return restore_masks(columns["mask"], columns["grid"], self.json["model"]["network"]["mask"]["shape"])
+            shape = self.json["model"]["network"]["mask"]["shape"]
+            return restore_masks(list(columns["mask"]), list(columns["grid"]), shape)
         name = {"mean": "response", "linear": "link"}.get(which)
         if name not in columns:
             raise ValueError(
@@ -103,7 +105,7 @@ class Model:
             )
         return columns[name].rename(None)
 
-    def predict_proba(self, frame: Optional[pd.DataFrame] = None, *, files: Optional[PathLike] = None) -> pd.DataFrame:
+    def predict_proba(self, frame: pd.DataFrame | None = None, *, files: PathLike | None = None) -> pd.DataFrame:
         """As ``predict``, but with a column for the probability of each class or label of a trained model.
 
         A Cox model has a column for each of its job's ``times``, with the risk of the event until then.
@@ -113,14 +115,14 @@ class Model:
             raise ValueError("This model has no classes or times. For a yes or no, predict() gives the probability.")
         return columns.rename(columns=lambda name: name[len("p:") :])
 
-    def _predict(self, frame: Optional[pd.DataFrame], files: Optional[PathLike]) -> pd.DataFrame:
+    def _predict(self, frame: pd.DataFrame | None, files: PathLike | None) -> pd.DataFrame:
         frame = self._patients if frame is None else frame
         if frame is None:
             raise ValueError("The patients stay at their hospitals. Give a DataFrame with your own.")
         request = self._create_request(frame, files)
-        return _frames.decode(call("notebook", "predict", request=request)).set_axis(frame.index)
+        return _frames.decode(call("notebook", "predict", request=request)).set_axis(frame.index, axis="index")
 
-    def _create_request(self, frame: pd.DataFrame, files: Optional[PathLike]) -> dict[str, Any]:
+    def _create_request(self, frame: pd.DataFrame, files: PathLike | None) -> dict[str, Any]:
         request = {**self._shared, "job": self.job, "folder": self.folder, "frame": _frames.encode(frame)}
         if files is not None:
             request["files"] = locate(files)
@@ -153,8 +155,8 @@ class Result(Model):
         answer: Mapping[str, Any],
         job: Any,
         run: Callable[[Any], Result],
-        patients: Optional[pd.DataFrame] = None,
-        shared: Optional[Mapping[str, Any]] = None,
+        patients: pd.DataFrame | None = None,
+        shared: Mapping[str, Any] | None = None,
     ) -> None:
         self._answer = answer
         self._run = run
@@ -186,13 +188,13 @@ class Result(Model):
 
     @property
     def nobs(self) -> float:
-        """The rows of a regression. For any other result, the patients. With differential privacy, this count is noisy too."""
+        """The number of rows in a regression, or of patients in any other result. Differential privacy adds noise."""
         fit = self._answer.get("fit")
         count = fit.get("rows") if fit else self.json.get("patients", {}).get("used")
         return math.nan if count is None else count
 
     @property
-    def converged(self) -> Optional[bool]:
+    def converged(self) -> bool | None:
         return self.json.get("converged")
 
     @property
@@ -278,7 +280,7 @@ class Result(Model):
         table = terms[["estimate", "standardError"]].assign(z=self.tvalues).join(terms[["p", "low", "high"]])
         return table.set_axis(["Coef.", "Std.Err.", "z", "P>|z|", "[0.025", "0.975]"], axis="columns")
 
-    def update(self, formula: Optional[str] = None, **keys: Any) -> Result:
+    def update(self, formula: str | None = None, **keys: Any) -> Result:
         """Runs the job again with changes, as R's ``update`` does. The new job is not planned.
 
         :param formula: A dot stands for a side of the old formula, as in ``. ~ . + age``.
@@ -331,9 +333,9 @@ class Result(Model):
         frame: pd.DataFrame,
         participant: bool = False,
         *,
-        patient: Optional[str] = None,
-        files: Optional[PathLike] = None,
-        out: Optional[PathLike] = None,
+        patient: str | None = None,
+        files: PathLike | None = None,
+        out: PathLike | None = None,
     ) -> AdaptedModel:
         """Fits the model to one hospital's patients on this machine, as ``fedactors adapt`` does. Nothing is sent.
 

@@ -11,8 +11,9 @@ import subprocess
 import sys
 import threading
 import warnings
+from collections.abc import Sequence
 from contextlib import suppress
-from typing import Any, NamedTuple, Optional, Sequence
+from typing import Any, NamedTuple, cast
 
 _MARK = b"\x1e"
 _SECONDS_TO_END = 10  # the program gives a call five seconds to stop
@@ -46,9 +47,9 @@ class Server:
             env=_make_environment(),
         )
         self._input: Any = self._process.stdin
-        self._output = io.BufferedReader(self._process.stdout)  # type: ignore[arg-type]
+        self._output = io.BufferedReader(cast(io.RawIOBase, self._process.stdout))
 
-    def ask(self, arguments: Sequence[str], request: bytes, passphrase: Optional[str] = None) -> Answer:
+    def ask(self, arguments: Sequence[str], request: bytes, passphrase: str | None = None) -> Answer:
         """Sends a call, shows its progress, and waits for its end."""
         self.has_begun = False
         self.stays = False
@@ -114,11 +115,11 @@ class Server:
 
 
 # A running call owns its program. So a call of another thread starts its own, and does not wait.
-_idle: Optional[Server] = None
+_idle: Server | None = None
 _lock = threading.Lock()
 
 
-def take(program: str) -> Optional[Server]:
+def take(program: str) -> Server | None:
     """Returns the waiting program, if a new one would start with the same settings."""
     server = _exchange(None)
     if server is not None and server.settings != _read_settings(program):
@@ -134,7 +135,7 @@ def release(server: Server) -> None:
         spare.stop()
 
 
-def _exchange(server: Optional[Server]) -> Optional[Server]:
+def _exchange(server: Server | None) -> Server | None:
     global _idle
     with _lock:
         earlier = _idle
@@ -163,7 +164,7 @@ def _read_settings(program: str) -> Any:
     return os.path.realpath(program), os.stat(program).st_mtime_ns, dict(os.environ), mask
 
 
-def _find_folder() -> Optional[str]:
+def _find_folder() -> str | None:
     try:
         return os.getcwd()
     except FileNotFoundError:

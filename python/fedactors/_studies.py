@@ -8,8 +8,9 @@ import re
 import tempfile
 import warnings
 from abc import ABC, abstractmethod
+from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional, Sequence, Union
+from typing import TYPE_CHECKING, Any, Callable, Union
 
 import numpy as np
 
@@ -45,9 +46,9 @@ class Analyses(ABC):
         formula: str,
         family: str = "gaussian",
         *,
-        where: Optional[str] = None,
-        epsilon: Optional[float] = None,
-        privacy: Optional[Section] = None,
+        where: str | None = None,
+        epsilon: float | None = None,
+        privacy: Section | None = None,
         **keys: Any,
     ) -> Result:
         """Fits a generalised linear model.
@@ -59,7 +60,7 @@ class Analyses(ABC):
         :param privacy: Further privacy settings, such as ``{"delta": 1e-7}``.
         """
         for key in ("offset", "exposure"):
-            if np.ndim(keys.get(key)) > 0:
+            if key in keys and np.ndim(keys[key]) > 0:
                 column = getattr(keys[key], "name", None) or "days"
                 raise TypeError(
                     f"The patients' values cannot be the argument {key}. Name their column in the formula. "
@@ -73,9 +74,9 @@ class Analyses(ABC):
         self,
         formula: str,
         *,
-        where: Optional[str] = None,
-        epsilon: Optional[float] = None,
-        privacy: Optional[Section] = None,
+        where: str | None = None,
+        epsilon: float | None = None,
+        privacy: Section | None = None,
         **keys: Any,
     ) -> Result:
         """Fits a Cox model, which is always stratified by hospital.
@@ -90,11 +91,11 @@ class Analyses(ABC):
     def survfit(
         self,
         formula: str,
-        times: Optional[Sequence[float]] = None,
+        times: Sequence[float] | None = None,
         *,
-        where: Optional[str] = None,
-        epsilon: Optional[float] = None,
-        privacy: Optional[Section] = None,
+        where: str | None = None,
+        epsilon: float | None = None,
+        privacy: Section | None = None,
         **keys: Any,
     ) -> Result:
         """Estimates Kaplan-Meier curves and runs the log-rank test.
@@ -109,12 +110,12 @@ class Analyses(ABC):
 
     def table_one(
         self,
-        inputs: Optional[Sequence[str]] = None,
-        by: Optional[str] = None,
+        inputs: Sequence[str] | None = None,
+        by: str | None = None,
         *,
-        where: Optional[str] = None,
-        epsilon: Optional[float] = None,
-        privacy: Optional[Section] = None,
+        where: str | None = None,
+        epsilon: float | None = None,
+        privacy: Section | None = None,
         **keys: Any,
     ) -> Result:
         """Describes the patients, as the first table of a paper does.
@@ -129,21 +130,21 @@ class Analyses(ABC):
 
     def train(
         self,
-        target: Union[str, Mask, Section, Sequence[str], None],
-        model: Union[str, Section, torch.nn.Module] = "logistic-regression",
+        target: str | Mask | Section | Sequence[str] | None,
+        model: str | Section | torch.nn.Module = "logistic-regression",
         *,
-        inputs: Optional[_networks.Inputs] = None,
-        where: Optional[str] = None,
-        epsilon: Optional[float] = None,
-        privacy: Optional[Section] = None,
-        training: Optional[Section] = None,
-        evaluation: Optional[Section] = None,
-        participation: Optional[Section] = None,
-        seed: Optional[int] = None,
-        loss: Optional[Callable[..., torch.Tensor]] = None,
-        augment: Optional[Callable[..., Any]] = None,
-        environment: Optional[str] = None,
-        compare: Optional[bool] = None,
+        inputs: _networks.Inputs | None = None,
+        where: str | None = None,
+        epsilon: float | None = None,
+        privacy: Section | None = None,
+        training: Section | None = None,
+        evaluation: Section | None = None,
+        participation: Section | None = None,
+        seed: int | None = None,
+        loss: Callable[..., torch.Tensor] | None = None,
+        augment: Callable[..., Any] | None = None,
+        environment: str | None = None,
+        compare: bool | None = None,
         **keys: Any,
     ) -> Result:
         """Trains a model and evaluates it on held-out patients.
@@ -188,14 +189,14 @@ class Analyses(ABC):
 
     def validate(
         self,
-        model: Union[Model, Section, torch.nn.Module, None] = None,
+        model: Model | Section | torch.nn.Module | None = None,
         *,
-        target: Union[str, Mask, Section, Sequence[str], None] = None,
-        inputs: Optional[_networks.Inputs] = None,
-        prediction: Optional[str] = None,
-        where: Optional[str] = None,
-        epsilon: Optional[float] = None,
-        privacy: Optional[Section] = None,
+        target: str | Mask | Section | Sequence[str] | None = None,
+        inputs: _networks.Inputs | None = None,
+        prediction: str | None = None,
+        where: str | None = None,
+        epsilon: float | None = None,
+        privacy: Section | None = None,
         **keys: Any,
     ) -> Result:
         """Evaluates a model, or an existing risk score, on all selected patients.
@@ -234,7 +235,7 @@ class Analyses(ABC):
     @abstractmethod
     def _run(self, job: Any) -> Result: ...
 
-    def _comparing(self, compare: Optional[bool]) -> Analyses:
+    def _comparing(self, compare: bool | None) -> Analyses:
         if compare:
             raise ValueError("Only a simulation can compare the model with single hospitals and pooled data.")
         return self
@@ -251,7 +252,7 @@ class Analyses(ABC):
 class Simulation(Analyses):
     """Simulated hospitals that hold the rows of a DataFrame. ``fa.simulation`` creates it."""
 
-    def __init__(self, frame: pd.DataFrame, hospital: str, patient: Optional[str], shared: Mapping[str, Any]) -> None:
+    def __init__(self, frame: pd.DataFrame, hospital: str, patient: str | None, shared: Mapping[str, Any]) -> None:
         _frames.assign_roles(frame, hospital, patient)
         self._frame = frame
         self._hospital = hospital
@@ -259,7 +260,7 @@ class Simulation(Analyses):
         self._shared = shared
         self._folder = shared["folder"]
 
-    def _comparing(self, compare: Optional[bool]) -> Analyses:
+    def _comparing(self, compare: bool | None) -> Analyses:
         if compare is None:
             return self
         return Simulation(self._frame, self._hospital, self._patient, {**self._shared, "compare": compare})
@@ -283,7 +284,7 @@ class Study(Analyses):
     """A study in a federation. A job waits for the data officers, and says for whom. Ctrl+C leaves it running, and
     the same call picks it up. ``fa.study`` and ``fa.propose`` create it."""
 
-    def __init__(self, name: str, identity: Optional[PathLike], out: PathLike) -> None:
+    def __init__(self, name: str, identity: PathLike | None, out: PathLike) -> None:
         self.name = name
         self._identity = None if identity is None else locate(identity)
         self._folder = locate(out)
@@ -318,12 +319,12 @@ class Study(Analyses):
 def simulation(
     frame: pd.DataFrame,
     hospital: str = "hospital",
-    patient: Optional[str] = None,
+    patient: str | None = None,
     *,
-    files: Optional[PathLike] = None,
-    dictionary: Optional[Settings] = None,
-    variables: Optional[Mapping[str, Any]] = None,
-    populations: Optional[Mapping[str, Any]] = None,
+    files: PathLike | None = None,
+    dictionary: Settings | None = None,
+    variables: Mapping[str, Any] | None = None,
+    populations: Mapping[str, Any] | None = None,
     compare: bool = True,
     out: PathLike = "out",
 ) -> Simulation:
@@ -345,7 +346,7 @@ def simulation(
     return Simulation(frame, hospital, patient, {**shared, "folder": locate(out)})
 
 
-def study(name: str, identity: Optional[PathLike] = None, *, out: PathLike = "out") -> Study:
+def study(name: str, identity: PathLike | None = None, *, out: PathLike = "out") -> Study:
     """Names a study that you have proposed, or in which you are a researcher.
 
     :param identity: Your folder from ``fedactors join``. Default: the variable ``FEDACTORS_IDENTITY``.
@@ -354,7 +355,7 @@ def study(name: str, identity: Optional[PathLike] = None, *, out: PathLike = "ou
     return Study(name, identity, out)
 
 
-def propose(plan: Settings, identity: Optional[PathLike] = None, *, out: PathLike = "out") -> Study:
+def propose(plan: Settings, identity: PathLike | None = None, *, out: PathLike = "out") -> Study:
     """Signs a study, and sends it to the data officers. The same plan again changes nothing.
 
     :param plan: The keys of hocon/study.conf. ``people`` defaults to you. ``jobs`` is a list of jobs, or a dict that
@@ -364,7 +365,7 @@ def propose(plan: Settings, identity: Optional[PathLike] = None, *, out: PathLik
     return _send_plan(plan, None, identity, out)
 
 
-def amend(plan: Settings, reason: str, identity: Optional[PathLike] = None, *, out: PathLike = "out") -> Study:
+def amend(plan: Settings, reason: str, identity: PathLike | None = None, *, out: PathLike = "out") -> Study:
     """Signs the whole changed plan as the next version of its study. The officers see the reason and the difference."""
     return _send_plan(plan, reason, identity, out)
 
@@ -372,8 +373,8 @@ def amend(plan: Settings, reason: str, identity: Optional[PathLike] = None, *, o
 def write_study(
     plan: Mapping[str, Any],
     folder: PathLike,
-    dictionary: Optional[Settings] = None,
-    identity: Optional[PathLike] = None,
+    dictionary: Settings | None = None,
+    identity: PathLike | None = None,
 ) -> Path:
     """Writes a plan as files for the command line, and returns the path of ``study.conf``.
 
@@ -386,8 +387,8 @@ def write_study(
 def dossier(
     plan: Settings,
     file: PathLike = "dossier.html",
-    dictionary: Optional[Settings] = None,
-    identity: Optional[PathLike] = None,
+    dictionary: Settings | None = None,
+    identity: PathLike | None = None,
 ) -> Path:
     """Writes a new HTML page with the facts for a data protection impact assessment, and returns its path.
 
@@ -427,7 +428,7 @@ def write_network(
     return path
 
 
-def datasets(identity: Optional[PathLike] = None) -> pd.DataFrame:
+def datasets(identity: PathLike | None = None) -> pd.DataFrame:
     """Lists the hospitals' datasets. A dataset with different dictionaries has a row for each."""
     with optional_imports():
         import pandas as pd
@@ -436,12 +437,12 @@ def datasets(identity: Optional[PathLike] = None) -> pd.DataFrame:
     return pd.DataFrame(listed, columns=["name", "columns", "hospitals"]).set_index("name")
 
 
-def dictionary(dataset: str, identity: Optional[PathLike] = None) -> dict[str, dict[str, Any]]:
+def dictionary(dataset: str, identity: PathLike | None = None) -> dict[str, dict[str, Any]]:
     """Returns the declaration of each column of a dataset, for ``mock`` and ``simulation``."""
     return dict(call("notebook", "dictionary", request={"dataset": dataset}, identity=identity))
 
 
-def mock(dictionary: Settings, patients: int = 1000, hospitals: Union[int, Sequence[str]] = 5) -> pd.DataFrame:
+def mock(dictionary: Settings, patients: int = 1000, hospitals: int | Sequence[str] = 5) -> pd.DataFrame:
     """Makes up patients who follow a dictionary. Their columns have nothing to do with each other.
 
     :param hospitals: Their number, or their names.
@@ -455,20 +456,20 @@ def mock(dictionary: Settings, patients: int = 1000, hospitals: Union[int, Seque
 
 
 def _describe_with(
-    dictionary: Optional[Settings], plan: Optional[Mapping[str, Any]] = None, identity: Optional[PathLike] = None
+    dictionary: Settings | None, plan: Mapping[str, Any] | None = None, identity: PathLike | None = None
 ) -> _networks.Describe:
     request = {"dictionary": _keep(dictionary), "study": None if plan is None else {**plan, "jobs": None}}
     return lambda job: call("notebook", "terms", request={**request, "job": job}, identity=identity)
 
 
-def _send_plan(plan: Settings, reason: Optional[str], identity: Optional[PathLike], out: PathLike) -> Study:
+def _send_plan(plan: Settings, reason: str | None, identity: PathLike | None, out: PathLike) -> Study:
     if isinstance(plan, Mapping):
         plan = _networks.store_planned(plan, _describe_with(None, plan, identity), locate(out))
     request = {"study": plan if isinstance(plan, Mapping) else locate(plan), "reason": reason}
     return Study(call("notebook", "propose", request=request, identity=identity)["study"], identity, out)
 
 
-def _write_plan(plan: Any, target: Mapping[str, str], dictionary: Any, identity: Optional[PathLike]) -> Path:
+def _write_plan(plan: Any, target: Mapping[str, str], dictionary: Any, identity: PathLike | None) -> Path:
     if not isinstance(plan, Mapping):
         raise TypeError("This plan is a file already.")
     with tempfile.TemporaryDirectory() as folder:

@@ -2,7 +2,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Dict, Optional, Tuple, Union
 
 import numpy as np
 
@@ -11,7 +10,7 @@ import numpy as np
 class Task:
     """One round of training at this hospital, or one test of a model."""
 
-    weights: Dict[str, np.ndarray]
+    weights: dict[str, np.ndarray]
     """The model to start from, with the names, shapes and types that the script gave to ``init``."""
 
     data: Path
@@ -28,14 +27,14 @@ class Task:
     job: str
     """The job's name."""
 
-    settings: Dict[str, Union[bool, int, float, str]]
+    settings: dict[str, bool | int | float | str]
     """The job's ``model.settings``, with the keys as the job file writes them. Empty if the script runs alone."""
 
     folder: Path
     """A writable folder for caches, checkpoints and curves. It lasts for all rounds of this job, also across restarts.
     It is temporary if the script runs alone."""
 
-    classes: Tuple[str, ...] = ()
+    classes: tuple[str, ...] = ()
     """The target's classes or labels, in the order of their numbers. Empty for other targets."""
 
     wants_pictures: bool = False
@@ -46,10 +45,10 @@ class Task:
 class Result:
     """What a script made of a task."""
 
-    weights: Dict[str, np.ndarray]
+    weights: dict[str, np.ndarray]
     patients: int
-    loss: Optional[float]
-    predictions: Optional[np.ndarray]
-    outcomes: Optional[np.ndarray]
-    metrics: Dict[str, np.ndarray]
-    pictures: Dict[str, bytes]
+    loss: float | None
+    predictions: np.ndarray | None
+    outcomes: np.ndarray | None
+    metrics: dict[str, np.ndarray]
+    pictures: dict[str, bytes]

@@ -6,7 +6,7 @@ import functools
 import logging
 import os
 import sys
-from typing import Any, Callable, Optional, Set, Tuple
+from typing import Any, Callable
 
 from ._task import Task
 
@@ -14,10 +14,10 @@ _TABLE = "patients.csv"
 
 _log = logging.getLogger("fedactors")
 _is_testing = False
-_read_folders: Set[str] = set()
+_read_folders: set[str] = set()
 
 
-def begin(task: Optional[Task]) -> None:
+def begin(task: Task | None) -> None:
     """Call it when the script receives a task, and with None outside of tasks."""
     global _is_testing
     _is_testing = task is not None and task.round == 0
@@ -38,12 +38,12 @@ def check_table(task: Task) -> None:
         )
 
 
-def _guard_steps(optimizer: type, parameter: type) -> None:
+def _guard_steps(optimizer: type[Any], parameter: type) -> None:
     """Lets all optimizers of PyTorch skip their steps in a test. The node checks the weights all the same."""
     for kind in optimizer.__subclasses__():
         step = vars(kind).get("step")
         if callable(step) and not hasattr(step, "skips_in_tests"):
-            setattr(kind, "step", _skip_in_tests(step, parameter))
+            kind.step = _skip_in_tests(step, parameter)
         _guard_steps(kind, parameter)
 
 
@@ -58,7 +58,7 @@ def _skip_in_tests(step: Callable[..., Any], parameter: type) -> Callable[..., A
         closure = arguments[0] if arguments else options.get("closure")
         return closure() if callable(closure) else None
 
-    setattr(guarded, "skips_in_tests", True)
+    vars(guarded)["skips_in_tests"] = True
     return guarded
 
 
@@ -69,7 +69,7 @@ def _advise() -> None:
 
 @functools.lru_cache(None)  # once: nobody can remove such a hook
 def _watch_tables() -> None:
-    def note(event: str, arguments: Tuple[Any, ...]) -> None:
+    def note(event: str, arguments: tuple[Any, ...]) -> None:
         # Mode and flags follow. A table that the script writes is not the node's.
         if event == "open" and isinstance(arguments[0], (str, os.PathLike)) and not arguments[2] & os.O_WRONLY:
             folder, name = os.path.split(arguments[0])

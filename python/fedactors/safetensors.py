@@ -7,16 +7,17 @@ from __future__ import annotations
 
 import json
 import os
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, BinaryIO, Dict, Iterator, Mapping, Union
+from typing import Any, BinaryIO
 
 import numpy as np
 
 _TYPES = {"F64": "<f8", "F32": "<f4", "F16": "<f2", "BF16": "<u2"}
 
 
-def read(path: Union[str, "os.PathLike[str]"], mapped: bool = True) -> Dict[str, np.ndarray]:
+def read(path: str | os.PathLike[str], mapped: bool = True) -> dict[str, np.ndarray]:
     """Returns the tensors of a file by name: float64 as float64, all smaller types as float32.
 
     You may change the arrays. The file stays the same.
@@ -28,7 +29,7 @@ def read(path: Union[str, "os.PathLike[str]"], mapped: bool = True) -> Dict[str,
     try:
         content = np.asarray(np.memmap(path, np.uint8, "c")) if mapped else np.fromfile(path, np.uint8)
         start = 8 + int.from_bytes(content[:8].tobytes(), "little")
-        header: Dict[str, Any] = json.loads(content[8:start].tobytes())
+        header: dict[str, Any] = json.loads(content[8:start].tobytes())
     except ValueError as fault:
         raise ValueError(f"{path} is not a safetensors file.") from fault
     tensors = {}
@@ -49,7 +50,7 @@ def read(path: Union[str, "os.PathLike[str]"], mapped: bool = True) -> Dict[str,
     return tensors
 
 
-def write(path: Union[str, "os.PathLike[str]"], tensors: Mapping[str, np.ndarray], dtype: Any = np.float32) -> None:
+def write(path: str | os.PathLike[str], tensors: Mapping[str, np.ndarray], dtype: Any = np.float32) -> None:
     """Writes tensors as float32 or float64. The file appears under its name only when it is complete."""
     dtype = np.dtype(dtype)
     header, end = {}, 0

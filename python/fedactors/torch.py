@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import os
-from typing import Any, Callable, Dict, Mapping, Union
+from collections.abc import Mapping
+from typing import Any, Callable
 
 import numpy as np
 
@@ -12,12 +13,12 @@ from ._extras import optional_imports
 from ._layout import Layout, to_array
 
 
-def from_torch(state: Mapping[str, Any]) -> Dict[str, np.ndarray]:
+def from_torch(state: Mapping[str, Any]) -> dict[str, np.ndarray]:
     """Returns a ``state_dict`` as arrays. Those of a model on the CPU change with the model."""
     return {name: to_array(tensor) for name, tensor in state.items()}
 
 
-def to_torch(weights: Mapping[str, np.ndarray]) -> Dict[str, Any]:
+def to_torch(weights: Mapping[str, np.ndarray]) -> dict[str, Any]:
     """Returns tensors for ``load_state_dict``."""
     with optional_imports():
         import torch
@@ -25,7 +26,7 @@ def to_torch(weights: Mapping[str, np.ndarray]) -> Dict[str, Any]:
     return {name: torch.from_numpy(array) for name, array in weights.items()}
 
 
-def load(model: Any, path: Union[str, "os.PathLike[str]"]) -> None:
+def load(model: Any, path: str | os.PathLike[str]) -> None:
     """Loads a script's ``model.safetensors`` into a PyTorch module, strictly, and sets it to evaluation mode.
 
     The file has no integer tensors, such as ``num_batches_tracked``. The module keeps its own.

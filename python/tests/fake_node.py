@@ -1,11 +1,15 @@
-"""A hospital's node for tests: the protocol of docs/reference/trainer-protocol.md. It has no thread, so nothing happens by chance."""
+"""A hospital's node for tests: the protocol of docs/reference/trainer-protocol.md.
+
+It has no thread, so nothing happens by chance.
+"""
 
 from __future__ import annotations
 
 import json
 import socket
+from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, Dict, Mapping, Optional
+from typing import Any
 
 import numpy as np
 
@@ -26,9 +30,9 @@ class FakeNode:
             self._listener = socket.create_server(("127.0.0.1", 0))
             (folder / "port").write_text(str(self._listener.getsockname()[1]))
         self._listener.settimeout(LIMIT)
-        self._line: Optional[socket.socket] = None
+        self._line: socket.socket | None = None
 
-    def accept(self) -> Dict[str, Any]:
+    def accept(self) -> dict[str, Any]:
         """Waits for a program, and returns its hello."""
         self._hang_up()
         self._line, _ = self._listener.accept()
@@ -36,12 +40,12 @@ class FakeNode:
         self._lines = self._line.makefile("r")
         return self.read()
 
-    def read(self) -> Dict[str, Any]:
+    def read(self) -> dict[str, Any]:
         line = self._lines.readline()
         assert line, "The program closed the line."
         return json.loads(line)
 
-    def expect(self, kind: str) -> Dict[str, Any]:
+    def expect(self, kind: str) -> dict[str, Any]:
         """Returns the next message of a kind, and skips others."""
         while True:
             message = self.read()

@@ -11,7 +11,6 @@ import signal
 import subprocess
 import sys
 import tempfile
-import threading
 import tracemalloc
 import unittest
 from pathlib import Path
@@ -22,9 +21,10 @@ import torch
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
-import fedactors as fa
 from fake_node import LIMIT, FakeNode
-from fedactors import _lines, _node, safetensors
+
+import fedactors as fa
+from fedactors import _lines, safetensors
 
 MODEL = {
     "layer.weight": np.arange(6, dtype=np.float32).reshape(2, 3),
@@ -315,7 +315,8 @@ class NodeTests(ScriptTest):
         os.environ.update(FEDACTORS_TRAINER=str(self.folder / "own"))
         script = self.start(
             "import fedactors as fa, os; fa._node.PATIENCE = 1; fa.init({'w': 1.0});"
-            "folder = os.environ['FEDACTORS_TRAINER']; os.rename(folder, folder + '-old'); open(folder, 'w').close(); fa.is_running()"
+            "folder = os.environ['FEDACTORS_TRAINER']; os.rename(folder, folder + '-old');"
+            "open(folder, 'w').close(); fa.is_running()"
         )
         _, errors = script.communicate(timeout=LIMIT)
         self.assertIn(b"This program ends", errors)

@@ -110,7 +110,7 @@ class Notebook:
             "PYTHONPATH": str(ROOT / "python"),
             "SOURCES": str(ROOT / "r/R"),
         }
-        self.errors = tempfile.TemporaryFile("w+")
+        self.errors = tempfile.TemporaryFile("w+")  # noqa: SIM115 (it stays open as long as the process runs)
         # A process in the background of a shell ignores Ctrl+C, and so would its children.
         self.process: Any = subprocess.Popen(
             ["env", "--default-signal=INT", *command],

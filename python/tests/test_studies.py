@@ -76,7 +76,7 @@ class SimulationTests(unittest.TestCase):
         self.assertAlmostEqual(fit.summary_frame().loc["armnew", "Std.Err."], error)
         self.assertAlmostEqual(fit.update(". ~ .", family="gaussian").params["armnew"], 0.5)
         with self.assertRaisesRegex(AttributeError, "stay at their hospitals"):
-            fit.resid
+            _ = fit.resid
         self.assertIn("<Treatment>: new vs usual", str(fit.summary()))
         self.assertRegex(fit._repr_html_(), "(?s)&lt;Treatment&gt;.*image/svg")
         predicted = fit.predict(pd.DataFrame({"arm": ["new", None, "usual"]}, index=list("abc")))

@@ -9,14 +9,15 @@ import io
 import math
 from dataclasses import dataclass
 
-import fedactors as fa
 import numpy as np
 import torch
-from fedactors.torch import from_torch, to_torch
 from monai.losses import DiceCELoss
 from monai.networks.nets import UNet
 from PIL import Image
 from torch.nn import functional
+
+import fedactors as fa
+from fedactors.torch import from_torch, to_torch
 
 BACKGROUND = 20  # darker greys lie outside the head
 CROP = 2 / 3  # of a slice's width and height; training on crops is twice as fast

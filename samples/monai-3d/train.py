@@ -5,14 +5,15 @@ Each patient has one row, with a NIfTI scan and a mask whose labels are 1 for th
 
 import csv
 
-import fedactors as fa
 import torch
-from fedactors.torch import from_torch, to_torch
 from monai import transforms
 from monai.data import DataLoader, Dataset
 from monai.inferers import sliding_window_inference
 from monai.losses import DiceCELoss
 from monai.networks.nets import DynUNet
+
+import fedactors as fa
+from fedactors.torch import from_torch, to_torch
 
 LABELS = {"rim": 1, "core": 2}
 SPACING = (2, 2, 2)  # in millimetres

@@ -6,11 +6,12 @@ In a federation, the same script trains in each round on the images of its hospi
 
 import csv
 
-import fedactors as fa
 import numpy as np
 import torch
-from fedactors.torch import from_torch, to_torch
 from torch import nn
+
+import fedactors as fa
+from fedactors.torch import from_torch, to_torch
 
 EPOCHS = 4
 BATCH = 16

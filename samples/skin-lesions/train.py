@@ -6,11 +6,12 @@ DIR holds index.csv and the images. See README.md.
 import sys
 from pathlib import Path
 
-import fedactors as fa
 import pandas as pd
 import torch
 from backbone import FEATURES, load_backbone
 from torch import nn
+
+import fedactors as fa
 
 IMAGE = fa.Image("file", shape=(3, 64, 64))
 

@@ -8,8 +8,39 @@ import gzip
 import sys
 from pathlib import Path
 
-COLUMNS = """HOSPNUM COUNTRY RDELAY RCONSC SEX AGE RSLEEP RATRIAL RCT RVISINF RHEP24 RASP3 RSBP
-RDEF1 RDEF2 RDEF3 RDEF4 RDEF5 RDEF6 RDEF7 RDEF8 STYPE RXASP RXHEP ID14 OCCODE H14 PE14 STRK14 TD DIED""".split()
+COLUMNS = [
+    "HOSPNUM",
+    "COUNTRY",
+    "RDELAY",
+    "RCONSC",
+    "SEX",
+    "AGE",
+    "RSLEEP",
+    "RATRIAL",
+    "RCT",
+    "RVISINF",
+    "RHEP24",
+    "RASP3",
+    "RSBP",
+    "RDEF1",
+    "RDEF2",
+    "RDEF3",
+    "RDEF4",
+    "RDEF5",
+    "RDEF6",
+    "RDEF7",
+    "RDEF8",
+    "STYPE",
+    "RXASP",
+    "RXHEP",
+    "ID14",
+    "OCCODE",
+    "H14",
+    "PE14",
+    "STRK14",
+    "TD",
+    "DIED",
+]
 
 
 def main(download, folder):

@@ -5,9 +5,16 @@ Needs Python 3 with numpy on OpenBLAS (Debian: apt-get install python3-numpy lib
 matrix product is twenty times slower), for epochs also python3-torch, and the built benchmarks:
     dotnet build -c Release tests/FedActors.Benchmarks
     python3 tests/FedActors.Benchmarks/compare.py [logistic-regression mlp epoch-logistic-regression epoch-mlp]
-Peers run on one thread; of the kernels that OpenBLAS may choose from, and with memory kept or given back, the fastest counts."""
+Peers run on one thread; of the kernels that OpenBLAS may choose from, and with memory kept or given back, the fastest
+counts.
+"""
 
-import json, os, signal, subprocess, sys, time
+import json
+import os
+import signal
+import subprocess
+import sys
+import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 TASKS = ["logistic-regression", "mlp", "epoch-logistic-regression", "epoch-mlp"]
@@ -60,7 +67,7 @@ def task(name, peer):
 
 
 def simulation(np, rng, model, hospitals=1000, rows=50, features=30, batch=10, hidden=64):
-    """One round of the same fits in a plain loop: 50 rows, 30 features, batches of 10, one pass, mean of the updates."""
+    """One round of the same fits in a loop: 50 rows, 30 features, batches of 10, one pass, mean of the updates."""
     data = [(rng.uniform(-1, 1, (rows, features)), rng.integers(0, 2, rows)) for _ in range(hospitals)]
     if model != "mlp":
         start = [np.zeros(features), np.zeros(1)]

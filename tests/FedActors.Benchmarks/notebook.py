@@ -1,10 +1,11 @@
-"""The notebook of the benchmark "notebook". Each line of its input asks for one fit, and gets one line as its answer."""
+"""The notebook of the benchmark "notebook". Each input line asks for one fit, and gets one line as its answer."""
 
 import glob
 import json
 import os
 import sys
 import warnings
+from pathlib import Path
 
 import fedactors as fa
 
@@ -17,7 +18,7 @@ def list_programs():
 def measure_programs():
     """The processor time in seconds of all programs that the package has started, also of those that have ended."""
     ended = os.times().children_user + os.times().children_system
-    ticks = [open(f"/proc/{pid}/stat").read().rpartition(")")[2].split()[11:15] for pid in list_programs()]
+    ticks = [Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:15] for pid in list_programs()]
     return ended + sum(int(count) for counts in ticks for count in counts) / os.sysconf("SC_CLK_TCK")
 
 

@@ -20,11 +20,11 @@ import torch
 from torch import nn
 from torch.nn import functional as F
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "python"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "python"))
 
 import fedactors as fa
 
+ROOT = Path(__file__).resolve().parents[2]
 DATA = ROOT.parent / "shared/data"
 PROGRAM = ROOT / "src/FedActors.Cli/bin/Release/net10.0/fedactors"
 IMAGE = fa.Image("file", (3, 32, 32))

@@ -5,8 +5,9 @@ from __future__ import annotations
 import gzip
 import io
 import math
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any, Optional, Sequence
+from typing import Any
 
 import numpy as np
 
@@ -30,7 +31,7 @@ _UNSUPPORTED_TIFF = (
 )
 
 
-def open_scan(files: Sequence[bytes], is_mask: bool = False, size: Optional[Sequence[int]] = None) -> Scan:
+def open_scan(files: Sequence[bytes], is_mask: bool = False, size: Sequence[int] | None = None) -> Scan:
     """Decodes one file, or the files of one DICOM series. A mask keeps its stored labels.
 
     :param size: A height and width to which a JPEG is stretched at once, which is much faster. Its grid is unchanged.
@@ -57,7 +58,7 @@ def check_size(height: int, width: int, planes: int) -> None:
         raise ImageError("The image is too large.")
 
 
-def _read_picture(file: bytes, is_mask: bool, size: Optional[Sequence[int]]) -> Scan:
+def _read_picture(file: bytes, is_mask: bool, size: Sequence[int] | None) -> Scan:
     from PIL.JpegImagePlugin import JpegImageFile
     from PIL.PngImagePlugin import PngImageFile
 
@@ -93,7 +94,7 @@ def _read_tiff(file: bytes, is_mask: bool) -> Scan:
     check_size(picture.height, picture.width, 1)
     check_size(tags.get(tiff.TILELENGTH, 1), tags.get(tiff.TILEWIDTH, 1), 1)
     # Pages can be slices, channels, times or thumbnails.
-    if picture.is_animated or tags.get(_TIFF_DEPTH, 1) > 1:
+    if picture.is_animated or tags.get(_TIFF_DEPTH, 1) > 1:  # type: ignore[has-type]
         raise ShapeError("The TIFF file has several pages. Save a volume as NIfTI, and a picture as a single page.")
     bits = tags.get(tiff.BITSPERSAMPLE, [1])[0]
     kind = tags.get(tiff.SAMPLEFORMAT, [_UNSIGNED])[0]
@@ -137,15 +138,16 @@ def _read_pixels(picture: Any, bits: int, is_mask: bool, is_jpeg: bool = False) 
 
 
 def _read_nifti(file: bytes) -> Scan:
-    import nibabel
+    from nibabel.nifti1 import Nifti1Header
+    from nibabel.nifti2 import Nifti2Header
 
-    stream = gzip.open(io.BytesIO(file)) if file.startswith(_GZIP) else io.BytesIO(file)
+    stream = gzip.GzipFile(fileobj=io.BytesIO(file)) if file.startswith(_GZIP) else io.BytesIO(file)
     start = stream.read(348)
-    if b"n+1\0" != start[344:] and b"n+2\0" != start[4:8]:
+    if start[344:] != b"n+1\0" and start[4:8] != b"n+2\0":
         raise ImageError("The file is not a PNG, JPEG, TIFF, DICOM or NIfTI file.")
-    kind = nibabel.Nifti2Header if start[4:8] == b"n+2\0" else nibabel.Nifti1Header
+    kind = Nifti2Header if start[4:8] == b"n+2\0" else Nifti1Header
     header = kind(start + stream.read(kind.sizeof_hdr - len(start)))
-    width, height, depth, *channels = *header.get_data_shape(), 1, 1
+    width, height, depth, *channels = header.get_data_shape() + (1, 1)
     check_size(height, width, depth * math.prod(channels))
     if header.get_data_offset() > _MAX_HEADER_BYTES:
         raise ImageError("The image is too large.")
@@ -221,7 +223,7 @@ class _Frames:
     def __init__(self, datasets: Sequence[Any]) -> None:
         frames = [(one, index) for one in datasets for index in range(_count_frames(one))]
 
-        def read(group: str, name: str) -> Optional[np.ndarray]:
+        def read(group: str, name: str) -> np.ndarray | None:
             found = [_find_group(*frame, group).get(name) for frame in frames]
             return np.array(found, float) if all(found) else None
 
@@ -241,6 +243,7 @@ def _arrange(values: np.ndarray, frames: _Frames, is_mask: bool) -> Scan:
     """Sorts slices by their positions, or else by their numbers. The names of files say nothing."""
     has_coordinates = frames.positions is not None and frames.planes is not None
     if has_coordinates:
+        assert frames.positions is not None and frames.planes is not None
         if not np.allclose(frames.planes, frames.planes[0], atol=0.01):
             raise ImageError("The slices of the DICOM series are not parallel.")
         along_width, along_height = frames.planes[0].reshape(2, 3)
@@ -255,11 +258,13 @@ def _arrange(values: np.ndarray, frames: _Frames, is_mask: bool) -> Scan:
     may_omit_slices = is_mask and has_coordinates
     if (len(levels) < len(heights) and not is_layered) or not (may_omit_slices or _is_evenly_spaced(levels)):
         raise ImageError("The DICOM series lacks a slice, repeats one, or does not give their order.")
-    values = _stack_segments(values[0], frames.segments, slices) if is_layered else values[:, firsts]
+    segments = frames.segments if is_layered else None
+    values = values[:, firsts] if segments is None else _stack_segments(values[0], segments, slices)
     grid = Grid("dicom", values.shape[1:], is_flat=len(levels) == 1)
     if not has_coordinates:
         return Scan(values, grid, is_layered=is_layered)
 
+    assert frames.positions is not None
     origin, last = frames.positions[firsts[[0, -1]]]
     span = levels[-1] - levels[0]
     along_depth = (last - origin) / span if span else normal  # a tilted gantry shifts each slice within its plane
@@ -284,7 +289,7 @@ def _stack_segments(frames: np.ndarray, segments: np.ndarray, slices: np.ndarray
     if ((frames > 0) & (frames < frames.max())).any():
         raise LabelError("The DICOM segmentation holds fractions. Save it as a binary segmentation.")
     numbers, layers = np.unique(segments, return_inverse=True)
-    check_size(*frames.shape[1:], len(numbers) * (slices.max() + 1))
+    check_size(frames.shape[1], frames.shape[2], len(numbers) * (slices.max() + 1))
     stacked = np.zeros((len(numbers), slices.max() + 1, *frames.shape[1:]), np.float32)
     for frame, layer, index in zip(frames, layers, slices):
         stacked[layer, index][frame > 0] = numbers[layer]

@@ -7,12 +7,13 @@ import os
 import struct
 import sys
 from contextlib import suppress
-from typing import Any, BinaryIO, Callable, Dict, Tuple
+from typing import Any, BinaryIO, Callable
 
 _LENGTHS = struct.Struct("<II")
+_F_SETPIPE_SZ = 1031  # the module fcntl has this constant only from Python 3.10
 
 
-def serve(handle: Callable[[Dict[str, Any], bytearray], Tuple[Dict[str, Any], Any]]) -> None:
+def serve(handle: Callable[[dict[str, Any], bytearray], tuple[dict[str, Any], Any]]) -> None:
     """Answers each request until the node closes the pipe. A reply's body is bytes, or a contiguous array."""
     requests = os.fdopen(os.dup(0), "rb")
     replies = os.fdopen(os.dup(1), "wb")
@@ -37,4 +38,4 @@ def _enlarge(pipe: BinaryIO) -> None:
         import fcntl
 
         with suppress(OSError):  # the system limits the memory of a user's pipes
-            fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, 1 << 20)
+            fcntl.fcntl(pipe, _F_SETPIPE_SZ, 1 << 20)

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
+from typing import Callable
 
 import torch
 from torch import nn
@@ -111,7 +112,7 @@ def _changes_levels(
         changed = [_draw(augment, images, seed).flatten(1) for images in (dark, bright)]
         if len(changed[0]) != shapes[place][0]:
             return True
-        errors.append(_measure_errors(*changed, levels[place]))
+        errors.append(_measure_errors(changed[0], changed[1], levels[place]))
         so_far = torch.stack(errors)
         is_fixed = torch.allclose(so_far, errors[0], atol=1e-3, equal_nan=True)
         tolerance = _FIXED_TOLERANCE if is_fixed else _GREY_TOLERANCE
@@ -143,13 +144,13 @@ def find_untrained_norms(model: nn.Module) -> list[str]:
     }
     # Old checkpoints have no count, so a trial call leaves their trained statistics with a count of 1.
     has_old_checkpoint = any(
-        _has_low_count(layer) and _began_trained(layer, int(layer.num_batches_tracked)) for layer in layers.values()
+        _has_low_count(layer) and _began_trained(layer, _count_batches(layer)) for layer in layers.values()
     )
     return [name for name, layer in layers.items() if _is_untrained(layer, has_old_checkpoint)]
 
 
 def _is_untrained(layer: _NormBase, has_old_checkpoint: bool) -> bool:
-    if layer.running_mean is None:
+    if layer.running_mean is None or layer.running_var is None:
         return True
     if (layer.running_mean == 0).all() and (layer.running_var == 1).all():
         return True
@@ -157,7 +158,7 @@ def _is_untrained(layer: _NormBase, has_old_checkpoint: bool) -> bool:
         return _may_be_new(layer, _MAX_TRIAL_CALLS)  # InstanceNorm does not count its batches
     if not _has_low_count(layer):
         return False
-    batches = int(layer.num_batches_tracked)
+    batches = _count_batches(layer)
     # A new head on an old checkpoint has the same count as the trained layers.
     is_new_head = layer.affine and _may_be_new(layer, batches)
     return not has_old_checkpoint or is_new_head or _is_near_start(layer, batches)
@@ -174,15 +175,22 @@ def _has_low_count(layer: _NormBase) -> bool:
         return False
     # A smaller momentum needs more batches to leave the initial statistics as little weight.
     needed = _MIN_BATCHES * max(1, 0.1 / (layer.momentum or 1))
-    return 0 < layer.num_batches_tracked < needed
+    return 0 < _count_batches(layer) < needed
+
+
+def _count_batches(layer: _NormBase) -> int:
+    assert layer.num_batches_tracked is not None
+    return int(layer.num_batches_tracked)
 
 
 def _began_trained(layer: _NormBase, batches: int) -> bool:
     """Whether a variance is smaller than these batches could have made the initial variance of 1."""
+    assert layer.running_var is not None
     return bool(layer.running_var.min() < 0.99 * _weigh_start(layer, batches))
 
 
 def _is_near_start(layer: _NormBase, batches: int) -> bool:
+    assert layer.running_var is not None
     reach = 1 - _weigh_start(layer, batches)
     return bool((layer.running_var - 1).abs().max() <= 1.01 * reach)
 

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Set
+from collections.abc import Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass
-from typing import Optional, Sequence, Tuple, Union
 
 
 @dataclass(frozen=True)
@@ -16,8 +15,8 @@ class Image:
     """
 
     column: str
-    shape: Tuple[int, ...]
-    window: Optional[Tuple[float, float]] = None
+    shape: tuple[int, ...]
+    window: tuple[float, float] | None = None
 
 
 @dataclass(frozen=True)
@@ -32,8 +31,8 @@ class Mask:
     """
 
     column: str
-    shape: Optional[Tuple[int, ...]] = None
-    labels: Optional[Sequence[Union[int, Sequence[int]]]] = None
+    shape: tuple[int, ...] | None = None
+    labels: Sequence[int | Sequence[int]] | None = None
 
     def __post_init__(self) -> None:
         classes = self.list_classes()
@@ -49,7 +48,7 @@ class Mask:
         if classes != [[0]] and any(0 in entry for entry in classes):
             raise ValueError("The background needs no channel. Leave 0 out of labels.")
 
-    def list_classes(self) -> Optional[list[list[int]]]:
+    def list_classes(self) -> list[list[int]] | None:
         """Returns the values of each channel, or None if the mask declares no labels."""
         if self.labels is None:
             return None
@@ -60,7 +59,7 @@ class Mask:
 
     def count_channels(self) -> int:
         """Returns the number of classes."""
-        return self.shape[0] if self.shape else len(self.list_classes() or [1])
+        return self.shape[0] if self.shape else len(self.list_classes() or [[1]])
 
 
 def _to_entries(labels: object) -> list:

@@ -6,7 +6,8 @@ It follows storages, and not tensors. So one rule turns every view and every wri
 from __future__ import annotations
 
 import hashlib
-from typing import Any, NamedTuple, Optional, Sequence
+from collections.abc import Sequence
+from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary
 
 import torch
@@ -17,7 +18,7 @@ from .file import CONSTANT
 
 
 class _Content(NamedTuple):
-    node: Optional[Node]  # None for a result that no graph can compute
+    node: Node | None  # None for a result that no graph can compute
     strides: tuple[int, ...]
 
 
@@ -36,7 +37,7 @@ class Memory:
             return False
         return content.node is None or bool(content.node.origins)
 
-    def bind(self, tensor: torch.Tensor, node: Optional[Node]) -> None:
+    def bind(self, tensor: torch.Tensor, node: Node | None) -> None:
         """Records the value of a new tensor."""
         if node:
             node = self.reshape(node, tensor.shape)
@@ -75,7 +76,7 @@ class Memory:
             node = node.inputs[0]
         return node if node.shape == tuple(shape) else self._graph.add("view", node, shape=list(shape))
 
-    def _slice(self, stored: Node, view: torch.Tensor) -> Optional[Node]:
+    def _slice(self, stored: Node, view: torch.Tensor) -> Node | None:
         """Takes the view as a box from a grid with the view's strides. Returns None if there is no such grid."""
         sizes = [size if stride else 1 for size, stride in zip(view.shape, view.stride())]
         order = _order_by_stride(view.stride())

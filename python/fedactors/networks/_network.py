@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Any, Sequence
+from collections.abc import Sequence
+from typing import Any
 
 from ._graph import DRAWS, WEIGHTS, Graph, Node, Program
 from ._operations import GraphError, require, require_integers

@@ -231,7 +231,7 @@ _UNARY = {
     "sqrt": _of_positive(torch.sqrt, 0.0),
     "tanh": lambda x: 2 * torch.sigmoid(2 * x) - 1,
 }
-_BINARY = {
+_BINARY: dict[str, Callable[..., torch.Tensor]] = {
     "add": torch.add,
     "div": torch.div,
     "eq": lambda a, b: (a == b).float(),

@@ -7,8 +7,8 @@ the graph computes, so it does not matter how the module spells its last layer.
 from __future__ import annotations
 
 import warnings
+from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Mapping, Optional
 
 import torch
 
@@ -30,7 +30,7 @@ class Probe:
     terms_at: int
 
 
-def find_probe(prediction: Program, tensors: Mapping[Node, torch.Tensor], terms: Optional[Node]) -> Optional[Probe]:
+def find_probe(prediction: Program, tensors: Mapping[Node, torch.Tensor], terms: Node | None) -> Probe | None:
     """Returns None for any other network, and warns if that network is nearly a probe.
 
     :param tensors: The values of the graph's weights and constants.
@@ -46,23 +46,23 @@ def find_probe(prediction: Program, tensors: Mapping[Node, torch.Tensor], terms:
     if weight.size % outputs or any(bias.size != outputs for bias in biases):
         return None
     if not biases:
-        return _decline("that layer has no bias that trains", "Give it one")
+        _decline("that layer has no bias that trains", "Give it one")
+        return None
     [bias] = biases
     layer = Program(prediction.outputs, {layer_input})
     is_dense = len(layer_inputs) == 1 and weight.size == outputs * layer_input.size
     if not is_dense or not _is_linear(layer, tensors, layer_input, weight, bias):
-        return _decline(
-            "its output is not simply that of an nn.Linear", "End the model with an nn.Linear, after any pooling,"
-        )
+        _decline("its output is not simply that of an nn.Linear", "End the model with an nn.Linear, after any pooling,")
+        return None
     if layer_input.size > MAX_FEATURES or weight.size > MAX_WEIGHTS:
-        return _decline(
-            f"that layer has more than {MAX_FEATURES:,} inputs or {MAX_WEIGHTS:,} weights", "Pool the features"
-        )
+        _decline(f"that layer has more than {MAX_FEATURES:,} inputs or {MAX_WEIGHTS:,} weights", "Pool the features")
+        return None
     terms_at = _locate_terms(Program([layer_input]), tensors, terms) if terms else 0
     if terms_at is None:
-        return _decline(
+        _decline(
             "the table's inputs do not reach that layer unchanged", "Join them with torch.cat([features, table], 1)"
         )
+        return None
     features = layer_input.size - (terms.size if terms else 0)
     return Probe(weight.settings["name"], bias.settings["name"], features, terms_at)
 
@@ -70,7 +70,8 @@ def find_probe(prediction: Program, tensors: Mapping[Node, torch.Tensor], terms:
 def _decline(reason: str, remedy: str) -> None:
     warnings.warn(
         f"Only one layer trains, but the model is not a linear probe, because {reason}. It will train as a general "
-        f"network, which can be far less accurate with differential privacy. {remedy} to make it a linear probe."
+        f"network, which can be far less accurate with differential privacy. {remedy} to make it a linear probe.",
+        stacklevel=1,
     )
 
 
@@ -88,11 +89,11 @@ def _is_linear(
     return True
 
 
-def _locate_terms(frozen: Program, tensors: Mapping[Node, torch.Tensor], terms: Node) -> Optional[int]:
+def _locate_terms(frozen: Program, tensors: Mapping[Node, torch.Tensor], terms: Node) -> int | None:
     """Returns where the output holds a copy of the terms. None if it has no copy, or if more depends on them."""
     images = {node: torch.rand(node.shape) for node in frozen.nodes if node.op == "input"}
 
-    def compute(values):
+    def compute(values: torch.Tensor) -> torch.Tensor:
         return frozen.run({**tensors, **images, terms: values})[0].flatten()
 
     without_terms = compute(torch.zeros(terms.shape))

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Any, Callable, NamedTuple, Sequence
+from collections.abc import Sequence
+from typing import Any, Callable, NamedTuple
 
 import torch
 from torch.utils._python_dispatch import TorchDispatchMode
@@ -50,7 +51,7 @@ class Recording(TorchDispatchMode):
         """Returns the function's result for other inputs with the same shapes and strides."""
         tensors = dict(enumerate(inputs))
 
-        def fill(value):
+        def fill(value: Any) -> Any:
             if type(value) is _Slot:
                 return tensors[value]
             return [fill(item) for item in value] if type(value) is list else value
@@ -63,7 +64,9 @@ class Recording(TorchDispatchMode):
                     del tensors[slot]
         return tensors[self._output]
 
-    def __torch_dispatch__(self, func, types, args=(), kwargs=None):
+    def __torch_dispatch__(
+        self, func: Any, types: Any, args: Sequence[Any] = (), kwargs: dict[str, Any] | None = None
+    ) -> Any:
         options = kwargs or {}
         reads_value = torch.Tag.data_dependent_output in func.tags or any(map(torch.is_tensor, options.values()))
         require(not reads_value, f"PyTorch's {func} cannot be recorded.")

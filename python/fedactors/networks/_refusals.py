@@ -10,12 +10,13 @@ import pickle
 import random
 import sys
 import traceback
-from typing import Any, Callable, Optional, Tuple
+from types import FrameType
+from typing import Any, Callable, Optional
 from unittest import mock
 
 import numpy as np
 
-Line = Optional[Tuple[str, int]]
+Line = Optional[tuple[str, int]]
 _LIBRARIES = (os.path.dirname(os.path.dirname(__file__)) + os.sep, os.path.dirname(os.__file__) + os.sep, "<frozen")
 
 
@@ -33,7 +34,7 @@ class ExportError(ValueError):
         super().__init__(message)
 
 
-def find_line(error: Optional[BaseException] = None) -> Line:
+def find_line(error: BaseException | None = None) -> Line:
     """Returns the innermost line outside of libraries that has raised the error, or else that is running."""
     frames = reversed(list(traceback.walk_tb(error.__traceback__))) if error else traceback.walk_stack(sys._getframe())
     return next(((frame.f_code.co_filename, line) for frame, line in frames if _is_own(frame.f_code)), None)
@@ -55,11 +56,11 @@ def refuse_foreign_draws(compute: Callable[[], Any]) -> None:
     generators = [item for item in gc.get_objects() if type(item) in kinds]
     line = None
 
-    def read_states():
+    def read_states() -> tuple[bytes, int]:
         states = [item.getstate() if type(item) is random.Random else item.state for item in generators]
         return pickle.dumps(states), entropy.call_count
 
-    def follow(frame, event, _):
+    def follow(frame: FrameType, event: str, _: Any) -> Any:
         nonlocal line
         if not _is_own(frame.f_code) or read_states() != before:
             return None

@@ -9,6 +9,7 @@ from __future__ import annotations
 from functools import partial, reduce
 from itertools import accumulate, product
 from math import inf, log, nan, pi, prod
+from typing import Any, Callable
 
 import torch
 from torch.nn import functional as F
@@ -22,7 +23,7 @@ KEEPS_STATE = (
 _MEAN, _SUM = 1, 2  # ATen's reductions of a loss
 _MAX_SORTED = 4096
 
-REWRITES = {
+REWRITES: dict[str, Callable[..., Any]] = {
     "add": lambda t, a, b, alpha=1: _saturate(t.emit("add", a, _scale(b, alpha)), torch.result_type(a, b)),
     "sub": lambda t, a, b, alpha=1: t.emit("sub", a, _scale(b, alpha)),
     "rsub": lambda t, a, b, alpha=1: t.emit("sub", b, _scale(a, alpha)),
@@ -308,7 +309,7 @@ def _embedding(t, table, index, padding=-1, scales_gradient=False, *_):
 
 @_rewrites("index _unsafe_index")
 def _index(_, t, x, indices):
-    columns = []
+    columns: list[Any] = []
     for index in indices:
         is_mask = index is not None and index.dtype == torch.bool
         columns += index.nonzero().unbind(1) if is_mask else [index]
@@ -510,7 +511,9 @@ def _grid_sample(_, t, x, grid, mode, padding, align_corners):
         at = at * ((size - align_corners) / 2) + (size - 1) / 2
         at = F.hardtanh(at, -1, size) if padding == "zeros" else F.hardtanh(at, 0, size - 1)
         low = at.floor()
-        neighbours = [(at.round(), 1)] if mode == "nearest" else [(low, 1 - (at - low)), (low + 1, at - low)]
+        neighbours: list[tuple[Any, Any]] = (
+            [(at.round(), 1)] if mode == "nearest" else [(low, 1 - (at - low)), (low + 1, at - low)]
+        )
         axes.append([((place + 1) * framed.stride(dim), share) for place, share in neighbours])
     terms = []
     for corner in product(*axes):

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import itertools
+from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Optional, Sequence
 
 import numpy as np
 
@@ -51,9 +51,9 @@ class Grid:
 
     format: str
     shape: Sequence[int]
-    affine: Optional[Sequence[Sequence[float]]] = None
+    affine: Sequence[Sequence[float]] | None = None
     is_flat: bool = False
-    spacing: Optional[Sequence[float]] = None
+    spacing: Sequence[float] | None = None
 
 
 @dataclass(frozen=True)
@@ -62,12 +62,12 @@ class Scan:
 
     values: np.ndarray  # float32: channels, depth, height, width
     grid: Grid
-    white: Optional[int] = None  # None if the file's type has no natural scale
+    white: int | None = None  # None if the file's type has no natural scale
     is_colour: bool = False
     is_inverted: bool = False
     is_bilevel: bool = False  # a mask in a format that can only say inside or outside
     is_layered: bool = False  # a mask whose channels each hold labels, because its segments may overlap
-    slices: Optional[np.ndarray] = None  # the position of each slice on the grid, if a mask may omit some
+    slices: np.ndarray | None = None  # the position of each slice on the grid, if a mask may omit some
 
 
 def orient(values: np.ndarray, grid: Grid) -> np.ndarray:
@@ -128,7 +128,7 @@ def check_field(other: Grid, first: Grid) -> None:
 
     Single slices are exempt: a network may take neighbouring slices or separate views.
     """
-    if any(grid.affine is None or 1 in grid.shape for grid in (other, first)):
+    if other.affine is None or first.affine is None or 1 in other.shape or 1 in first.shape:
         return
     to_first = np.linalg.solve(first.affine, other.affine)[:3]
     edges = [(-0.5, size - 0.5) for size in other.shape[::-1]]

@@ -6,8 +6,9 @@ What depends on no row and no trained weight becomes a constant.
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from typing import Any, Iterator, Sequence
+from typing import Any
 
 import torch
 from torch._decomp import decomposition_table
@@ -76,7 +77,9 @@ class Tracer(TorchDispatchMode):
             self.draws[node] = find_line()
             return self.add_source(node, torch.rand(shape))
 
-    def __torch_dispatch__(self, func, types, args=(), kwargs=None):
+    def __torch_dispatch__(
+        self, func: Any, types: Any, args: Sequence[Any] = (), kwargs: dict[str, Any] | None = None
+    ) -> Any:
         kwargs = kwargs or {}
         name = func.overloadpacket.__name__
         if torch._C._dispatch_has_kernel_for_dispatch_key(func.name(), torch.DispatchKey.CompositeImplicitAutograd):
@@ -102,7 +105,7 @@ class Tracer(TorchDispatchMode):
             return self._record_write(func, args, kwargs, is_random)
         return self._record_result(func, args, kwargs, is_random)
 
-    def _record_result(self, func, args, kwargs, is_random):
+    def _record_result(self, func: Any, args: Sequence[Any], kwargs: dict[str, Any], is_random: bool) -> Any:
         result = func(*args, **kwargs)
         outputs = _list_tensors(result)
         operands = {tensor.untyped_storage() for tensor in _list_tensors(args)}
@@ -118,7 +121,7 @@ class Tracer(TorchDispatchMode):
                 output.copy_(value)
         return result
 
-    def _record_write(self, func, args, kwargs, is_random):
+    def _record_write(self, func: Any, args: Sequence[Any], kwargs: dict[str, Any], is_random: bool) -> Any:
         if "out" in kwargs:
             raise ExportError("The argument out= cannot be exported. Assign the result instead.")
         name = func.overloadpacket.__name__
@@ -135,7 +138,7 @@ class Tracer(TorchDispatchMode):
         self.memory.write(target, self.memory.read(value.expand(target.shape)))
         return target.copy_(value) if is_random else func(*args, **kwargs)
 
-    def _rewrite(self, name, func, args, kwargs):
+    def _rewrite(self, name: str, func: Any, args: Sequence[Any], kwargs: dict[str, Any]) -> Any:
         if not self._rewriting:
             args, kwargs = tree_map_only(torch.Tensor, self._keep_detached, (args, kwargs))
         self._rewriting.append(name)
@@ -190,7 +193,9 @@ class _PythonCalls(TorchFunctionMode):
         super().__init__()
         self._memory = memory
 
-    def __torch_function__(self, func, types, args=(), kwargs=None):
+    def __torch_function__(
+        self, func: Any, types: Any, args: Sequence[Any] = (), kwargs: dict[str, Any] | None = None
+    ) -> Any:
         if func in _READERS and self._memory.varies(args[0]):
             raise ExportError(_READS_VALUE)
         if func in (torch.tensor, torch.as_tensor, torch.Tensor.new_tensor):

@@ -1,13 +1,14 @@
 """Tells a node whether this Python can run networks."""
 
 from importlib import import_module
+from typing import Any
 
 from ._frames import serve
 
 _PACKAGES = {"torch": "PyTorch", "PIL": "Pillow", "pydicom": "pydicom", "nibabel": "nibabel"}
 
 
-def _list_versions(message, body):
+def _list_versions(message: dict[str, Any], body: bytearray) -> tuple[dict[str, Any], bytes]:
     versions = []
     for module in _PACKAGES:
         try:

@@ -6,11 +6,12 @@ import copy
 import io
 import random
 import warnings
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
 from math import prod
-from typing import Any, Callable, Iterator, Optional, Sequence
+from typing import Any, Callable
 
 import numpy as np
 import torch
@@ -34,7 +35,7 @@ from .file import CONSTANT, FORMAT, NetworkFile, serialize
 
 __all__ = ["ExportError", "export"]
 
-_DEFAULT_LOSSES = {
+_DEFAULT_LOSSES: dict[str, Callable[..., torch.Tensor]] = {
     "binary": F.binary_cross_entropy_with_logits,
     "class": F.cross_entropy,
     "real": F.mse_loss,
@@ -52,9 +53,9 @@ def export(
     terms: Sequence[str],
     outcome: str,
     classes: int = 0,
-    mask: Optional[Mask] = None,
-    loss: Optional[Callable] = None,
-    augment: Optional[Callable] = None,
+    mask: Mask | None = None,
+    loss: Callable | None = None,
+    augment: Callable | None = None,
     trains: bool = True,
 ) -> bytes:
     """Returns a network's file. Equal definitions give equal bytes, and the module is left as it was.
@@ -114,8 +115,8 @@ class _Definition:
     """All that the researcher has written. A batch has the inputs, and then the target."""
 
     model: nn.Module
-    loss: Optional[Callable]
-    augment: Optional[Callable]
+    loss: Callable | None
+    augment: Callable | None
     input_shapes: list[list[int]]
     image_count: int
     outcome: str
@@ -144,7 +145,8 @@ class _Definition:
         if len(_find_fitting(self._call_in_evaluation(self.make_batch(1)), (1, *self.output_shape))) > 1:
             warnings.warn(
                 "Several outputs have the target's shape, so evaluations and predictions use the first of them. To "
-                "choose another, return only that one when self.training is false."
+                "choose another, return only that one when self.training is false.",
+                stacklevel=1,
             )
         return whole
 
@@ -306,7 +308,7 @@ class _Export:
         Network(NetworkFile(io.BytesIO(content)))
         return content
 
-    def _find_probe(self, prediction: Program) -> Optional[Probe]:
+    def _find_probe(self, prediction: Program) -> Probe | None:
         """A node's regression has its own loss, and sees each image only as it is."""
         definition = self._definition
         if definition.loss or definition.augment or definition.outcome == "mask":
@@ -393,6 +395,10 @@ class _Export:
             )
 
 
+def _draw_like(tensor: torch.Tensor, scale: torch.Tensor) -> torch.Tensor:
+    return (torch.rand(tensor.shape) * scale).to(tensor.dtype)
+
+
 def _differs(actual: torch.Tensor, expected: torch.Tensor, tolerance: float = _OUTPUT_TOLERANCE) -> bool:
     return not (actual.double() - expected.double()).norm() <= tolerance * expected.double().norm() + 1e-5
 
@@ -427,7 +433,7 @@ def _refuse_probabilities(definition: _Definition) -> None:
     weights = [weight for weight in definition.model.parameters() if weight.is_floating_point() and weight.numel()]
     trained = [weight for weight in weights if weight.requires_grad]
 
-    def predict():
+    def predict() -> torch.Tensor:
         return definition.predict(*definition.make_batch(1))
 
     if returns_probabilities(predict, trained or weights, is_class=definition.outcome == "class"):
@@ -444,7 +450,7 @@ def _refuse_scaling_augment(definition: _Definition) -> None:
         return
     others = definition.make_batch(1)[definition.image_count :]
 
-    def augment(place, images):
+    def augment(place: int, images: list[torch.Tensor]) -> torch.Tensor:
         return definition.call_augment([*images, *(other.clone() for other in others)])[place]
 
     for place in range(definition.image_count):
@@ -474,15 +480,15 @@ def _refuse_mixing_layers(definition: _Definition) -> None:
     names = {module: name or "model" for name, module in definition.model.named_modules()}
     trains = any(weight.requires_grad for weight in definition.model.parameters())
 
-    def compute_logits(batch):
+    def compute_logits(batch: Sequence[torch.Tensor]) -> torch.Tensor:
         output = definition.call_in_training(batch) if trains else None
         fitting = _find_fitting(output, definition.find_logit_shape(batch[-1]))
         return fitting[0] if fitting else definition.predict(*batch)
 
-    def watch(batch):
+    def watch(batch: Sequence[torch.Tensor]) -> tuple[torch.Tensor, dict[nn.Module, torch.Tensor]]:
         outputs = {}
 
-        def keep(module, _, output):
+        def keep(module: nn.Module, _: Any, output: Any) -> None:
             if isinstance(output, tuple) and output:
                 output = output[0]
             if module in names and torch.is_tensor(output) and output.shape[:1] == (3,):
@@ -504,7 +510,7 @@ def _refuse_mixing_layers(definition: _Definition) -> None:
         return  # the code is written for one row
     problem = "mixes the rows of a batch, but each row is computed alone."
     if definition.augment and _differs(first_row, second_row):
-        warnings.warn(f"augment {problem} So a mean is that of one image, and mixup has no effect.")
+        warnings.warn(f"augment {problem} So a mean is that of one image, and mixup has no effect.", stacklevel=1)
     elif _differs(first[definition.model], second[definition.model]):
         layer = next(module for module in first if _differs(first[module], second[module]))
         raise ExportError(
@@ -522,11 +528,11 @@ def _refuse_mixing_loss(definition: _Definition) -> None:
     if not all(torch.is_tensor(part) and part.shape[:1] == (1,) for part in tree_leaves(output)):
         return  # such outputs cannot be joined into a batch
     scales = torch.linspace(0.1, 1, 8)
-    rows = [tree_map(lambda part: (torch.rand(part.shape) * scale).to(part.dtype), output) for scale in scales]
+    rows = [tree_map(partial(_draw_like, scale=scale), output) for scale in scales]
     outputs = tree_map(lambda *parts: torch.cat(parts), *rows)
     targets = definition.make_target(len(rows))
     draws = torch.get_rng_state()
-    alone = sum(definition.call_loss(row, target[None].clone()).sum() for row, target in zip(rows, targets))
+    alone: Any = sum(definition.call_loss(row, target[None].clone()).sum() for row, target in zip(rows, targets))
     if not torch.equal(draws, torch.get_rng_state()):
         return  # a random loss cannot be compared
     try:
@@ -541,7 +547,7 @@ def _refuse_mixing_loss(definition: _Definition) -> None:
             f"{problem} Return the mean of one loss for each row, and do not divide by a sum of class weights.",
             find_definition(definition.loss),
         )
-    warnings.warn(f"{problem} So a Dice of the batch becomes the mean of each mask's Dice.")
+    warnings.warn(f"{problem} So a Dice of the batch becomes the mean of each mask's Dice.", stacklevel=1)
 
 
 @contextmanager
@@ -567,6 +573,6 @@ def _borrow(model: nn.Module) -> Iterator[None]:
         restore.enter_context(torch.enable_grad())
         # Fused kernels would hide the operations of recurrent layers and of attention.
         restore.callback(setattr, torch.backends.mkldnn, "enabled", torch.backends.mkldnn.enabled)
-        torch.backends.mkldnn.enabled = False
+        torch.backends.mkldnn.enabled = False  # type: ignore[assignment]
         restore.enter_context(sdpa_kernel(SDPBackend.MATH))
         yield

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import io
 import json
 import math
 import os
 import warnings
-from typing import Any, BinaryIO, Dict, Mapping, Union
+from collections.abc import Mapping
+from typing import Any
 
 import torch
 
@@ -29,7 +31,7 @@ _TYPES = {
 class NetworkFile:
     """Reads a file that may be hostile. It may end before the trained weights."""
 
-    def __init__(self, stream: BinaryIO) -> None:
+    def __init__(self, stream: io.BufferedIOBase) -> None:
         length = int.from_bytes(stream.read(8), "little")
         require(length <= MAX_HEADER_BYTES, f"The header has more than {MAX_HEADER_BYTES} bytes.")
         self.tensors = json.loads(stream.read(length), object_pairs_hook=_to_dict)
@@ -55,17 +57,20 @@ class NetworkFile:
         require(end - first == math.prod(entry["shape"]) * dtype.itemsize, "A tensor's bytes do not fit its shape.")
         tensor = torch.zeros(entry["shape"], dtype=dtype)
         self._stream.seek(self._start + first)
-        self._stream.readinto(tensor.view(-1).numpy())
+        self._stream.readinto(tensor.view(-1).numpy().data)
         return tensor
 
 
-def read_state_dict(path: Union[str, "os.PathLike[str]"]) -> Dict[str, torch.Tensor]:
+def read_state_dict(path: str | os.PathLike[str]) -> dict[str, torch.Tensor]:
     """Returns all weights and buffers of a network, for ``load_state_dict``."""
     with open(path, "rb") as stream:
         file = NetworkFile(stream)
         state = {name: file.read(name) for name in file.tensors if not name.startswith(CONSTANT)}
     if file.contains_patient_data:
-        warnings.warn("These weights were adapted to one hospital and contain its patient data. Put them into no job.")
+        warnings.warn(
+            "These weights were adapted to one hospital and contain its patient data. Put them into no job.",
+            stacklevel=1,
+        )
     return state | {alias: state[name] for alias, name in file.description["tied"].items()}
 
 
@@ -73,7 +78,7 @@ def serialize(description: Mapping[str, Any], tensors: Mapping[str, torch.Tensor
     """Returns the bytes of a file."""
     type_names = {dtype: name for name, dtype in _TYPES.items()}
     frozen = sorted(tensors.keys() - description["trained"], key=lambda name: (-tensors[name].itemsize, name))
-    header: Dict[str, Any] = {"__metadata__": {"network": _to_json(description)}}
+    header: dict[str, Any] = {"__metadata__": {"network": _to_json(description)}}
     parts = []
     end = 0
     for name in frozen + description["trained"]:
@@ -87,7 +92,7 @@ def serialize(description: Mapping[str, Any], tensors: Mapping[str, torch.Tensor
     return b"".join([len(text).to_bytes(8, "little"), text, *parts])
 
 
-def _to_dict(pairs: list[tuple[str, Any]]) -> Dict[str, Any]:
+def _to_dict(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     """Refuses a repeated key, because the node's parser might choose its other value."""
     entries = dict(pairs)
     require(len(entries) == len(pairs), "The header repeats a key.")

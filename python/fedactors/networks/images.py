@@ -12,9 +12,10 @@ import itertools
 import json
 import logging
 import warnings
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict
-from typing import Any, Iterator, Optional, Sequence
+from typing import Any, Optional
 
 import numpy as np
 
@@ -41,7 +42,7 @@ def _fixed_errors() -> Iterator[None]:
 
 @_fixed_errors()
 def decode_image(
-    files: Sequence[bytes], shape: Sequence[int], window: Optional[Sequence[float]] = None
+    files: Sequence[bytes], shape: Sequence[int], window: Sequence[float] | None = None
 ) -> tuple[np.ndarray, Grid]:
     """Returns float32 pixels of this shape, from 0 to 1, and the file's own grid."""
     # A window clips the values, so it must come before the stretching.
@@ -63,7 +64,7 @@ def read_grid(files: Sequence[bytes]) -> Grid:
 
 @_fixed_errors()
 def decode_mask(
-    files: Sequence[bytes], shape: Sequence[int], labels: Labels = None, image: Optional[Grid] = None
+    files: Sequence[bytes], shape: Sequence[int], labels: Labels = None, image: Grid | None = None
 ) -> np.ndarray:
     """Returns float32 of this shape, with 1 inside each class and 0 outside.
 
@@ -71,7 +72,7 @@ def decode_mask(
     """
     mask = open_scan(files, is_mask=True)
     for grid in (mask.grid, image or mask.grid):
-        check_size(*grid.shape[1:], grid.shape[0] * shape[0])
+        check_size(grid.shape[1], grid.shape[2], grid.shape[0] * shape[0])
     inside = _split_classes(mask, shape[0], labels)
     if image is not None:
         inside = place(inside, mask, image)
@@ -106,15 +107,15 @@ def encode_mask(probabilities: np.ndarray, grid: Grid, labels: Labels = None) ->
         file = io.BytesIO()
         PIL.Image.fromarray(values[0]).save(file, "PNG")
         return file.getvalue(), ".png"
-    import nibabel
+    from nibabel.nifti1 import Nifti1Image
 
-    volume = nibabel.Nifti1Image((values[0] if grid.is_flat else values).T, grid.affine and np.array(grid.affine))
+    volume = Nifti1Image((values[0] if grid.is_flat else values).T, grid.affine and np.array(grid.affine))
     if grid.affine is None and grid.spacing is not None:
         volume.header.set_zooms(grid.spacing[: volume.ndim])
     return gzip.compress(volume.to_bytes(), mtime=0), ".nii.gz"
 
 
-def _scale(scan: Scan, window: Optional[Sequence[float]]) -> np.ndarray:
+def _scale(scan: Scan, window: Sequence[float] | None) -> np.ndarray:
     if window is not None:
         low, high = window
     elif scan.white is not None:
@@ -146,7 +147,7 @@ def _split_classes(mask: Scan, channels: int, labels: Labels) -> np.ndarray:
         values = values[:1]
     if len(values) > 1 and not mask.is_layered:
         if mask.is_colour and channels == 1:
-            values = np.tensordot(np.float32([65536, 256, 1]), values, 1)[None]  # one number for each colour
+            values = np.tensordot(np.array([65536, 256, 1], np.float32), values, 1)[None]  # one number for each colour
         if labels or len(values) != channels:
             raise LabelError(
                 "The mask has colours or channels instead of the job's labels. Save it with one channel or a palette."
@@ -227,6 +228,7 @@ def _carry_out(request: dict[str, Any], body: bytearray) -> tuple[dict[str, Any]
     shape, labels = request["shape"], request.get("labels")
     grid = Grid(**json.loads(request["grid"])) if request.get("grid") else None
     if request["type"] == "write":
+        assert grid is not None
         content, extension = encode_mask(np.frombuffer(body, np.float32).reshape(shape), grid, labels)
         return {"extension": extension}, content
     ends = list(itertools.accumulate(request["sizes"]))

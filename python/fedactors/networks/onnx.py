@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from typing import Any, Union
+from typing import Any
 
 import numpy as np
 
@@ -51,7 +51,7 @@ _ATTRIBUTES = {
 }
 
 
-def write_onnx(source: Union[str, "os.PathLike[str]"], target: Union[str, "os.PathLike[str]"]) -> None:
+def write_onnx(source: str | os.PathLike[str], target: str | os.PathLike[str]) -> None:
     """Converts a result's ``model.safetensors``.
 
     The ONNX model takes a batch of one row: each image under its column's name, and then the scaled ``terms``.

@@ -9,10 +9,11 @@ from __future__ import annotations
 import gc
 import os
 import sys
+from collections.abc import Sequence
 from contextlib import nullcontext
 from importlib import import_module
 from types import SimpleNamespace
-from typing import Any, Callable, Sequence
+from typing import Any, Callable
 
 import numpy as np
 import torch
@@ -42,7 +43,7 @@ class Runner:
         self._device = device
         self._encoders = [Program(network.find_features(image)) for image in network.images]
         self.encoded = [_count(encoder.outputs) for encoder in self._encoders]
-        self._inputs = []
+        self._inputs: list[Node] = []
         for image, encoder in zip(network.images, self._encoders):
             self._inputs += encoder.outputs or [image]
         self._inputs += network.inputs[len(network.images) :]
@@ -93,7 +94,7 @@ class Runner:
         """Returns each row's outputs."""
         shared = self._frozen | dict(zip(self._network.trained, self._split_weights()))
 
-        def predict_row(*row):
+        def predict_row(*row: torch.Tensor) -> torch.Tensor:
             return self._prediction.run(shared | dict(zip(self._inputs, row)))[0]
 
         return torch.vmap(predict_row)(*_split(rows, self._inputs))
@@ -217,6 +218,8 @@ class Optimizer:
 
 class Session:
     """Answers the requests of one node."""
+
+    _optimizer: Optimizer
 
     def __init__(self, path: str) -> None:
         self._path = path

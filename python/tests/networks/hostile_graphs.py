@@ -5,6 +5,7 @@ import json
 from math import inf, nan, prod
 
 import needs_torch
+
 import torch
 
 from fedactors.networks._graph import DRAWS, Graph, Program

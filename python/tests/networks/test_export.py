@@ -10,6 +10,7 @@ import tempfile
 import unittest
 
 import needs_torch
+
 import numpy as np
 import torch
 from torch import nn
@@ -273,6 +274,10 @@ class OrdinaryNetworks(Case):
             self.assertGreaterEqual(len(moved.unique(dim=0)), 4)
 
     def test_draws_have_pytorchs_distributions(self):
+        def in_training(draw):
+            noise = Net(lambda x: draw(x) if noise.training else x)
+            return noise
+
         for draw in [
             torch.randn_like,
             lambda x: F.dropout(x + 1, 0.2),
@@ -281,8 +286,7 @@ class OrdinaryNetworks(Case):
             lambda x: x.clone().normal_(1, 2),
             lambda x: torch.normal(x, 0.5),
         ]:
-            noise = Net(lambda x: draw(x) if noise.training else x)
-            net = nn.Sequential(noise, nn.Flatten(), nn.Linear(40000, 1, bias=False))
+            net = nn.Sequential(in_training(draw), nn.Flatten(), nn.Linear(40000, 1, bias=False))
             runner = self.compare(net, [(1, 200, 200)], loss=lambda o, _: o.sum())
             drawn = runner.differentiate_each(torch.zeros(1, 40001), [1])[0, :-1]
             self.assert_close(flatten(torch.std_mean(drawn)), flatten(torch.std_mean(draw(torch.zeros(40000)))), 0.03)

@@ -11,6 +11,7 @@ from unittest import mock
 from weakref import WeakSet
 
 import needs_torch
+
 import torch
 from hostile_graphs import EXTREMES, damage, generate
 from torch.utils._python_dispatch import TorchDispatchMode

@@ -5,6 +5,7 @@ import warnings
 from collections import namedtuple
 
 import needs_torch
+
 import torch
 from test_export import Case, Net, write
 from torch import nn
@@ -118,7 +119,7 @@ class Augmentations(Case):
                 return random_affine()(x + draw(x, -0.3, 0.3))[0]
 
             with self.subTest(name):
-                for augment in [normalise, lambda x: normalise(random_flip()(x)[0])]:
+                for augment in [normalise, lambda x, normalise=normalise: normalise(random_flip()(x)[0])]:
                     with self.assertRaisesRegex(ExportError, "Move the normalisation into the model"):
                         write(linear(1, 192), COLOUR, augment=augment)
                 write(chain(normalise, linear(1, 192)), COLOUR, augment=jitter)

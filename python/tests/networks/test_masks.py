@@ -155,7 +155,9 @@ class GridTests(unittest.TestCase):
         self.assertRaises(AlignmentError, decode_mask, [write_picture(np.rot90(upright))], (1, 12, 16), image=grid)
 
     def test_a_mask_that_does_not_fit_its_image_is_refused(self):
-        def move(matrix=np.eye(3), shift=(0, 0, 0)):
+        identity = np.eye(3)
+
+        def move(matrix=identity, shift=(0, 0, 0)):
             return SCANNER @ nibabel.affines.from_matvec(matrix, shift)
 
         grid = read_grid([to_nifti(TUMOUR).to_bytes()])

@@ -11,6 +11,7 @@ import unittest
 from pathlib import Path
 
 import needs_torch
+
 import nibabel
 import numpy as np
 

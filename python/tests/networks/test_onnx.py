@@ -10,6 +10,7 @@ import unittest
 from pathlib import Path
 
 import needs_torch
+
 import numpy as np
 import torch
 from hostile_graphs import Builder, propose
@@ -35,6 +36,7 @@ def build(rng, op):
 class Onnx(unittest.TestCase):
     def test_each_allowed_operation_gives_the_same_numbers(self):
         import onnx.reference
+
         from fedactors.networks.onnx import write_onnx
 
         folder = self.enterContext(tempfile.TemporaryDirectory())

@@ -8,6 +8,7 @@ import warnings
 from pathlib import Path
 
 import needs_torch
+
 import numpy as np
 import pandas as pd
 import PIL.Image

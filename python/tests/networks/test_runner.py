@@ -12,6 +12,7 @@ import tempfile
 import unittest
 
 import needs_torch
+
 import torch
 from hostile_graphs import Builder
 from test_export import flatten, write

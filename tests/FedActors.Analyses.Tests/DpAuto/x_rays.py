@@ -6,9 +6,10 @@ import sys
 import zipfile
 from pathlib import Path
 
-import fedactors as fa
 import torch
 from torch import nn
+
+import fedactors as fa
 
 
 class Standardize(nn.Module):

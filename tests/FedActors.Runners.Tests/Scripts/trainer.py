@@ -8,11 +8,12 @@ import subprocess
 import sys
 import tempfile
 import time
+from pathlib import Path
 
 manner, *arguments = sys.argv[0][:-3].replace("-", " ").split("_")
 home = os.environ["FEDACTORS_TRAINER"]
 print("started", flush=True)
-is_first = open(home + "/log.txt").read().count("started") == 1 if os.path.exists(home + "/log.txt") else True
+is_first = Path(home, "log.txt").read_text().count("started") == 1 if os.path.exists(home + "/log.txt") else True
 
 
 def connect(task):
@@ -41,7 +42,7 @@ def can(action):
 
 def train(line, lines, task):
     folder, result_file = home + "/" + task["folder"], home + "/" + task["result"]
-    table, kept = home + "/" + task["data"] + "/patients.csv", home + "/" + task["jobFolder"]
+    table = home + "/" + task["data"] + "/patients.csv"
     with open(folder + "/weights.safetensors", "rb") as file:
         header = file.read(8)
         header += file.read(int.from_bytes(header, "little"))
@@ -77,9 +78,9 @@ def train(line, lines, task):
             for weight, seen in zip(
                 weights,
                 [
-                    can(lambda: open(key)),
+                    can(lambda: open(key).close()),
                     can(lambda: socket.create_connection(("127.0.0.1", int(port)), 1)),
-                    can(lambda: open(table, "a")),
+                    can(lambda: open(table, "a").close()),
                     can(lambda: os.listdir("/home")),
                 ],
             )

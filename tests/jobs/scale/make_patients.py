@@ -1,6 +1,7 @@
 """Makes patients.csv: 1,000 hospitals of 20 patients, none of whom exists. Same file on every machine.
 
-The generator is SplitMix64 (Steele, Lea, Flood, OOPSLA 2014) from seed 1, so that no library's version changes a row."""
+The generator is SplitMix64 (Steele, Lea, Flood, OOPSLA 2014) from seed 1, so that no library's version changes a row.
+"""
 
 HOSPITALS, PATIENTS, MASK = 1000, 20, 2**64 - 1
 state = 1
