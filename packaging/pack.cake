@@ -8,8 +8,6 @@ var work = MakeAbsolute(Directory("artifacts/pack")).FullPath;
 
 Task("PartsList").Does(() =>
 {
-    // Fail now, not after the programs have been compiled.
-    FindPythonTools();
     CleanDirectory(packages);
     Run("dotnet", "restore", "src/FedActors.Cli", "--locked-mode");
     Run("dotnet", "dotnet-CycloneDX", "src/FedActors.Cli/FedActors.Cli.csproj", "--output", work, "--output-format",
@@ -18,6 +16,8 @@ Task("PartsList").Does(() =>
 
 Task("Archives").IsDependentOn("PartsList").DoesForEach(systems, system =>
 {
+    // If the tools are missing, fail before the programs are compiled.
+    FindPythonTools();
     var name = $"fedactors-{version}-{system}";
     var folder = $"{work}/{name}";
     CleanDirectory(folder);
