@@ -27,7 +27,7 @@ public static class EnvironmentRules
 
     internal static Fault Refuse(
         PythonEnvironment environment, string reason,
-        string fix = "Install PyTorch 2, NumPy, Pillow, pydicom and nibabel there, or name another Python.") =>
+        string fix = "Install the packages of fedactors[torch] there, or specify another Python.") =>
         new(NetworkFaults.EnvironmentUnfit,
             $"The Python environment '{environment.Name}' cannot run the job. {UntrustedText.Sanitize(reason)}",
             environment.Where, fix);
