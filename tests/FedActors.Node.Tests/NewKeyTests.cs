@@ -145,14 +145,14 @@ public sealed class NewKeyTests : StudyFixture
         ReplaceKey(Person, "third");
 
         var node = HospitalNode.Read(NodeOf("paris"));
-        var console = new DataOfficer(node, "officer", TimeProvider.System) { Seen = page.ComputeStamp() };
+        var console = new DataOfficer(node, "officer", TimeProvider.System) { ReviewedPageHash = page.ComputeStamp() };
         var shell = new DataOfficer(node, "officer", TimeProvider.System) { SeenKeys = page.NewKeysCode };
         Assert.That(() => console.Decisions.Approve("study"),
             Throws.TypeOf<FaultException>().With.Message.Contain("FA-8114"));
         Assert.That(() => shell.Decisions.Approve("study"),
             Throws.TypeOf<FaultException>().With.Message.Contain("FA-8121"));
         var seen = Officer("paris").Review("study").ComputeStamp();
-        console = new DataOfficer(node, "officer", TimeProvider.System) { Seen = seen };
+        console = new DataOfficer(node, "officer", TimeProvider.System) { ReviewedPageHash = seen };
         Assert.That(console.Decisions.Approve("study", acceptsDifference: true).Verdict, Is.EqualTo(Verdict.Approved));
     }
 

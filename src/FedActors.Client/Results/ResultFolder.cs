@@ -230,7 +230,6 @@ public sealed class ResultFolder(string path)
                 "The folder holds the results of a simulation.", path, "Give another folder with --out."));
     }
 
-    // Only the study's report knows the other versions, and can tell a prespecified job from an amended one.
     private static string DescribeOrigin(ResultEvidence evidence)
     {
         var plan = evidence.Claim.Study.Plan;
@@ -306,7 +305,8 @@ public sealed class ResultFolder(string path)
 
     private string GetPath(string name) => Path.Combine(path, name);
 
-    private void Write(string name, byte[] content) => Write(name, file => file.Write(content));
+    /// <summary>Writes a file completely or not at all, and creates the folder if necessary.</summary>
+    internal void Write(string name, byte[] content) => Write(name, file => file.Write(content));
 
     private void Write(string name, Action<Stream> write)
     {

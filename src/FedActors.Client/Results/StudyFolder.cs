@@ -1,6 +1,5 @@
 using System.Text;
 using FedActors.Client.Connection;
-using FedActors.Client.Files;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Reports;
@@ -34,9 +33,8 @@ public static class StudyFolder
 
         string WritePage(string name, string html)
         {
-            var path = Path.Combine(folder, name);
-            OutputFile.Write(path, Encoding.UTF8.GetBytes(html));
-            return path;
+            new ResultFolder(folder).Write(name, Encoding.UTF8.GetBytes(html));
+            return Path.Combine(folder, name);
         }
     }
 }

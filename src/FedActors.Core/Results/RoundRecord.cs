@@ -62,6 +62,7 @@ public sealed record RoundRecord(
     public int Shortened { get; init; }
 
     /// <summary>The names of tensors that exceeded their range at a survivor. Empty with noise.</summary>
+    [JsonPropertyName("TensorsBeyond")]
     public ImmutableArray<string> OutOfRangeTensors { get; init; } = [];
 
     /// <summary>How many survivors failed to train: weights or loss were not finite. Not counted with differential

@@ -97,7 +97,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         CreateOfficer(ReadNode(), request, request.ReadField("seen"));
 
     private DataOfficer CreateOfficer(HospitalNode node, ConsoleRequest request, string? seen = null) =>
-        new(node, request.Person, clock) { IsInBrowser = true, Seen = seen, Log = LogDeletion };
+        new(node, request.Person, clock) { IsInBrowser = true, ReviewedPageHash = seen, Log = LogDeletion };
 
     private void LogDeletion(string text) => log.LogInformation("{Deletion}", text);
 

@@ -16,22 +16,23 @@ internal sealed class ApprovalChecks(DataOfficer officer)
     private const int MaxSourcePolls = 600;
 
     // An amendment must not slip in between reading and approving. The stamp of a console's page covers the version.
-    public void RequireVersion(StudyPlan asked)
+    public void RequireVersion(StudyPlan requestedPlan)
     {
-        if (officer.Seen is not null || asked.Version == (officer.SeenVersion ?? 1))
+        if (officer.ReviewedPageHash is not null || requestedPlan.Version == (officer.SeenVersion ?? 1))
             return;
         var why = officer.SeenVersion is { } seen
-            ? $"You have read version {seen}, but version {asked.Version} is to be decided."
+            ? $"You have read version {seen}, but version {requestedPlan.Version} is to be decided."
             : "The study has been amended, so an approval must name the version that you have read.";
-        throw new FaultException(new Fault(HospitalFaults.DecisionImpossible, $"Nothing was changed. {why}", asked.Name,
-            $"Read 'fedactors study show {asked.Name} --config {officer.Node.File}'. Then repeat this command "
+        throw new FaultException(
+            new Fault(HospitalFaults.DecisionImpossible, $"Nothing was changed. {why}", requestedPlan.Name,
+            $"Read 'fedactors study show {requestedPlan.Name} --config {officer.Node.File}'. Then repeat this command "
                 + "with --study-version N, where N is the version in that page's first line."));
     }
 
     // A page can stay open for an hour. Its button must not undo a colleague's withdrawal, or accept an unread warning.
     public void RequireSeen(StudyReview review, JobEntry? job = null)
     {
-        if (officer.Seen is not null && officer.Seen != review.ComputeStamp(job))
+        if (officer.ReviewedPageHash is not null && officer.ReviewedPageHash != review.ComputeStamp(job))
             throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
                 "There is a new decision or warning since you opened the page. Nothing was changed.", "",
                 "Go back, load the page again, and read it."));
@@ -41,7 +42,7 @@ internal sealed class ApprovalChecks(DataOfficer officer)
     public ImmutableArray<MemberKey> AcceptKeys(StudyReview review)
     {
         var keys = review.NewKeys;
-        var isSeen = officer.Seen is not null || officer.SeenKeys == review.NewKeysCode;
+        var isSeen = officer.ReviewedPageHash is not null || officer.SeenKeys == review.NewKeysCode;
         if (!keys.IsEmpty && !isSeen && review.Verdict != Verdict.Ended)
             throw new FaultException(new Fault(JobFaults.KeyNotApproved,
                 $"Nothing was changed. {string.Join(' ', review.DescribeNewKeys())}", review.Plan.Name,
@@ -54,10 +55,10 @@ internal sealed class ApprovalChecks(DataOfficer officer)
     {
         var limits = officer.Node.ReadLimits();
         var jobs = study.ListJobsForAccessLevel(version, officer.Reader).Concat(more);
-        if (limits.CheckAccess(version.Plan, jobs) is { } beyond)
-            throw new FaultException(beyond with
+        if (limits.CheckAccess(version.Plan, jobs) is { } accessFault)
+            throw new FaultException(accessFault with
             {
-                What = $"Nothing was changed. {beyond.What}",
+                What = $"Nothing was changed. {accessFault.What}",
                 Where = officer.Node.Settings.Privacy?.Policy ?? officer.Node.File,
                 Fix = "The researchers read this reason, and can ask for less. Raise maximum-access only if your "
                     + "hospital accepts the risks on the study's page.",
@@ -78,7 +79,7 @@ internal sealed class ApprovalChecks(DataOfficer officer)
     }
 
     // Only an approval compares the true number of patients with the public one. A job's refusal would reveal it.
-    public long CheckPatients(StudyPlan plan, int patients)
+    public long GetVerifiedNominalPatients(StudyPlan plan, int patients)
     {
         if (plan.Budget is null)
             return 0;

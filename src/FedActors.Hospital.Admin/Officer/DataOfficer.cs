@@ -34,14 +34,14 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
     /// <summary>The <see cref="StudyReview.ComputeStamp"/> of the page that the officer has read; null if there was no
     /// page.
     /// An approval is refused if the stamp has changed since.</summary>
-    public string? Seen { get; init; }
+    public string? ReviewedPageHash { get; init; }
 
-    /// <summary>The <see cref="StudyReview.NewKeysCode"/> that the officer has read. Without <see cref="Seen"/>, an
-    /// approval needs it if a member has a new key.</summary>
+    /// <summary>The <see cref="StudyReview.NewKeysCode"/> that the officer has read. Without
+    /// <see cref="ReviewedPageHash"/>, an approval needs it if a member has a new key.</summary>
     public string? SeenKeys { get; init; }
 
     /// <summary>The version that the officer has read. An approval is refused if another one waits. Without
-    /// <see cref="Seen"/>, an approval needs it from a study's second version on.</summary>
+    /// <see cref="ReviewedPageHash"/>, an approval needs it from a study's second version on.</summary>
     public int? SeenVersion { get; init; }
 
     /// <summary>Whether the officer uses the console. Its advice then names no option of a command.</summary>

@@ -9,7 +9,7 @@ namespace FedActors.Hospital.Admin.Officer;
 /// <summary>Lets the data officer mark the data-quality findings of a study's snapshot as false alarms.</summary>
 public sealed class FindingMarks(DataOfficer officer)
 {
-    /// <summary>The value of <see cref="DataOfficer.Seen"/> for <see cref="Check"/>.</summary>
+    /// <summary>The value of <see cref="DataOfficer.ReviewedPageHash"/> for <see cref="Check"/>.</summary>
     public static string Stamp(StoredFinding finding) =>
         $"{Digest.Of(Encoding.UTF8.GetBytes(string.Concat(finding.Kinds.Select(kind => kind.Text + kind.Details))))}";
 
@@ -48,5 +48,6 @@ public sealed class FindingMarks(DataOfficer officer)
         }
     }
 
-    private bool HasChanged(StoredFinding finding) => officer.Seen is not null && officer.Seen != Stamp(finding);
+    private bool HasChanged(StoredFinding finding) =>
+        officer.ReviewedPageHash is not null && officer.ReviewedPageHash != Stamp(finding);
 }

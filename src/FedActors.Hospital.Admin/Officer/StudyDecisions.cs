@@ -48,7 +48,7 @@ public sealed class StudyDecisions(DataOfficer officer)
                 Officer = officer.Name,
                 Version = plan.Version,
                 StopsExploring = false,
-                NominalPatients = _checks.CheckPatients(plan, review.Study.Approval.Patients),
+                NominalPatients = _checks.GetVerifiedNominalPatients(plan, review.Study.Approval.Patients),
                 Warnings = "",
                 Keys = keys,
                 UnknownJobs = ListUnshownJobs(review.Study, review.RequestedVersion),
@@ -151,7 +151,7 @@ public sealed class StudyDecisions(DataOfficer officer)
                 $"Nothing was changed. {string.Join(' ', candidate.Refusals)}", name,
                 $"Check the data, or wait until more patients differ. If you accept the risk, {howToAccept}"));
         var patients = candidate.Snapshot.Patients;
-        var nominalPatients = _checks.CheckPatients(plan, patients);
+        var nominalPatients = _checks.GetVerifiedNominalPatients(plan, patients);
         using var draft = WriteSnapshotDraft(candidate.Snapshot);
         var approval = new StudyEvent.StudyApproved(officer.Now, name, officer.Name, draft.Hash, patients)
         {

@@ -1,5 +1,4 @@
 using FedActors.Core.Privacy.Clipping;
-using FedActors.Core.Privacy.Ledgers;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Cryptography;
 
@@ -8,8 +7,9 @@ namespace FedActors.Hospital.Steps;
 /// <summary>
 /// Enforces the rule that a job with differential privacy reads no row before the privacy ledger is charged. Such a job
 /// opens with a view that has columns but no patients, so no check or refusal can depend on anyone. The only way to
-/// the real rows is <see cref="Open"/>, which takes the ledger's decision as proof of the charge.
+/// the real rows is <see cref="Open"/>, which requires a <see cref="ChargeReceipt"/>.
 /// </summary>
+/// <remarks>At a real node, <c>HospitalDatasets</c> in the project Runners builds the view without patients.</remarks>
 /// <param name="JobHash">The hash of the job that the view was opened for.</param>
 /// <param name="Snapshot">The snapshot that the job reads.</param>
 /// <param name="View">The view that <see cref="IHospitalData.OpenAsync"/> returned.</param>
@@ -20,15 +20,14 @@ internal sealed record PatientGate(Digest JobHash, Digest Snapshot, DataView Vie
     private PatientSets _chargedSets;
 
     /// <summary>Returns the patients of the charged sets, and no others. The rows are read on the first call.</summary>
-    public DataView Open(LedgerDecision.Allowed charge, PatientSets chargedSets)
+    public DataView Open(ChargeReceipt receipt)
     {
-        ArgumentNullException.ThrowIfNull(charge);
-        if (_chargedPatients is not null && chargedSets == _chargedSets)
+        if (_chargedPatients is not null && receipt.Sets == _chargedSets)
             return _chargedPatients;
         _chargedPatients = null;
         _allPatients ??= View.Data.ReadPatients();
-        _chargedPatients = new DataView(_allPatients.Restrict(chargedSets));
-        _chargedSets = chargedSets;
+        _chargedPatients = new DataView(_allPatients.Restrict(receipt.Sets));
+        _chargedSets = receipt.Sets;
         return _chargedPatients;
     }
 

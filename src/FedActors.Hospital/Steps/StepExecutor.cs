@@ -257,17 +257,17 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     // Each new attempt at a round is charged again.
     private async ValueTask<Result> ChargeAndAnswerAsync(RunStep task, RoundPrivacy privacy)
     {
-        var decision = privacy.Charge(task.Round.CreateChargeRequest(task.Offer.Id));
-        if (decision is not LedgerDecision.Allowed charge)
-            return new PrivacyRefused(task, ((LedgerDecision.Denied)decision).Reason);
+        var request = task.Round.CreateChargeRequest(task.Offer.Id);
+        if (!ChargeReceipt.TryCharge(privacy, request, out var receipt, out var refusal))
+            return new PrivacyRefused(task, refusal);
         if (IsVerbose)
-            LogCharge(task.Offer, charge.Next);
+            LogCharge(task.Offer, receipt.Ledger);
         if (task.HasVector)
             return Release(task, update: null);
-        return await AnswerPrivatelyAsync(task, charge, privacy.Noise);
+        return await AnswerPrivatelyAsync(task, receipt, privacy.Noise);
     }
 
-    private async ValueTask<Result> AnswerPrivatelyAsync(RunStep task, LedgerDecision.Allowed charge, NoiseSource noise)
+    private async ValueTask<Result> AnswerPrivatelyAsync(RunStep task, ChargeReceipt receipt, NoiseSource noise)
     {
         IncidentRecorder.MonitoredDataAccess? reading = null;
         var recordFault =
@@ -276,7 +276,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
             return new NotRecorded(task, recordFault);
         try
         {
-            var patients = _gate!.Open(charge, task.Round.Step.Sets);
+            var patients = _gate!.Open(receipt);
             var readiness = await PrepareStepAsync(patients, task.Round.Step);
             if (readiness.Fault is { } fault)
                 throw new IncidentException($"The patients could not be prepared: {fault.Code}");

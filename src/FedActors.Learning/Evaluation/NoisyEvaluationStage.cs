@@ -35,7 +35,7 @@ internal sealed class NoisyEvaluationStage(TrainingPlan plan)
         var hasTest = plan.IsDecided && plan.MayEvaluateWithNoise;
         var sums = new RepeatedSum(DescribeLimits, CreateSumStep)
         {
-            MaxVectorLengths = new(hasTest ? PrivateEvaluation.MeasureMaxLengths(plan.Goal, plan.Subgroups) : 0),
+            MaxVectorLengths = new(hasTest ? PrivateEvaluation.GetMaxLengths(plan.Goal, plan.Subgroups) : 0),
         };
         return new AnalysisSequence(sums, new PublicationStage(new AnalysisLimits(MaxRounds: 0), Publish));
     }

@@ -36,7 +36,7 @@ public abstract record LocalSgdSettings() : TrainingAlgorithm(Rounds: 60)
     public virtual double ProximalWeight => 0;
 
     /// <summary>The server optimiser. Each hospital applies it to the mean update.</summary>
-    public virtual IServerOptimizer CreateServerOptimizer() => new MeanUpdate();
+    public virtual IServerOptimizer CreateServerOptimizer() => new FedAvgServerOptimizer();
 
     /// <inheritdoc/>
     /// <remarks>Shared noise needs a secure sum after each step. The steps in all stay the same.</remarks>

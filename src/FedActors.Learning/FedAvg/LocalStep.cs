@@ -2,16 +2,17 @@
 //      w -= rate * (g + (l2 / N) w, biases free, + mu (w - w0) for FedProx)
 //  Source:   McMahan et al., AISTATS 2017 (FedAvg); Li et al., MLSys 2020, section 3 (FedProx).
 //            N: training patients of all hospitals.
-//  0 and 1:  such inputs vary little, and resemble the bias. A logistic regression would need thousands of steps for
-//            them. So it takes the step of a model whose inputs are (x - share) times up to 2, and converts the
-//            step back. The minimum stays the same. If such a step could overshoot, the model takes the usual one.
-//  Rare:     the curvature for the bias is about p (1 - p), where p is the share of the outcome. So a logistic
-//            regression moves its bias in longer steps for a rare outcome. The weights keep the usual steps: a few
-//            patients at high risk can give them a far larger curvature, and longer steps then oscillate.
-//  Parts:    inputs are scaled over all hospitals. So the inputs of a children's hospital are far from 0, and a step
-//            that suits the others diverges there. In a linear regression, such a hospital takes each step in several
-//            equal parts. The parts add up to the same length, so the hospital counts as much as before. A round of
-//            one step needs no parts, because the mean of such steps is a step on the pooled patients.
+//  For regressions, the step departs from the paper in three ways, none of which moves the minimum.
+//  Binary inputs: they vary little and resemble the bias, so a logistic regression would need thousands of steps for
+//            them. It therefore takes the step of a model whose inputs are centred and scaled by up to 2, and converts
+//            that step back. If such a step could overshoot, it takes the plain one.
+//  Rare outcomes: the curvature for the bias is about p (1 - p), where p is the prevalence, so a logistic regression
+//            lengthens the steps of its bias. The weights keep the plain steps, because a few high-risk patients can
+//            give them a far larger curvature, and longer steps would oscillate.
+//  Substeps: inputs are scaled over all hospitals, so those of a children's hospital are far from 0, and a step that
+//            suits the others diverges there. In a linear regression, such a hospital splits each step into equal
+//            substeps of the same total length, which leaves its influence unchanged. A round of one step needs none,
+//            because the mean of such steps is a step on the pooled patients.
 
 using System.Numerics.Tensors;
 using FedActors.Learning.Models;

@@ -1,6 +1,6 @@
 //  What a hospital computes in a round
-//      fedavg:  E steps w -= rate * (gradient of the mean log loss of the batch + (l2 / N) w). The bias has no penalty.
-//               The update is w - w0.
+//      fedavg:  local-steps times, w -= rate * (gradient of the mean loss of the batch + (l2 / N) w). The bias has no
+//               penalty. The update is w - w0. LocalStep.cs explains how regressions precondition this step.
 //      fedprox: adds mu (w - w0) to the gradient.
 //  Source:   McMahan et al., AISTATS 2017 (FedAvg); Li et al., MLSys 2020, section 3 (FedProx).
 //  Penalty:  each step adds (l2 / 2N)|w|² to the batch's mean loss. N is the number of training patients at all

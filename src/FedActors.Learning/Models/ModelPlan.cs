@@ -166,7 +166,6 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
         new ModelPlan(EnumText.Parse<ModelKind>(ModelMetadata.NameRegression(design.Target.Kind!.Value)), [])
             .With(design);
 
-    /// <summary>What the other projects may know of this model.</summary>
     /// <summary>Counts the weights of a built-in model without creating its layout, which may be huge.</summary>
     public double CountWeights()
     {
@@ -180,6 +179,7 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
         return weights;
     }
 
+    /// <summary>What the other projects may know of this model.</summary>
     /// <inheritdoc cref="Layout" path="/exception"/>
     public ModelMetadata ToMetadata() => new(EnumText.Of(Kind), Design, Outcome, Layout)
     {

@@ -59,7 +59,7 @@ internal sealed class NoisyValidation : IAnalysis
     {
         var test = new RepeatedSum(_cohort, "evaluate", "counts and errors of the patients", PlanEvaluation)
         {
-            MaxVectorLengths = new(PrivateEvaluation.MeasureMaxLengths(_validated.Goal, _validated.Subgroups)),
+            MaxVectorLengths = new(PrivateEvaluation.GetMaxLengths(_validated.Goal, _validated.Subgroups)),
         };
         return [_cohort, _validated, this, test];
     }

@@ -6,9 +6,8 @@ public static class Dossier
 {
     private const string Blank = "[to be completed]";
 
-    public static string GetTitle(StudyDescription words) =>
-        $"Data protection dossier: "
-            + $"{PageSection.Clean(words.Plan.Title.Length > 0 ? words.Plan.Title : words.Plan.Name)}";
+    // The study's title is the researchers' own text, so it appears only in quotes further down.
+    public static string GetTitle(StudyDescription words) => $"Data protection dossier for study {words.Plan.Name}";
 
     public static IEnumerable<PageSection> ListSections(StudyDescription words) =>
     [

@@ -48,8 +48,8 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
         int[] clear = [.. Enumerable.Range(0, Bins).Where(bin => counts[bin] >= min)];
 
         var ofTail = ToScoreNorm(nullModelCounts, ExtrapolateTail(counts, clear[^1], sum.Noise));
-        var needed = Math.Max(ofTail, state.Find<Whitening>()!.MeasureOutcomeStep(nullModelCounts));
-        var deviation = model.Family.Outcomes is null ? 1 : EstimateResidualSd(nullModelCounts, counts, clear);
+        var needed = Math.Max(ofTail, state.Find<Whitening>()!.GetMinimumClipNorm(nullModelCounts));
+        var deviation = model.Family.OutcomeRange is null ? 1 : EstimateResidualSd(nullModelCounts, counts, clear);
         var noise = located.ComputeNoise(FinalNewtonSteps.Parts);
         var cheap =
             deviation * Math.Sqrt(ScoreNoise * nullModelCounts.Patients * FinalNewtonSteps.Shares.Score) / noise;
@@ -86,7 +86,7 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
     }
 
     // The mean squared length of a score is the dispersion times the number of parameters.
-    private double EstimateResidualSd(NullModelCounts nullModelCounts, double[] counts, int[] clear)
+    private double EstimateResidualSd(NullModelEstimate nullModelCounts, double[] counts, int[] clear)
     {
         double squares = 0, rows = 0;
         foreach (var bin in clear)
@@ -100,7 +100,7 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
     }
 
     /// <param name="place">In bins, from the start of the first one.</param>
-    private double ToScoreNorm(NullModelCounts counts, double place) =>
+    private double ToScoreNorm(NullModelEstimate counts, double place) =>
         counts.Deviation * Math.Sqrt(model.Size) * PortableMath.Exp((place - Bins / 2.0) * LogBinWidth);
 
     private LengthHistogram Bind(AnalysisState state)

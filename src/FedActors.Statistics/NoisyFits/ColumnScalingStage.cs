@@ -26,7 +26,7 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
     private const double WindowHalfWidth = 4;
 
     // The columns, the offset, and the outcome.
-    private readonly ValueRange?[] _ranges = [.. model.Columns, model.Offset, model.Family.Outcomes];
+    private readonly ValueRange?[] _ranges = [.. model.Columns, model.Offset, model.Family.OutcomeRange];
 
     public AnalysisLimits Limits => field ??= new(MaxRounds: 2)
     {
@@ -34,7 +34,7 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
         Noise = [model.Cohort.PlanNoise(CountParts + HistogramParts, rounds: 1)],
     };
 
-    public MaxVectorLengths MaxVectorLengths => new(Bins * Numbers.Length + model.Family.Cells);
+    public MaxVectorLengths MaxVectorLengths => new(Bins * Numbers.Length + model.Family.HistogramBins);
 
     private int[] Numbers => field ??= [.. Enumerable.Range(0, _ranges.Length).Where(k => _ranges[k] is not null)];
 
@@ -47,7 +47,7 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
             return null;
         var isFirst = state.Sums == 0;
         var windows = ChooseWindows(state);
-        var length = Bins * Numbers.Length + (isFirst ? model.Family.Cells : 0);
+        var length = Bins * Numbers.Length + (isFirst ? model.Family.HistogramBins : 0);
         return model.CreateSumStep("locate", length, CountBudgetParts(isFirst), () => CreateQuery(windows, isFirst));
     }
 
@@ -65,7 +65,7 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
             scales[column] =
                 EstimateLocationAndScale(DenoiseHistogram(counts, sum.Noise / weight, patients), windows[k]);
         }
-        var nullModelCounts = model.Family.Read(counted.Cells, counted.Noise, outcome: scales[^1]);
+        var nullModelCounts = model.Family.EstimateNullModel(counted.Cells, counted.Noise, outcome: scales[^1]);
         return state.With(new ColumnLocationScales(counted, nullModelCounts, scales));
     }
 
@@ -73,7 +73,7 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
     {
         var (count, counts, _) = state.Find<ColumnLocationScales>()!;
         return model.Cohort.AddPatients(
-            result, counts.Patients, counts.Events, count.Noise * Math.Sqrt(model.Family.Cells));
+            result, counts.Patients, counts.Events, count.Noise * Math.Sqrt(model.Family.HistogramBins));
     }
 
     private static int CountBudgetParts(bool isFirst) => HistogramParts + (isFirst ? CountParts : 0);
@@ -110,7 +110,7 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
         Math.Sqrt((double)HistogramParts / CountBudgetParts(isFirst) / Numbers.Length);
 
     private FirstCount ReadCount(DecryptedSum sum) => new(
-        [.. sum.Totals[^model.Family.Cells..].Select(total => total / CountWeight)], sum.Noise / CountWeight,
+        [.. sum.Totals[^model.Family.HistogramBins..].Select(total => total / CountWeight)], sum.Noise / CountWeight,
         NoiseOfPart: sum.Noise * Math.Sqrt(CountBudgetParts(isFirst: true)));
 
     private ValueRange[] ChooseWindows(AnalysisState state) => Array.ConvertAll(Numbers, column =>
@@ -142,7 +142,7 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
                     vector[k * Bins + Math.Clamp((int)position, 0, Bins - 1)] += row.Weight * Weight;
                 }
                 if (CountWeight is { } countWeight)
-                    vector[Bins * Windows.Length + Family.FindCell(row)] += row.Weight * countWeight;
+                    vector[Bins * Windows.Length + Family.GetBin(row)] += row.Weight * countWeight;
             }
         }
     }
@@ -162,7 +162,7 @@ internal sealed record FirstCount(double[] Cells, double Noise, double NoiseOfPa
 /// <summary>The state part that is written by <see cref="ColumnScalingStage"/>.</summary>
 /// <param name="Scales">Of each column, of the offset, and of the outcome.</param>
 [StatePart("located-columns")]
-internal sealed record ColumnLocationScales(FirstCount Count, NullModelCounts Census, ColumnScale[] Scales)
+internal sealed record ColumnLocationScales(FirstCount Count, NullModelEstimate Census, ColumnScale[] Scales)
 {
     /// <summary>The standard deviation of a count that takes so many parts of the budget.</summary>
     public double ComputeNoise(int parts) => Count.NoiseOfPart / Math.Sqrt(parts);

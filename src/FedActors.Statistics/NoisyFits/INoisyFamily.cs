@@ -3,43 +3,44 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;
 
-/// <summary>The likelihood of a regression with differential privacy. A row has one part for each intercept.</summary>
+/// <summary>The likelihood of a regression with differential privacy. A row contributes once for each
+/// intercept.</summary>
 public interface INoisyFamily
 {
     int Intercepts { get; }
 
-    /// <summary>The numbers in the first count.</summary>
-    int Cells { get; }
+    /// <summary>The number of bins in the initial noisy histogram of the outcome.</summary>
+    int HistogramBins { get; }
 
     /// <summary>Whether Newton's first step is exact, however long it is.</summary>
     bool IsLinear { get; }
 
     /// <summary>The public range of an outcome whose variance has a free factor, the dispersion. Null if the outcome is
     /// an event.</summary>
-    ValueRange? Outcomes { get; }
+    ValueRange? OutcomeRange { get; }
 
-    /// <summary>The number of the first count to which a row adds 1.</summary>
-    int FindCell(PatientRow row);
+    /// <summary>Returns the bin of that histogram to which a row adds 1.</summary>
+    int GetBin(PatientRow row);
 
     /// <param name="noise">The standard deviation of each count.</param>
-    /// <param name="outcome">What the histograms have found. A family without <see cref="Outcomes"/> ignores it.
+    /// <param name="outcome">What the histograms have found. A family without <see cref="OutcomeRange"/> ignores it.
     /// </param>
-    NullModelCounts Read(double[] cells, double noise, ColumnScale outcome);
+    NullModelEstimate EstimateNullModel(double[] cells, double noise, ColumnScale outcome);
 
-    /// <summary>The row's part for one intercept.</summary>
+    /// <summary>Returns the row's contribution for one intercept.</summary>
     /// <param name="intercept">From 0.</param>
     /// <param name="predictor">The linear predictor with that intercept.</param>
-    RowPart Evaluate(PatientRow row, int intercept, double predictor);
+    ScoreContribution Evaluate(PatientRow row, int intercept, double predictor);
 }
 
 /// <summary>What a row adds for one intercept: residual times direction to the score, and variance times the
 /// direction's outer product to the information.</summary>
-public readonly record struct RowPart(double Residual, double Variance);
+public readonly record struct ScoreContribution(double Residual, double Variance);
 
-/// <summary>What the first counts say about a model without terms.</summary>
+/// <summary>The intercept-only model, estimated from the initial noisy histogram.</summary>
 /// <param name="Events">Null unless the outcome is an event.</param>
-/// <param name="Variances">The information of a usual patient about each intercept.</param>
-public sealed record NullModelCounts(double Patients, double? Events, double[] Intercepts, double[] Variances)
+/// <param name="Variances">The information of a typical patient about each intercept.</param>
+public sealed record NullModelEstimate(double Patients, double? Events, double[] Intercepts, double[] Variances)
 {
     /// <summary>The root of the dispersion.</summary>
     public double Deviation { get; init; } = 1;

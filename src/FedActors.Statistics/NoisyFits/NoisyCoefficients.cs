@@ -40,11 +40,11 @@ internal sealed class NoisyCoefficients
         var inverse = measured.Invert();
         var step = measured.FindStep();
 
-        _scoreCovariance = EstimateMeat(found, hasDispersion: model.Family.Outcomes is not null);
+        _scoreCovariance = EstimateMeat(found, hasDispersion: model.Family.OutcomeRange is not null);
         var stepVariance = found.Information.Noise * found.Information.Noise * DeterministicSum.Dot(step, step) / 2;
         _noiseVariance = found.ScoreNoise * found.ScoreNoise + stepVariance;
 
-        var axes = whitening.FindAxes();
+        var axes = whitening.InvertSqrtInformation();
         double[][] contrasts = [.. Enumerable.Range(0, model.Size).Select(k => Unscale(model, scales, k))];
         _values = Array.ConvertAll(contrasts, contrast => DeterministicSum.Dot(contrast, whitening.Point));
         _influences = Array.ConvertAll(contrasts, contrast => inverse.Multiply(axes.Multiply(contrast)));

@@ -11,18 +11,18 @@ internal abstract class NoisyGlm : INoisyFamily
     private const double MaxPredictor = 30;
 
     public int Intercepts => 1;
-    public virtual int Cells => 1;
+    public virtual int HistogramBins => 1;
     public virtual bool IsLinear => false;
-    public abstract ValueRange? Outcomes { get; }
+    public abstract ValueRange? OutcomeRange { get; }
 
-    public virtual int FindCell(PatientRow row) => 0;
+    public virtual int GetBin(PatientRow row) => 0;
 
-    public abstract NullModelCounts Read(double[] cells, double noise, ColumnScale outcome);
+    public abstract NullModelEstimate EstimateNullModel(double[] cells, double noise, ColumnScale outcome);
 
-    public RowPart Evaluate(PatientRow row, int intercept, double predictor)
+    public ScoreContribution Evaluate(PatientRow row, int intercept, double predictor)
     {
         var mean = Predict(predictor);
-        return new RowPart(row.Outcome - mean, ComputeVariance(mean));
+        return new ScoreContribution(row.Outcome - mean, ComputeVariance(mean));
     }
 
     protected abstract double Predict(double score);
@@ -34,17 +34,17 @@ internal abstract class NoisyGlm : INoisyFamily
     /// <summary>A logistic regression.</summary>
     public sealed class Logistic : NoisyGlm
     {
-        public override int Cells => 2;
-        public override ValueRange? Outcomes => null;
+        public override int HistogramBins => 2;
+        public override ValueRange? OutcomeRange => null;
 
-        public override int FindCell(PatientRow row) => row.Outcome == 1 ? 1 : 0;
+        public override int GetBin(PatientRow row) => row.Outcome == 1 ? 1 : 0;
 
-        public override NullModelCounts Read(double[] cells, double noise, ColumnScale outcome)
+        public override NullModelEstimate EstimateNullModel(double[] cells, double noise, ColumnScale outcome)
         {
             var counts = Array.ConvertAll(cells, count => Math.Max(count, noise));
             var patients = counts.Sum();
             var intercept = PortableMath.Log(counts[1] / counts[0]);
-            return new NullModelCounts(patients, cells[1], [intercept], [ComputeVariance(counts[1] / patients)]);
+            return new NullModelEstimate(patients, cells[1], [intercept], [ComputeVariance(counts[1] / patients)]);
         }
 
         protected override double Predict(double score) => 1 / (1 + Math.Exp(-ClampPredictor(score)));
@@ -60,9 +60,9 @@ internal abstract class NoisyGlm : INoisyFamily
         private readonly double _step = step;
 
         public override bool IsLinear => true;
-        public override ValueRange? Outcomes => _outcomes;
+        public override ValueRange? OutcomeRange => _outcomes;
 
-        public override NullModelCounts Read(double[] cells, double noise, ColumnScale outcome) =>
+        public override NullModelEstimate EstimateNullModel(double[] cells, double noise, ColumnScale outcome) =>
             new(Math.Max(cells[0], noise), Events: null, [outcome.Centre], Variances: [1])
             {
                 Deviation = outcome.Scale,
@@ -79,9 +79,9 @@ internal abstract class NoisyGlm : INoisyFamily
     {
         private readonly ValueRange _outcomes = outcomes;
 
-        public override ValueRange? Outcomes => _outcomes;
+        public override ValueRange? OutcomeRange => _outcomes;
 
-        public override NullModelCounts Read(double[] cells, double noise, ColumnScale outcome) =>
+        public override NullModelEstimate EstimateNullModel(double[] cells, double noise, ColumnScale outcome) =>
             new(Math.Max(cells[0], noise), Events: null, [PortableMath.Log(outcome.Centre)], [outcome.Centre])
             {
                 Deviation = outcome.Scale / Math.Sqrt(outcome.Centre),

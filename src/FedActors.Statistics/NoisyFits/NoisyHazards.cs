@@ -21,17 +21,17 @@ internal sealed class NoisyHazards(TimeGrid grid) : INoisyFamily
 
     public int Intercepts => _grid.Intervals;
 
-    public int Cells => Intercepts + 1;
+    public int HistogramBins => Intercepts + 1;
 
     public bool IsLinear => false;
 
-    public ValueRange? Outcomes => null;
+    public ValueRange? OutcomeRange => null;
 
     // The events of each interval, and then all other patients.
-    public int FindCell(PatientRow row) => row.Outcome == 1 ? _grid.Find(row.Time) : Intercepts;
+    public int GetBin(PatientRow row) => row.Outcome == 1 ? _grid.Find(row.Time) : Intercepts;
 
     // The rates ignore censoring. They are only a start.
-    public NullModelCounts Read(double[] cells, double noise, ColumnScale outcome)
+    public NullModelEstimate EstimateNullModel(double[] cells, double noise, ColumnScale outcome)
     {
         var counts = Array.ConvertAll(cells, count => Math.Max(count, noise));
         var patients = counts.Sum();
@@ -42,15 +42,15 @@ internal sealed class NoisyHazards(TimeGrid grid) : INoisyFamily
             rates[k] = PortableMath.Log(counts[k] / atRisk / _grid.GetWidth(k));
         }
         var shares = Array.ConvertAll(counts[..^1], count => count / patients);
-        return new NullModelCounts(patients, cells[..^1].Sum(), rates, shares);
+        return new NullModelEstimate(patients, cells[..^1].Sum(), rates, shares);
     }
 
-    public RowPart Evaluate(PatientRow row, int intercept, double predictor)
+    public ScoreContribution Evaluate(PatientRow row, int intercept, double predictor)
     {
         var ofInterval = Math.Exp(Math.Min(MaxLog, predictor + _logWidths[intercept]));
         var exposure = _grid.ComputeExposure(intercept, entry: 0, row.Time) / _grid.GetWidth(intercept);
         var expected = Subnormals.Flush(ofInterval * exposure);
-        var events = intercept == FindCell(row) ? 1 : 0;
-        return new RowPart(events - expected, expected);
+        var events = intercept == GetBin(row) ? 1 : 0;
+        return new ScoreContribution(events - expected, expected);
     }
 }

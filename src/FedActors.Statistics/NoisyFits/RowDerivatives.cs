@@ -13,7 +13,7 @@ internal readonly ref struct RowDerivatives(Span<double> scratch, int size, int 
 
     public Span<double> Score { get; } = scratch[..size];
 
-    /// <summary>The <see cref="RowPart.Variance"/> for each intercept.</summary>
+    /// <summary>The <see cref="ScoreContribution.Variance"/> for each intercept.</summary>
     public Span<double> Variances { get; } = scratch.Slice(size, intercepts);
 
     /// <summary>The Euclidean length of the score.</summary>
@@ -31,7 +31,8 @@ internal sealed class ScoreFunction(INoisyFamily family, ImmutableArray<ColumnSc
     private readonly INoisyFamily _family = family;
     private readonly ImmutableArray<ColumnScale> _scales = scales;
     private readonly ImmutableArray<double> _point = [.. whitening.Point];
-    private readonly ImmutableArray<double> _axes = [.. whitening.FindAxes().Rows.SelectMany(axis => axis)];
+    private readonly ImmutableArray<double> _axes =
+        [.. whitening.InvertSqrtInformation().Rows.SelectMany(axis => axis)];
 
     public int ScratchLength => (Size + 1) * (_family.Intercepts + 1);
 

@@ -88,7 +88,7 @@ internal sealed class WarmUpNewtonSteps(NoisyModel model) : IAnalysis
         var counts = located.Census;
         var whitening = state.Find<Whitening>()!;
         var needed =
-            Math.Max(ScoreClipFactor * counts.Deviation * Math.Sqrt(model.Size), whitening.MeasureOutcomeStep(counts));
+            Math.Max(ScoreClipFactor * counts.Deviation * Math.Sqrt(model.Size), whitening.GetMinimumClipNorm(counts));
         var noise = located.ComputeNoise(PartsOfStep);
         var cheap = counts.Deviation * Math.Sqrt(ScoreNoise * counts.Patients * Shares.Score) / noise;
         var limits = new RowClipNorms(RowClipNorms.Widen(needed, cheap), ChooseHeadroom(located), Meat: 0);

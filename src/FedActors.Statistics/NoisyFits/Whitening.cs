@@ -10,29 +10,29 @@ namespace FedActors.Statistics.NoisyFits;
 [StatePart("noisy-frame")]
 internal sealed record Whitening(double[] Point, SymmetricMatrix Shape)
 {
-    // Of the usual linear predictor, and of the slope of an indicator, which is half its coefficient.
+    // Of the typical linear predictor, and of the slope of an indicator, which is half its coefficient.
     private const double MaxStep = 1.5;
     private const double MaxIndicatorLength = 1;
 
-    // Most patients are within this multiple of the usual distance from the centre.
+    // Most patients are within this multiple of the typical distance from the centre.
     private const double RadiusFactor = 1.7;
 
-    /// <summary>Turns a step in the frame's coordinates into a change of the parameters.</summary>
-    public SymmetricMatrix FindAxes() => Shape.Apply(value => 1 / Math.Sqrt(value));
+    /// <summary>Turns a step in whitened coordinates into a change of the parameters.</summary>
+    public SymmetricMatrix InvertSqrtInformation() => Shape.Apply(value => 1 / Math.Sqrt(value));
 
-    /// <summary>The length of a score whose residual is one step of the outcome. No limit may be shorter. Rare events
-    /// can hide in the noise of a histogram, and a fit that clips them all finds none.</summary>
-    public double MeasureOutcomeStep(NullModelCounts counts)
+    /// <summary>The length of a score whose residual is one step of the outcome. No clipping norm may be smaller. Rare
+    /// events can hide in the noise of a histogram, and a fit that clips them all finds none.</summary>
+    public double GetMinimumClipNorm(NullModelEstimate counts)
     {
         var variance = Enumerable.Range(0, counts.Intercepts.Length).Sum(k => Shape.Rows[k][k]);
         return RadiusFactor * counts.OutcomeStep * Math.Sqrt(Point.Length / variance);
     }
 
-    /// <summary>The point after a step in the frame's coordinates. The step is shortened. Otherwise Newton's method
+    /// <summary>The point after a step in whitened coordinates. The step is shortened. Otherwise Newton's method
     /// overshoots a rare level with a large effect, and does not come back in time.</summary>
-    public double[] TakeStep(double[] from, double[] step, NoisyModel model, NullModelCounts counts)
+    public double[] TakeStep(double[] from, double[] step, NoisyModel model, NullModelEstimate counts)
     {
-        var change = FindAxes().Multiply(step);
+        var change = InvertSqrtInformation().Multiply(step);
         if (!model.Family.IsLinear)
             LimitStep(change, Math.Sqrt(DeterministicSum.Dot(step, step) / counts.Variance), model);
         return [.. from.Zip(change, (before, move) => before + move)];

@@ -103,7 +103,7 @@ public sealed class NoisyCohort : IAnalysis
         return result with { Patients = patients with { Noise = Math.Ceiling(noise) } };
     }
 
-    public RequiredSampleSize GetRequiredSampleSize(int hospitals, IReadOnlyList<IJobData> data)
+    public RequiredSampleSize ComputeRequiredSampleSize(int hospitals, IReadOnlyList<IJobData> data)
     {
         var noise = PlanNoise(_budget.Parts, rounds: 1).ComputeDeviation(hospitals);
         if (data.Count == 0)

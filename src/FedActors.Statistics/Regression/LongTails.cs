@@ -30,7 +30,7 @@ internal sealed class LongTails(FormulaModel model, Design slopes, INoisyFamily 
         var scales = state.Find<ColumnLocationScales>()!.Scales;
         var caps = CapTerms(scales);
         // A cap on a count would bias a rate, because it ignores the offset.
-        var mayCapOutcome = family.Outcomes is not null && model.Formula.Offsets.IsEmpty;
+        var mayCapOutcome = family.OutcomeRange is not null && model.Formula.Offsets.IsEmpty;
         if (mayCapOutcome && ChooseCap(model.Outcome, scales[^1], isCount: !family.IsLinear) is { } cap)
             caps[$"{model.Formula.Response}"] = cap;
         if (caps.Count == 0)

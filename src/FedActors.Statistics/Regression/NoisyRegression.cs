@@ -256,7 +256,7 @@ internal sealed class NoisyRegression
             + "Bradshaw and Loh 2023). Each patient's score was clipped, at a length that a noisy histogram gave.";
         foreach (var sentence in Model.DescribeTerms(ListLevels))
             yield return sentence;
-        var dispersion = _noisy.Family.Outcomes is null ? "" : ", with one estimated dispersion";
+        var dispersion = _noisy.Family.OutcomeRange is null ? "" : ", with one estimated dispersion";
         yield return $"Standard errors are model-based{dispersion}, and were raised where the sandwich estimate was "
             + "larger. They include the noise. So do the 95 % Wald intervals and the two-sided p-values.";
         yield return "A rule on the noisy sums hid coefficients that the noise made unreliable. If a few patients have "

@@ -218,7 +218,7 @@ public sealed class CohortCountStage : IAnalysis
         };
     }
 
-    private LeftOutPatients PublishLoss(RuleLoss loss, SmallCounts smallCounts)
+    private LeftOutPatients PublishLoss(RuleExclusions loss, SmallCounts smallCounts)
     {
         var columns = loss.Rule.Keeps.Columns;
         var label = string.Join(", ", columns.Select(new Labels(_job.Columns).Name).Except(columns));

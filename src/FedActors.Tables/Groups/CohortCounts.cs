@@ -10,7 +10,7 @@ namespace FedActors.Tables.Groups;
 /// <param name="Patients">The patients left without a usable row.</param>
 /// <param name="LostRows">The rows of patients who stay with other rows.</param>
 /// <param name="Hospitals">The hospitals left without a patient.</param>
-public sealed record RuleLoss(
+public sealed record RuleExclusions(
     RowRule Rule, double Patients, double LostRows, double PatientsWithLostRows, double Hospitals);
 
 /// <summary>Who has a value in one watched column.</summary>
@@ -27,14 +27,14 @@ public sealed record WatchedCounts(ColumnSizes Used, double PatientsWithValue, d
 public sealed class CohortCounts(Selection selection, double[] numbers)
 {
     // The vector starts with these totals. The sections whose lengths depend on the selection follow.
-    private const int LossesOffset = 11;
+    private const int ExclusionsOffset = 11;
 
     // Within the counts of one rule for rows.
     private const int LeftOutOffset =
         0, LostRowsOffset = 1, WithLostRowsOffset = 2, RemovedOffset = 3, CountsOfRule = 4;
 
     // Before the groups of one watched column.
-    private const int CountsOfGiven = 2;
+    private const int ColumnHeaderLength = 2;
 
     /// <summary>The patients that the filter keeps.</summary>
     public double Selected => numbers[0];
@@ -71,9 +71,9 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     /// <summary>The validation patients with a usable row.</summary>
     public double Validation => numbers[10];
 
-    public IEnumerable<RuleLoss> Losses =>
-        selection.RowRules.Zip(numbers[LossesOffset..UncomputableOffset].Chunk(CountsOfRule),
-        (rule, lost) => new RuleLoss(
+    public IEnumerable<RuleExclusions> Losses =>
+        selection.RowRules.Zip(numbers[ExclusionsOffset..UncomputableOffset].Chunk(CountsOfRule),
+        (rule, lost) => new RuleExclusions(
             rule, lost[LeftOutOffset], lost[LostRowsOffset], lost[WithLostRowsOffset], lost[RemovedOffset]));
 
     /// <summary>For each needed value: the patients with a row that has all its columns, and yet no value.</summary>
@@ -92,7 +92,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     /// is not black or a mask that is not empty.</summary>
     public double[] PatientsWithContent => numbers[ImagesOffset..WatchedOffset];
 
-    private int UncomputableOffset => LossesOffset + CountsOfRule * selection.RowRules.Count;
+    private int UncomputableOffset => ExclusionsOffset + CountsOfRule * selection.RowRules.Count;
 
     private int ViolationsOffset => UncomputableOffset + selection.Required.Count;
 
@@ -111,7 +111,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     /// <summary>The length of <see cref="Selection.CountPatients"/>.</summary>
     public static int GetLength(Selection selection) =>
         new CohortCounts(selection, []).WatchedOffset
-        + selection.Watched.Sum(column => CountsOfGiven + ColumnSizes.GetLength(column));
+        + selection.Watched.Sum(column => ColumnHeaderLength + ColumnSizes.GetLength(column));
 
     /// <summary>Counts one hospital's numbers. <see cref="Selection.CountPatients"/> keeps them.</summary>
     internal static double[] Count(Selection selection, JobPatients patients)
@@ -130,7 +130,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
             selected, patients.Excluded, candidates.Count, used.Count, used.Rows.Length, withEvent,
             selection.Keep(heldOut).Count, 1, Math.Min(1, used.Count), isExcluded ? 1 : 0,
             selection.Keep(patients.Validation).Count,
-            .. CountLosses(selection, candidates, [heldOut, patients.Validation], isRemoved: used.Count == 0),
+            .. CountExclusions(selection, candidates, [heldOut, patients.Validation], isRemoved: used.Count == 0),
             .. selection.Required.Select(value => CountUncomputable(candidates, value)),
             .. selection.ValueRules.Select(rule => rule.IsViolated.Filter(used).Count),
             .. CountGroupings(selection, used),
@@ -156,9 +156,9 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
         var index = WatchedOffset;
         foreach (var column in selection.Watched)
         {
-            var used = ColumnSizes.Read(column, numbers.AsSpan(index + CountsOfGiven));
+            var used = ColumnSizes.Read(column, numbers.AsSpan(index + ColumnHeaderLength));
             yield return new WatchedCounts(used, numbers[index], numbers[index + 1]);
-            index += CountsOfGiven + ColumnSizes.GetLength(column);
+            index += ColumnHeaderLength + ColumnSizes.GetLength(column);
         }
     }
 
@@ -196,12 +196,12 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
 
     private bool HasCounts(Selection counted, double[] counts) => counted == selection && counts.SequenceEqual(numbers);
 
-    private static double[] CountLosses(
+    private static double[] CountExclusions(
         Selection selection, PatientRecords candidates, PatientRecords[] others, bool isRemoved)
     {
         var counts = new double[CountsOfRule * selection.RowRules.Count];
         foreach (var records in others.Prepend(candidates))
-            AddLosses(selection, records, counts);
+            AddExclusions(selection, records, counts);
         if (!isRemoved || candidates.Count == 0)
             return counts;
         // A rule that excludes every row is the cause. Without such a rule, several have removed the hospital together.
@@ -215,7 +215,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
         return counts;
     }
 
-    private static void AddLosses(Selection selection, PatientRecords records, double[] counts)
+    private static void AddExclusions(Selection selection, PatientRecords records, double[] counts)
     {
         if (selection.ListReasons(records) is not { } reasons)
             return;
@@ -223,12 +223,12 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
         {
             while (next < reasons.Length && records.Patients[next] == records.Patients[first])
                 next++;
-            AddLosses(reasons.AsSpan(first..next), counts);
+            AddExclusions(reasons.AsSpan(first..next), counts);
         }
     }
 
     // For each row of one patient, reasons holds the index of the rule that excludes it, or -1 if the row is kept.
-    private static void AddLosses(ReadOnlySpan<int> reasons, double[] counts)
+    private static void AddExclusions(ReadOnlySpan<int> reasons, double[] counts)
     {
         var min = int.MaxValue;
         foreach (var reason in reasons)

@@ -9,23 +9,24 @@ public class AggregationStrategyTests
 {
     [Test]
     public void FedAvg_adds_the_mean() =>
-        Assert.That(new MeanUpdate().Apply([1, 2], [], new AggregatedUpdate(new[] { 0.5, -1 }, 10, 2)),
+        Assert.That(new FedAvgServerOptimizer().Apply([1, 2], [], new AggregatedUpdate(new[] { 0.5, -1 }, 10, 2)),
             Is.EqualTo(new[] { 1.5, 1 }));
 
     [Test]
     public void A_mean_that_is_not_finite_is_a_named_fault([Values(double.NaN, double.PositiveInfinity)] double bad)
     {
-        Assert.That(() => new MeanUpdate().Apply([1], [], new AggregatedUpdate(new[] { bad }, 10, 2)),
+        Assert.That(() => new FedAvgServerOptimizer().Apply([1], [], new AggregatedUpdate(new[] { bad }, 10, 2)),
             Throws.InstanceOf<FaultException>().With.Message.Contains("FA-4004"));
         Assert.That(
-            () => new MeanUpdate().Apply([double.MaxValue], [], new AggregatedUpdate(new[] { double.MaxValue }, 10, 2)),
+            () => new FedAvgServerOptimizer()
+                .Apply([double.MaxValue], [], new AggregatedUpdate(new[] { double.MaxValue }, 10, 2)),
             Throws.InstanceOf<FaultException>().With.Message.Contains("FA-4004"));
     }
 
     [Test]
     public void Lengths_that_do_not_fit_are_refused()
     {
-        Assert.That(() => new MeanUpdate().Apply([1, 2], [], new AggregatedUpdate(new[] { 1.0 }, 1, 1)),
+        Assert.That(() => new FedAvgServerOptimizer().Apply([1, 2], [], new AggregatedUpdate(new[] { 1.0 }, 1, 1)),
             Throws.ArgumentException);
     }
 

@@ -31,7 +31,7 @@ internal static class NormClipping
     /// <exception cref="ArgumentOutOfRangeException">The clip or the dimension is out of range.</exception>
     public static double ComputeFactor(double norm, double clip, int dimension)
     {
-        var safe = Safe(clip, dimension);
+        var safe = SafeNorm(clip, dimension);
         if (!double.IsFinite(norm) || norm < 0)
             return 0;
         return norm <= safe ? 1 : safe / norm;
@@ -39,7 +39,7 @@ internal static class NormClipping
 
     // The root of a sum of d squares has an error of at most (d + 2)/2 units in the last place. Each product adds one
     // more.
-    private static double Safe(double clip, int dimension)
+    private static double SafeNorm(double clip, int dimension)
     {
         RequireClip(clip);
         ArgumentOutOfRangeException.ThrowIfLessThan(dimension, 1);

@@ -14,7 +14,8 @@ namespace FedActors.Statistics.Evaluation.Noisy;
 /// sums.</summary>
 public sealed class PrivateEvaluation
 {
-    private const string MixedAuroc = "The AUROC also compares patients of different hospitals. So it can reward "
+    private const string PooledAurocCaveat =
+        "The AUROC also compares patients of different hospitals. So it can reward "
         + "differences between hospitals, such as their case mix or their scanners, and can be lower at each single "
         + "one. A test by hospital shows this.";
 
@@ -30,8 +31,8 @@ public sealed class PrivateEvaluation
         _subgroups = subgroups;
         _overallWeight = subgroups.Variables.IsEmpty ? 1 : Math.Sqrt(0.5);
         _levelWeight = Math.Sqrt(0.5 / Math.Max(1, subgroups.Variables.Length));
-        _overall = Plan(goal, outcome with { Noise = outcome.Noise / _overallWeight });
-        _byLevel = Plan(goal, outcome with { Noise = double.PositiveInfinity });
+        _overall = CreateEvaluation(goal, outcome with { Noise = outcome.Noise / _overallWeight });
+        _byLevel = CreateEvaluation(goal, outcome with { Noise = double.PositiveInfinity });
         RequiredPatients = _overall.PatientsPerNoise * outcome.Noise / _overallWeight;
     }
 
@@ -48,7 +49,7 @@ public sealed class PrivateEvaluation
     public string PatientsLabel => _overall.PatientsLabel;
 
     /// <summary>The largest <see cref="Length"/>, whatever the earlier sums are.</summary>
-    public static long MeasureMaxLengths(EvaluationGoal goal, EvaluationSubgroups subgroups)
+    public static long GetMaxLengths(EvaluationGoal goal, EvaluationSubgroups subgroups)
     {
         double[] many = [.. Enumerable.Repeat(1e12, NoisyOutcome.CountOutcomes(goal.Target))];
         var finest = new PrivateEvaluation(goal, new NoisyOutcome(many, Noise: 1).Within(0, 1), subgroups);
@@ -88,11 +89,11 @@ public sealed class PrivateEvaluation
         if (rows.Exists(row => double.IsNaN(row.Patients)))
             result = result.Explain("A class or subgroup has no figures if its patients are too few for the noise.");
         if (result.Metrics is { Rmse: null, Own.IsEmpty: true })
-            result = result.Explain(MixedAuroc);
+            result = result.Explain(PooledAurocCaveat);
         return result.Add(PerformanceRow.Table.Write(rows));
     }
 
-    private static NoisyEvaluation Plan(EvaluationGoal goal, NoisyOutcome outcome) =>
+    private static NoisyEvaluation CreateEvaluation(EvaluationGoal goal, NoisyOutcome outcome) =>
         goal.Target.Kind == OutcomeKind.Nothing
             ? new NoisyDiceEvaluation(goal.MaskClasses, outcome.Patients[0])
             : Evaluator.Create(goal).CreateNoisyEvaluation(outcome);

@@ -9,7 +9,7 @@ using FedActors.Learning.Plans;
 namespace FedActors.Learning.FedAvg;
 
 /// <summary>Federated averaging.</summary>
-internal sealed class MeanUpdate : IServerOptimizer
+internal sealed class FedAvgServerOptimizer : IServerOptimizer
 {
     /// <inheritdoc />
     public double[] Apply(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
