@@ -46,13 +46,19 @@ public sealed class PrivacyRunTests
             Does.Contain("Neighbours").And.Contain("does not cover"));
 
         Directory.Delete(Out, recursive: true);
-        Assert.That(Fedactors.RunHere(command).Output, Does.Match(@"epsilon [89]\.\d+ of 10"));
+        Assert.That(RunAndReadSpentEpsilon(command), Is.InRange(8, 10));
         foreach (var file in Directory.GetFiles(Out, "state.db*"))
             File.Delete(file);
         Refused(command);
         Directory.Delete(Out, recursive: true);
         Refused(command);
-        Assert.That(Fedactors.RunHere([.. command, "--fresh"]).Output, Does.Contain("epsilon 6 of 10"));
+        Assert.That(RunAndReadSpentEpsilon([.. command, "--fresh"]), Is.InRange(5.99, 6));
+
+        double RunAndReadSpentEpsilon(string[] arguments)
+        {
+            Assert.That(Fedactors.RunHere(arguments).ExitCode, Is.Zero);
+            return Summary().GetProperty("privacy").GetProperty("byHospital")[0].GetProperty("epsilon").GetDouble();
+        }
     }
 
     [TestCase("FA-6033", "local steps", "--set", "job.privacy.mode=patient-distributed", "--set",

@@ -113,9 +113,14 @@ internal static class ComparisonText
         static string Format(Metric metric, double value) => ResultText.FormatMetricBriefly(metric, value);
     }
 
-    // The names of hospitals often differ only at their end.
-    private static string Shorten(string label, int width) =>
-        label.Length <= width ? label : $"{label[..(width / 2)]}…{label[^((width - 1) / 2)..]}";
+    private static string Shorten(string label, int width)
+    {
+        if (label.Length <= width)
+            return label;
+        label = label.Replace(" hospital alone", " alone", StringComparison.Ordinal);
+        // The names of hospitals often differ only at their end.
+        return label.Length <= width ? label : $"{label[..(width / 2)]}…{label[^((width - 1) / 2)..]}";
+    }
 
     private static void PrintUnseen(IAnsiConsole console, UnseenTable unseen)
     {

@@ -38,7 +38,7 @@ public sealed class ConsoleTests : StudyFixture
         var released = CountReleases("paris");
         Federation.Brake.Release();
         await officer.SeeAsync("by Ada on");
-        await researcher.GetByText("failed", new() { Exact = true }).WaitForAsync();
+        await researcher.Locator("#stage").GetByText("failed").WaitForAsync();
         // A trainer may have been writing its entry. The node then keeps that vector.
         Assert.That(CountReleases("paris"), Is.InRange(released, released + 1));
         await browser.InspectAsync(officer, "withdrawn");

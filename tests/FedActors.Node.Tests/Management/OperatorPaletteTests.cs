@@ -53,7 +53,8 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await foreach (var reply in Run(hub, "rounds watch"))
             told.Add(reply);
 
-        Assert.That(told.Select(reply => reply.Text), Has.Exactly(3).Contains("3 hospitals in, 0 out, step train"));
+        Assert.That(told.Select(reply => reply.Text),
+            Has.Exactly(3).Contains("3 hospitals in, 0 out, training round"));
         // Two rounds prepare the inputs. Four follow the training: check, patients, and evaluate twice.
         Assert.That(told[^1].Text, Does.StartWith("Job study.small: done"));
         Assert.That((await One(hub, "rounds list")).Document.ReadJson()["rounds"]!.AsArray(), Has.Count.EqualTo(9));
@@ -78,7 +79,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             Is.EqualTo(HubFaults.JournalAltered));
 
         await Submit(hub, _federation.WriteJob("later"));
-        await foreach (var reply in Run(hub, "job watch", "later"))
+        await foreach (var reply in Run(hub, "rounds watch", null, ("job", "later")))
             if (reply.Text.Contains("is committed", StringComparison.Ordinal))
                 break;
         Assert.That((await One(hub, "audit verify", null, ("link", link))).Text,
@@ -119,7 +120,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
 
         async Task WatchUntil(string words)
         {
-            await foreach (var reply in Run(hub, "job watch", "small"))
+            await foreach (var reply in Run(hub, "rounds watch"))
                 if (reply.Text.Contains(words, StringComparison.Ordinal))
                     return;
         }
@@ -166,7 +167,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await Submit(hub, second);
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
-        await foreach (var reply in Run(hub, "job watch", "first"))
+        await foreach (var reply in Run(hub, "rounds watch", null, ("job", "first")))
         {
             if (reply.Text.Contains("is committed", StringComparison.Ordinal))
                 await One(hub, "job abort", "first", ("reason", "wrong scaling"));
