@@ -264,7 +264,7 @@ public sealed class DisclosureTests : IDisposable
         Assert.That(AddUpAnswers()[2..], Is.EqualTo(totals[2..]), "The first two sums only count patients.");
         var warning = result.Warnings.Single(one => one.Code == AnalysisFaults.InputsChanged.Code()).Text;
         Assert.That(warning, Does.Contain("'x' is left out of the model."));
-        Assert.That(simulated.Notes, Has.Member(warning));
+        Assert.That(simulated.Notes, Has.No.Member(warning), "The result warns, so no note repeats it.");
     }
 
     [Test]
