@@ -15,13 +15,17 @@ public sealed partial class LibraryPackageTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Test]
-    public async Task The_sample_and_the_programs_of_the_guide_need_only_the_package()
+    public async Task The_sample_and_the_programs_of_the_readme_and_the_guide_need_only_the_package()
     {
         await RestoreSampleAsync();
 
         var sample = await RunProgramAsync();
         Assert.That(sample.Split('\n'), Has.Exactly(4).Match("4( of |/)5 hospitals"), "three dropouts and a crash");
         Assert.That(sample, Does.Match(@"training round 1 of \d+").And.Contain("Probability of malignancy"));
+
+        var readme = await File.ReadAllTextAsync(Path.Combine(Checkout.Root, "README.md"));
+        var example = CSharpBlock().Match(readme).Groups[1].Value;
+        Assert.That(await RunProgramAsync(example), Does.Match(@"Risk at 85: 0\.[3-8]"));
 
         var guide = await File.ReadAllTextAsync(Path.Combine(Checkout.Root, "docs", "research", "csharp.md"));
         var programs = CSharpBlock().Matches(guide).Select(block => block.Groups[1].Value).ToList();

@@ -43,6 +43,27 @@ public sealed class ReadmeTests
     }
 
     [Test]
+    [Category("Slow")]
+    public void The_front_page_simulates_a_thousand_hospitals()
+    {
+        var spans = File.ReadAllText(Path.Combine(Checkout.Root, "README.md")).Split('`');
+        var command = spans.Single(span => span.StartsWith("fedactors simulate", StringComparison.Ordinal)).Split(' ');
+        var results = Directory.CreateTempSubdirectory("fedactors-e2e-").FullName;
+        try
+        {
+            var (exit, output, error) = Fedactors.RunHere([.. command[1..], "--out", results]);
+
+            Assert.That(exit, Is.Zero, error);
+            Assert.That(output, Does.Contain("1,000 simulated hospitals"));
+            Assert.That(output, Does.Match(@"Federated, private +1,892 +0\.7"));
+        }
+        finally
+        {
+            Directory.Delete(results, recursive: true);
+        }
+    }
+
+    [Test]
     [Category(Needs.Programs)]
     public void The_python_example_of_the_front_page_runs_as_written_and_gives_the_odds_ratios_of_R()
     {
