@@ -2,15 +2,15 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Cli.Faults;
 
-/// <summary>The errors that only the command line reports.</summary>
+/// <summary>Errors that only the command line reports.</summary>
 internal static class CommandFaults
 {
-    /// <summary>A CSV file for <c>fedactors privacy --from</c> is empty, or a row has more or fewer fields than the
-    /// header.</summary>
-    /// <remedy>Correct the row that the message names.</remedy>
+    /// <summary>The CSV file passed to <c>fedactors privacy --from</c> is empty, or one of its rows has a different
+    /// number of fields from the header.</summary>
+    /// <remedy>Fix the row identified in the message.</remedy>
     public static readonly FaultNumber RowMalformed = new(2008, ExitCode.BadInput);
 
-    /// <summary>The command was stopped from outside, for example with Ctrl-C.</summary>
-    /// <remedy>Run the same command again. It continues after the last committed round.</remedy>
+    /// <summary>The command was interrupted, for example by Ctrl-C.</summary>
+    /// <remedy>Run the same command again to resume after the last committed round.</remedy>
     public static readonly FaultNumber Interrupted = new(4006, ExitCode.Failed);
 }

@@ -2,218 +2,222 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Hospital.Faults;
 
-/// <summary>Faults of a hospital's policy, records, approvals and connection.</summary>
+/// <summary>Errors in a hospital's policy, records, approvals and hub connection.</summary>
 public static class HospitalFaults
 {
-    /// <summary>The file contains a section or key that belongs to another kind of node. For example, a hub's file has
-    /// a hospital's section, or a hospital outside the cluster has a cluster section. The node would ignore
-    /// it.</summary>
-    /// <remedy>Remove the section or key, or set the role or the attachment that it belongs to.</remedy>
+    /// <summary>The file contains a section or key that is meant for another kind of node and would be ignored.
+    /// Examples are a hospital section in a hub's file, or a cluster section for a hospital outside the
+    /// cluster.</summary>
+    /// <remedy>Remove the section or key, or set the role or attachment that it applies to.</remedy>
     public static readonly FaultNumber SettingOfAnotherRole = new(1086, ExitCode.BadInput);
 
-    /// <summary>The key that selects the hospital's test patients is missing, cannot be read, or differs from the key
-    /// at the last start. With another key, the hospital would train on patients who tested earlier models. The node
-    /// does not start.</summary>
-    /// <remedy>Restore the key from the ledger's backup. If the key is lost for good, run the command in the
+    /// <summary>The key that selects the hospital's test set is missing, unreadable or has changed since the last
+    /// start. The node does not start, because with a different key it would train on patients who were used to
+    /// evaluate earlier models.</summary>
+    /// <remedy>Restore the key from the ledger backup. If it is permanently lost, run the command shown in the
     /// message.</remedy>
     public static readonly FaultNumber HoldoutKeyMissing = new(2041, ExitCode.BadInput);
 
-    /// <summary>The job adds less noise than the policy requires. The policy sets this minimum independently of
-    /// epsilon.</summary>
+    /// <summary>The job adds less noise than the policy requires. This minimum applies regardless of epsilon.</summary>
     /// <remedy>Choose a smaller epsilon, or set <c>job.privacy.noise-multiplier</c> to at least the policy's
     /// minimum.</remedy>
     public static readonly FaultNumber NoiseBelowPolicy = new(6012, ExitCode.Refused);
 
-    /// <summary>The job uses a larger share of the patients in each step than the policy allows.</summary>
+    /// <summary>The job samples a larger fraction of the patients per step than the policy allows.</summary>
     /// <remedy>Lower <c>job.privacy.sampling-rate</c>.</remedy>
     public static readonly FaultNumber SamplingAbovePolicy = new(6013, ExitCode.Refused);
 
-    /// <summary>The job's noise calculation assumes fewer remaining hospitals, or fewer dishonest hospitals, than the
+    /// <summary>The job's noise calculation assumes fewer surviving hospitals, or fewer colluding hospitals, than the
     /// policy requires.</summary>
-    /// <remedy>Raise <c>job.privacy.minimum-survivors</c> or <c>job.privacy.assumed-colluders</c>. Both values are
-    /// public. More assumed colluders mean more noise from each hospital.</remedy>
+    /// <remedy>Increase <c>job.privacy.minimum-survivors</c> or <c>job.privacy.assumed-colluders</c>. Both values are
+    /// public. The more colluders you assume, the more noise each hospital adds.</remedy>
     public static readonly FaultNumber SurvivorsBelowPolicy = new(6014, ExitCode.Refused);
 
-    /// <summary>The job may release more noisy sums than the policy allows.</summary>
-    /// <remedy>Use fewer rounds, or fewer spare rounds (<c>job.privacy.spare</c>).</remedy>
+    /// <summary>The job could release more noisy aggregates than the policy allows.</summary>
+    /// <remedy>Reduce the number of rounds or spare rounds (<c>job.privacy.spare</c>).</remedy>
     public static readonly FaultNumber RoundsAbovePolicy = new(6015, ExitCode.Refused);
 
-    /// <summary>The job has fewer training patients at all hospitals together than the policy requires.</summary>
-    /// <remedy>Add hospitals to the job, or ask the data officer.</remedy>
+    /// <summary>The total number of training patients across all hospitals is below the policy's minimum.</summary>
+    /// <remedy>Add hospitals to the job, or talk to the data officer.</remedy>
     public static readonly FaultNumber PatientsBelowPolicy = new(6017, ExitCode.Refused);
 
-    /// <summary>The job's epsilon or delta is above the policy's limit for one job. Epsilon covers the whole job with
-    /// all spare rounds, as calculated by the accountant <c>rdp-integer</c>.</summary>
+    /// <summary>The job's epsilon or delta exceeds the policy's per-job limit. Epsilon is calculated by the
+    /// <c>rdp-integer</c> accountant for the whole job, including all spare rounds.</summary>
     /// <remedy>Choose a smaller epsilon or delta.</remedy>
     public static readonly FaultNumber JobBudgetAbovePolicy = new(6020, ExitCode.Refused);
 
     /// <summary>Two rules in the policy contradict each other.</summary>
-    /// <remedy>Change the rule that the message names.</remedy>
+    /// <remedy>Change the rule identified in the message.</remedy>
     public static readonly FaultNumber PolicyContradicts = new(6035, ExitCode.BadInput);
 
-    /// <summary>The hospital takes part in no further attempt at this job. A job ends at 1000 entries in the hospital's
-    /// release record, plus two for each round. So a hub that repeats its offers cannot fill the disk.</summary>
-    /// <remedy>Run <c>fedactors rounds explain</c> to find out why the round fails. Then submit the job under another
-    /// name with <c>start-from</c>. The new job continues from the last committed model.</remedy>
+    /// <summary>The hospital will not take part in any more attempts for this job. Each job is limited to 1,000 entries
+    /// in the hospital's release record, plus two per round, so that a hub cannot fill the disk by repeating its
+    /// offers.</summary>
+    /// <remedy>Run <c>fedactors rounds explain</c> to find out why the round keeps failing. Then resubmit the job under
+    /// a new name, using <c>start-from</c> to continue from the last committed model.</remedy>
     public static readonly FaultNumber TooManyAttempts = new(6042, ExitCode.Failed);
 
-    /// <summary>The policy file of a running node was changed, and now has a fault or another <c>scope</c>. The
-    /// hospital releases nothing, with or without differential privacy. Its own log, its <c>/readyz</c> and
-    /// <c>fedactors doctor</c> name the fault. The hub learns only this number.</summary>
-    /// <remedy>Correct the file. The node needs no restart, and takes part from the next round on. A job that needs
-    /// the hospital waits until then.</remedy>
+    /// <summary>The policy file was edited while the node was running, and it now contains an error or a different
+    /// <c>scope</c>. The hospital releases nothing, with or without differential privacy. The details are available
+    /// from its own log, <c>/readyz</c> and <c>fedactors doctor</c>, while the hub sees only this error
+    /// number.</summary>
+    /// <remedy>Fix the file. The node rejoins from the next round without a restart, and any job that needs this
+    /// hospital waits until then.</remedy>
     public static readonly FaultNumber PolicyUnusable = new(6062, ExitCode.BadInput);
 
-    /// <summary><c>nominal-patients</c> in the hospital's policy is more than 16 times too large or too small for its
-    /// data. If it is too large, the noise hides the result, and the data officer gets a warning. If it is too small,
-    /// rounding is not accounted for, so no study with differential privacy can be approved. If the number is lowered
-    /// after an approval, the study's jobs with differential privacy wait for another one. The hub never learns the
-    /// true number.</summary>
-    /// <remedy>Write a rounded number in <c>nominal-patients</c> that is closer to the real one. This number is
-    /// public. Then approve the study.</remedy>
+    /// <summary>The <c>nominal-patients</c> value in the hospital's policy differs from the real number of patients by
+    /// more than a factor of 16. If it is too large, noise drowns out the result and the data officer receives a
+    /// warning. If it is too small, rounding is not accounted for, so no study with differential privacy can be
+    /// approved. Lowering the value after an approval puts the study's differentially private jobs on hold until it is
+    /// approved again. The hub never learns the real number.</summary>
+    /// <remedy>Set <c>nominal-patients</c> to a round number closer to the real one, bearing in mind that it is public.
+    /// Then approve the study.</remedy>
     public static readonly FaultNumber NominalPatientsFarOff = new(6090, ExitCode.Refused);
 
-    /// <summary>An incident has stopped all jobs with differential privacy at a hospital. A job with differential
-    /// privacy has failed while it read patients, or a study has had its third crash or missed deadline in that time.
-    /// One patient's rows can cause such a failure, and epsilon does not cover it. Jobs without differential privacy
-    /// continue. A restart changes nothing.</summary>
-    /// <remedy>As a researcher, ask the hospital's data officer. A job that needs this hospital waits, and continues by
-    /// itself. A job that allows dropouts goes on without it, unless you pause it. As the officer, read the console's
-    /// inbox, or run <c>fedactors incidents list</c>. If you cannot explain the failure, or if a script must be
-    /// corrected, refuse the job or withdraw from its study. Then run <c>fedactors incidents acknowledge</c>.</remedy>
+    /// <summary>An incident has halted all differentially private jobs at a hospital. Either such a job failed while
+    /// reading patient data, or a study crashed or missed a deadline at that stage for the third time. A single
+    /// patient's rows can cause this kind of failure, and epsilon does not cover what it reveals. Jobs without
+    /// differential privacy continue to run. Restarting the node does not clear the incident.</summary>
+    /// <remedy>If you are a researcher, contact the hospital's data officer. A job that needs this hospital waits and
+    /// resumes automatically, while a job that allows dropouts continues without it unless you pause it. If you are the
+    /// data officer, check the console inbox or run <c>fedactors incidents list</c>. Refuse the job or withdraw from
+    /// its study if you cannot explain the failure or if a script needs fixing. Then run
+    /// <c>fedactors incidents acknowledge</c>.</remedy>
     public static readonly FaultNumber IncidentOpen = new(6091, ExitCode.Refused);
 
-    /// <summary>An exact fit has asked for sums at coefficients that this hospital's patients clearly contradict.
-    /// Another hospital may have manipulated the fit to read single rows. The hospital has sent random numbers instead,
-    /// so the fit halves its step, or ends. No job stops for this incident. The check is a tripwire, and no
-    /// proof.</summary>
-    /// <remedy>As the officer, read the console's inbox, or run <c>fedactors incidents list</c>. Check whether a column
-    /// has another unit or coding than at the other hospitals. If you cannot explain the incident, refuse the job or
-    /// withdraw from its study, and tell the federation's office. Then run <c>fedactors incidents acknowledge</c>. In
-    /// a simulation nobody lies, so check the named hospital's data.</remedy>
+    /// <summary>An exact fit requested aggregates at coefficient values that this hospital's data clearly contradicts.
+    /// Another hospital may be steering the fit in order to read individual rows. The hospital sent random numbers
+    /// instead, which makes the fit halve its step or stop. The incident itself does not halt any jobs, and the check
+    /// is a tripwire rather than proof of an attack.</summary>
+    /// <remedy>If you are the data officer, check the console inbox or run <c>fedactors incidents list</c>, and look
+    /// for a column whose unit or coding differs from the other hospitals'. If you cannot explain the incident, refuse
+    /// the job or withdraw from its study, and notify the federation office. Then run
+    /// <c>fedactors incidents acknowledge</c>. A simulation has no dishonest hospitals, so check the data of the
+    /// hospital in the message.</remedy>
     public static readonly FaultNumber FitSteered = new(6096, ExitCode.Refused);
 
     /// <summary>Another process is using the node's data folder.</summary>
     /// <remedy>Give each node its own folder, or stop the other process.</remedy>
     public static readonly FaultNumber NodeFolderInUse = new(7029, ExitCode.Failed);
 
-    /// <summary><c>doctor</c> has found that the hub has an older members file than the hospital.</summary>
-    /// <remedy>Give the hub the newest file with <c>fedactors members push</c>. No restart is needed.</remedy>
+    /// <summary><c>doctor</c> found that the hub's members file is older than the hospital's.</summary>
+    /// <remedy>Send the latest file to the hub with <c>fedactors members push</c>. No restart is needed.</remedy>
     public static readonly FaultNumber MembersDiffer = new(7040, ExitCode.BadInput);
 
-    /// <summary>The clock of this machine is wrong or may become wrong. <c>fedactors doctor</c> reports this if the
-    /// clock is earlier than the creation time of the members file, if it differs by more than five minutes from the
-    /// hub's or the database's clock, or if no time service is found. A difference of up to one hour is a warning. A
-    /// hospital logs this error if its clock differs by more than one hour from the hub's. It takes part again when the
-    /// clocks agree. Certificates depend on the clock. Until then, it deletes no snapshot of an ended study, and
-    /// <c>study close</c> refuses. That command also refuses a date that differs from the node's by more than a
-    /// day.</summary>
-    /// <remedy>Find out which machine has the wrong time and set its clock. Run chrony or systemd-timesyncd.</remedy>
+    /// <summary>This machine's clock, which certificate checks depend on, is wrong or may drift.
+    /// <c>fedactors doctor</c> reports this error if the clock is earlier than the members file's creation time, if it
+    /// differs from the hub or database clock by more than five minutes, or if no time service is found. A difference
+    /// of up to one hour is only a warning. A hospital that is more than one hour off the hub's time logs the error and
+    /// rejoins once the clocks agree. Until then, it does not delete the snapshots of ended studies, and
+    /// <c>study close</c> refuses to run. That command also rejects a date more than one day away from the
+    /// node's.</summary>
+    /// <remedy>Find out which machine has the wrong time and correct its clock. Run chrony or systemd-timesyncd to keep
+    /// it synchronised.</remedy>
     public static readonly FaultNumber ClockOff = new(7099, ExitCode.Refused);
 
-    /// <summary>A hospital asked the hub for a file that the hub had not offered recently, or sent an update that the
-    /// hub did not expect. Or the hospital no longer has the update that the hub requests. Nothing was
-    /// transferred.</summary>
-    /// <remedy>Nothing, if this happens once: the round is over, or a node has restarted. If it returns, another party
-    /// may have this hospital's key. Revoke its certificate.</remedy>
+    /// <summary>A hospital requested a file that the hub had not recently offered, sent an update that the hub was not
+    /// expecting, or no longer has an update that the hub asked for. Nothing was transferred.</summary>
+    /// <remedy>A single occurrence needs no action: the round has ended or a node has restarted. If the error recurs,
+    /// someone else may have this hospital's key, so revoke its certificate.</remedy>
     public static readonly FaultNumber FileNotOffered = new(7163, ExitCode.BadInput);
 
-    /// <summary>Another server answers in place of the hub. Its certificate or its signature is not the hub's. Most
-    /// often, a proxy or firewall decrypts TLS. The message names the issuer of the certificate. The hospital has sent
-    /// nothing. If the message says that the certificate does not fit the members file, the hub's key was replaced, or
-    /// its certificate has ended.</summary>
-    /// <remedy>For a certificate that does not fit, give the hub the newest members file; the hospital fetches it.
-    /// Otherwise ask the administrator of the proxy or firewall to exempt the hub's address from decryption. The
-    /// connection needs certificates on both sides, so it cannot pass a device that decrypts it.</remedy>
+    /// <summary>The server that answered does not have the hub's certificate or signature, so the hospital sent
+    /// nothing. The usual cause is a proxy or firewall that decrypts TLS, and the message shows who issued the
+    /// certificate. If the message instead says that the certificate does not match the members file, the hub's key has
+    /// been replaced or its certificate has expired.</summary>
+    /// <remedy>If the certificate does not match, give the hub the latest members file, which the hospital then
+    /// downloads. Otherwise, ask the proxy or firewall administrator to exempt the hub's address from decryption. The
+    /// connection uses mutual TLS, so it cannot pass through a device that decrypts it.</remedy>
     public static readonly FaultNumber HubNotGenuine = new(7171, ExitCode.CannotConnect);
 
-    /// <summary>The hub does not accept this hospital's certificate any more: it was revoked or replaced, or it has
+    /// <summary>The hub no longer accepts this hospital's certificate because it has been revoked or replaced, or has
     /// expired.</summary>
-    /// <remedy>Ask the federation's office for the reason.</remedy>
+    /// <remedy>Ask the federation office for the reason.</remedy>
     public static readonly FaultNumber HospitalNotAdmitted = new(7172, ExitCode.CannotConnect);
 
-    /// <summary>The hospital has <c>attachment = member</c>, but the hub does not list it in
-    /// <c>node.hub.cluster.hospitals</c>. The hospital's node waits, and joins as soon as it is listed.</summary>
-    /// <remedy>Add the hospital to that list. Restart the hub's nodes one after another, the leader last. Or let the
-    /// hospital connect from outside: remove <c>attachment</c> and <c>cluster</c> from its node file.</remedy>
+    /// <summary>The hospital is configured with <c>attachment = member</c>, but the hub does not list it in
+    /// <c>node.hub.cluster.hospitals</c>. Its node waits and joins as soon as it is listed.</summary>
+    /// <remedy>Add the hospital to that list and restart the hub nodes one at a time, leaving the leader until last.
+    /// Alternatively, remove <c>attachment</c> and <c>cluster</c> from the hospital's node file so that it connects
+    /// from outside the cluster.</remedy>
     public static readonly FaultNumber NotInClusterList = new(7173, ExitCode.CannotConnect);
 
-    /// <summary>The folder <c>studies</c> in the node's data folder holds the studies and the officer's decisions, in
-    /// <c>book.jsonl</c> and <c>book.head</c>. A file or a line is missing, damaged or cannot be written. A missing
-    /// line could be a withdrawal, so the hospital releases nothing.</summary>
-    /// <remedy>Run the officer's commands as the user that runs the node. Restore a damaged file from a backup. The
-    /// node needs no restart.</remedy>
+    /// <summary>A file or line in the study log is missing, damaged or cannot be written. The log records studies and
+    /// the data officer's decisions in <c>book.jsonl</c> and <c>book.head</c>, in the <c>studies</c> subfolder of the
+    /// node's data folder. Because a missing line could be a withdrawal, the hospital releases nothing.</summary>
+    /// <remedy>Run the data officer's commands as the node's user, and restore any damaged file from a backup. No
+    /// restart is needed.</remedy>
     public static readonly FaultNumber StudyLogUnusable = new(8111, ExitCode.Failed);
 
-    /// <summary>Since an earlier snapshot, 1 to 19 patients have joined, have left, or have other values. Each of the
-    /// three counts is tested alone. Or most patients are gone. Two results without differential privacy can reveal the
-    /// values of these patients. Nothing was approved.</summary>
+    /// <summary>Compared with an earlier snapshot, between 1 and 19 patients have been added, removed or changed (each
+    /// count is checked separately), or most patients are gone. Comparing two results without differential privacy
+    /// could reveal these patients' values, so nothing was approved.</summary>
     /// <remedy>Wait until more patients differ. If you accept the risk, repeat the command with
-    /// <c>--accept-difference</c>. The study log records that.</remedy>
+    /// <c>--accept-difference</c>, which is recorded in the study log.</remedy>
     public static readonly FaultNumber SnapshotsDiffer = new(8112, ExitCode.Refused);
 
-    /// <summary>The node has another privacy ledger than before. A new ledger begins with nothing spent, so no job with
-    /// differential privacy runs.</summary>
-    /// <remedy>Put the former ledger back. If these really are other patients, the data officer runs <c>fedactors
-    /// privacy new-population --config NODE.conf --reason TEXT</c>.</remedy>
+    /// <summary>The node is using a different privacy ledger from before. Because a new ledger starts with nothing
+    /// spent, the node runs no jobs with differential privacy.</summary>
+    /// <remedy>Put the previous ledger back. If the patients really are a different population, the data officer should
+    /// run <c>fedactors privacy new-population --config NODE.conf --reason TEXT</c>.</remedy>
     public static readonly FaultNumber ScopeChanged = new(8113, ExitCode.Refused);
 
-    /// <summary>The command needs an approved study, or a colleague has just decided about this study. Or the
-    /// incident or the finding that it names does not exist. Or an approval does not name the version that waits.
-    /// Nothing was changed.</summary>
-    /// <remedy>Run <c>fedactors study show NAME --config NODE.conf</c>, and decide again. From a study's second version
-    /// on, <c>study approve</c> needs <c>--study-version</c>.</remedy>
+    /// <summary>The decision could not be applied, and nothing was changed. The command requires an approved study, a
+    /// colleague has just made a decision on this study, the specified incident or finding does not exist, or the
+    /// approval does not specify the pending version.</summary>
+    /// <remedy>Run <c>fedactors study show NAME --config NODE.conf</c> and make your decision again. For a study's
+    /// second and later versions, <c>study approve</c> requires <c>--study-version</c>.</remedy>
     public static readonly FaultNumber DecisionImpossible = new(8114, ExitCode.BadInput);
 
-    /// <summary>A hospital cannot write or read its [release record](../research/results.md#the-release-record), for
-    /// example because its disk is full. Nothing leaves the hospital without an entry, so it declines the
-    /// round.</summary>
-    /// <remedy>Free some disk space, and check that the node's user owns the data folder. The node needs no
-    /// restart.</remedy>
+    /// <summary>A hospital cannot read or write its [release record](../research/results.md#the-release-record), for
+    /// example because the disk is full. It declines the round, since nothing may leave the hospital without being
+    /// recorded.</summary>
+    /// <remedy>Free up disk space and check that the node's user owns the data folder. No restart is needed.</remedy>
     public static readonly FaultNumber ReleaseNotRecorded = new(8200, ExitCode.Failed);
 
-    /// <summary>An entry of a hospital's [release record](../research/results.md#the-release-record) was changed,
-    /// removed or moved, or the record lacks its end or a link that somebody noted. If the end is damaged, the hospital
-    /// releases nothing.</summary>
-    /// <remedy>Tell the data officer, and compare the record with a backup. To begin a new record, move
-    /// <c>releases.jsonl</c> and <c>releases.head</c> from the data folder to an archive. The node needs no
-    /// restart. It then reports FA-8140, and the officer approves each study again.</remedy>
+    /// <summary>An entry in a hospital's [release record](../research/results.md#the-release-record) has been modified,
+    /// removed or moved, or the record is missing its end or a chain link that someone noted earlier. If the end is
+    /// damaged, the hospital releases nothing.</summary>
+    /// <remedy>Notify the data officer and compare the record with a backup. To start a new record, move
+    /// <c>releases.jsonl</c> and <c>releases.head</c> from the data folder to an archive. No restart is needed, but the
+    /// node then reports FA-8140 and the data officer must approve each study again.</remedy>
     public static readonly FaultNumber ReleaseRecordDamaged = new(8201, ExitCode.VerificationFailed);
 
-    /// <summary>A hospital cannot read or write the folder <c>jobs</c> in its data folder. It holds each job's keys,
-    /// state and result. The hospital releases nothing for that job.</summary>
-    /// <remedy>Free some disk space, and check that the node's user may use the folder. The node needs no
-    /// restart.</remedy>
+    /// <summary>A hospital cannot read or write the <c>jobs</c> subfolder of its data folder, where it stores each
+    /// job's keys, state and result. It releases nothing for the affected job.</summary>
+    /// <remedy>Free up disk space and check that the node's user has access to the folder. No restart is
+    /// needed.</remedy>
     public static readonly FaultNumber JobFilesUnusable = new(8202, ExitCode.Failed);
 
-    /// <summary>The hub or another hospital has shown a head that this node has signed, and the node's study log
-    /// or its release record lacks it. So the node runs from an [old copy](../deploy/backup.md#an-old-copy-of-a-disk)
-    /// of its disk. A withdrawal, an opt-out or a stricter policy may be lost. No earlier approval counts.</summary>
-    /// <remedy>Follow [A virtual machine is restored](../deploy/backup.md#a-virtual-machine-is-restored). The node is
-    /// ready again when the data officer has approved or left each study that waits.</remedy>
+    /// <summary>The hub or another hospital presented a log head that this node signed but that is missing from its
+    /// study log or release record. The node must therefore be running from an [old
+    /// copy](../deploy/backup.md#an-old-copy-of-a-disk) of its disk. A withdrawal, an opt-out or a stricter policy may
+    /// have been lost, so all earlier approvals are void.</summary>
+    /// <remedy>Follow the steps in [A virtual machine is restored](../deploy/backup.md#a-virtual-machine-is-restored).
+    /// The node becomes ready again once the data officer has approved or withdrawn from every pending study.</remedy>
     public static readonly FaultNumber OldCopy = new(8140, ExitCode.Refused);
 
-    /// <summary>After each start, a hospital's node compares its records with the heads that the hub and the other
-    /// hospitals remember. The hub has not sent them yet, so the node answers no job.</summary>
-    /// <remedy>Ask the hub's operator whether this hospital is suspended, and whether the hub can write its database.
-    /// </remedy>
+    /// <summary>Each time a hospital node starts, it compares its records with the log heads held by the hub and the
+    /// other hospitals. The hub has not sent these yet, so the node does not respond to any jobs.</summary>
+    /// <remedy>Ask the hub operator whether this hospital is suspended and whether the hub can write to its
+    /// database.</remedy>
     public static readonly FaultNumber WitnessesUnheard = new(8141, ExitCode.NotReady);
 
-    /// <summary>Other programs kept a hospital's GPU until half of a private round's deadline had passed. The hospital
-    /// has skipped the round and spent no budget, because missing the deadline would count towards an incident.
-    /// </summary>
-    /// <remedy>Raise <c>job.participation.deadline</c>, or wait until the other jobs on that GPU have ended.</remedy>
+    /// <summary>Other programs occupied a hospital's GPU for the first half of the time allowed for a differentially
+    /// private round. Because missing the deadline would count towards an incident, the hospital skipped the round
+    /// without spending any budget.</summary>
+    /// <remedy>Increase <c>job.participation.deadline</c>, or wait for the other jobs on that GPU to finish.</remedy>
     public static readonly FaultNumber GpuTooLate = new(4159, ExitCode.NotReady);
 
-    /// <summary>The hospital was restored from a backup. Its ledger may lack charges, so nothing leaves the
-    /// hospital.</summary>
-    /// <remedy>Stop the node, reconcile the ledger as [backup.md](../deploy/backup.md) says, and start the
-    /// node.</remedy>
+    /// <summary>The hospital was restored from a backup and its ledger may be missing charges, so it releases
+    /// nothing.</summary>
+    /// <remedy>Stop the node, reconcile the ledger as described in [backup.md](../deploy/backup.md), and start the node
+    /// again.</remedy>
     public static readonly FaultNumber LedgerNotReconciled = new(8404, ExitCode.Refused);
 
-    /// <summary>A hospital's file names a privacy policy without a ledger, or a ledger without a policy. The node needs
-    /// both: the policy sets the limits, and the ledger counts what is spent.</summary>
-    /// <remedy>Name both files, or neither. Without them, the hospital declines every job with differential
+    /// <summary>A hospital's node file specifies a privacy policy without a ledger, or a ledger without a policy. The
+    /// two go together: the policy sets the limits and the ledger tracks spending.</summary>
+    /// <remedy>Specify both files or neither. Without them, the hospital declines all jobs with differential
     /// privacy.</remedy>
     public static readonly FaultNumber PolicyWithoutLedger = new(1087, ExitCode.BadInput);
 }
