@@ -9,8 +9,8 @@ public static class ClientFaults
     /// <remedy>Check the path. Relative paths are resolved from the current folder.</remedy>
     public static readonly FaultNumber JobFileMissing = new(1001, ExitCode.BadInput);
 
-    /// <summary>The results folder already contains a run with a different job, settings or patients, and FedActors
-    /// does not mix runs.</summary>
+    /// <summary>The results folder already contains a run whose job, settings or patients differ, and FedActors does
+    /// not mix runs.</summary>
     /// <remedy>Choose another folder with <c>--out</c>, or replace the old run with <c>--fresh</c>.</remedy>
     public static readonly FaultNumber OutputHoldsAnotherJob = new(3003, ExitCode.BadInput);
 

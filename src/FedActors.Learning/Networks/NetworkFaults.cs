@@ -2,34 +2,34 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Learning.Networks;
 
-/// <summary>The faults of PyTorch networks.</summary>
+/// <summary>Errors and warnings for PyTorch networks.</summary>
 public static class NetworkFaults
 {
-    /// <summary>The network was exported for other images, other terms or another target than the job has. Or its file
-    /// is not the one that the job describes.</summary>
-    /// <remedy>Export the network again, with the job's inputs and the hospitals' dictionary.</remedy>
+    /// <summary>The network was exported for images, terms or a target that differ from the job's, or its file is not
+    /// the one that the job describes.</summary>
+    /// <remedy>Export the network again using the job's inputs and the hospitals' dictionary.</remedy>
     public static readonly FaultNumber NetworkUnfit = new(4150, ExitCode.BadInput);
 
-    /// <summary>The job's Python environment is not declared, lacks PyTorch or a reader of images, or has no sandbox.
-    /// No patient was read, and nothing was charged.</summary>
-    /// <remedy>At a hospital, correct <c>node.hospital.environments</c>, and run <c>fedactors doctor</c>. For a
-    /// simulation, name a Python with PyTorch 2 in <c>FEDACTORS_PYTHON</c>.</remedy>
+    /// <summary>The job's Python environment is not declared, lacks PyTorch or an image reader, or has no sandbox. No
+    /// patient data was read and no budget was spent.</summary>
+    /// <remedy>At a hospital, fix <c>node.hospital.environments</c> and run <c>fedactors doctor</c>. For a simulation,
+    /// point <c>FEDACTORS_PYTHON</c> at a Python installation with PyTorch 2.</remedy>
     public static readonly FaultNumber EnvironmentUnfit = new(4151, ExitCode.BadInput);
 
-    /// <summary>The runner refused the network before it saw a patient. The graph has an operation that is not
-    /// allowed, or needs more memory or work than the limits allow.</summary>
-    /// <remedy>Follow the message. Smaller images need less memory.</remedy>
+    /// <summary>The runner rejected the network before reading any patient data, because its graph contains a
+    /// disallowed operation or exceeds the memory or compute limits.</summary>
+    /// <remedy>Follow the advice in the message. Smaller images need less memory.</remedy>
     public static readonly FaultNumber NetworkRefused = new(4152, ExitCode.BadInput);
 
-    /// <summary>The runner of a network ended, stalled, or exceeded a limit of its environment while it computed. With
-    /// differential privacy, this is an incident.</summary>
-    /// <remedy>Check the machine's free memory. Raise <c>memory</c> or <c>timeout</c> of the environment, or use a
-    /// smaller network.</remedy>
+    /// <summary>A network's runner exited, stalled or exceeded one of its environment's limits during a computation.
+    /// With differential privacy, this counts as an incident.</summary>
+    /// <remedy>Check the machine's free memory. Increase the environment's <c>memory</c> or <c>timeout</c> setting, or
+    /// use a smaller network.</remedy>
     public static readonly FaultNumber RunnerFailed = new(4153, ExitCode.Failed);
 
-    /// <summary>A warning in a result. The job validated your own network, and passed it the table inputs without
-    /// scaling them. The figures are wrong if the network was trained on scaled inputs.</summary>
-    /// <remedy>If FedActors trained the network, validate that training's result, which has the centres and scales.
-    /// Otherwise, make your own scaling the first step of the module.</remedy>
+    /// <summary>The job validated your own network on unscaled tabular inputs. If the network was trained on scaled
+    /// inputs, the figures in this result are wrong.</summary>
+    /// <remedy>If FedActors trained the network, validate that training job's result instead, because it includes the
+    /// centres and scales. Otherwise, apply your scaling as the first step of the module.</remedy>
     public static readonly FaultNumber InputsUnscaled = new(4158, ExitCode.Done);
 }

@@ -1,141 +1,150 @@
 namespace FedActors.Protocol.Faults;
 
-/// <summary>Why a secure sum refused a message or stopped.</summary>
+/// <summary>Reasons why secure aggregation rejected a message or stopped.</summary>
 public static class SumFaults
 {
-    /// <summary>Too few hospitals were left in a secure round: fewer than the job's minimum, or fewer than the
-    /// threshold for secret shares. No sum was opened, and no hospital's data was revealed.</summary>
-    /// <remedy>Check the logs of the missing hospitals that the message names. The round starts again with new
+    /// <summary>The number of hospitals remaining in a secure round fell below the job's minimum or the secret-sharing
+    /// threshold. The aggregate was not unmasked, and no hospital's data was revealed.</summary>
+    /// <remedy>Check the logs of the missing hospitals listed in the message. The round restarts with new
     /// keys.</remedy>
     public static readonly FaultNumber SecaggTooFew = new(5001, ExitCode.Failed);
 
-    /// <summary>The keys that the hub has relayed for a hospital do not have that hospital's signature.</summary>
-    /// <remedy>Check that all nodes have the newest members file. If they do, something between the hospitals is
-    /// changing messages. Find the cause before you continue.</remedy>
+    /// <summary>The keys that the hub relayed on behalf of a hospital do not carry that hospital's signature.</summary>
+    /// <remedy>Check that all nodes have the latest members file. If they do, something between the hospitals is
+    /// altering messages, and you should find the cause before continuing.</remedy>
     public static readonly FaultNumber SecaggBadSignature = new(5003, ExitCode.Failed);
 
-    /// <summary>The hub sent a hospital the members of a new key generation, but without the key that this hospital had
-    /// just sent. The hospital refused the key generation.</summary>
-    /// <remedy>Nothing, if the hospital has just restarted. Otherwise treat this as an attack or a serious fault at
-    /// the hub.</remedy>
+    /// <summary>A hospital rejected a new key generation because the member list from the hub did not include the key
+    /// that it had just sent.</summary>
+    /// <remedy>No action is needed if the hospital has just restarted. Otherwise, treat this as an attack or a serious
+    /// malfunction at the hub.</remedy>
     public static readonly FaultNumber SecaggOwnKeyAltered = new(5005, ExitCode.Failed);
 
-    /// <summary>The parties disagree about the hospitals of an attempt, or about the job's state. Their masks do not
-    /// cancel, so the hub leaves out the hospitals that differ from most others.</summary>
-    /// <remedy>Nothing; the round starts again. If the error returns with the same hospital, check that all nodes run
-    /// the same version.</remedy>
+    /// <summary>The parties disagree about which hospitals are in an attempt or about the job's state. Their masks
+    /// would not cancel out, so the hub excludes the hospitals that differ from the majority.</summary>
+    /// <remedy>No action is needed, as the round restarts. If the error recurs with the same hospital, check that all
+    /// nodes run the same version.</remedy>
     public static readonly FaultNumber SecaggViewMismatch = new(5006, ExitCode.Failed);
 
-    /// <summary>The hub offered a round with less protection than the job demands. It invited too few hospitals, or
-    /// chose the wrong kind of attempt, or changed the hospitals after a sum of that round.</summary>
-    /// <remedy>Run the same version at the hub and the hospitals. If the error returns, report it: the hub may be
-    /// dishonest.</remedy>
+    /// <summary>The hub offered a round with less protection than the job requires. It invited too few hospitals, chose
+    /// the wrong type of attempt, or changed the set of hospitals after that round had produced an aggregate.</summary>
+    /// <remedy>Make sure the hub and the hospitals run the same version. If the error recurs, report it, because the
+    /// hub may be dishonest.</remedy>
     public static readonly FaultNumber SecaggWeakParameters = new(5007, ExitCode.Failed);
 
-    /// <summary>A job's start weights are damaged at a hospital, or do not fit the job's model. Or the job starts from
-    /// an earlier job, and no hospital has sent that job's result with enough signatures.</summary>
-    /// <remedy>Submit the job again. For an earlier job, first start or resume its hospitals. If the earlier job is not
-    /// done, export it first.</remedy>
+    /// <summary>A job's initial weights are damaged at a hospital or do not match the job's model. This error also
+    /// occurs if the job starts from an earlier job and no hospital has supplied that job's result with enough
+    /// signatures.</summary>
+    /// <remedy>Resubmit the job. If it starts from an earlier job, first start or resume that job's hospitals, and
+    /// export the earlier job if it has not finished.</remedy>
     public static readonly FaultNumber SecaggStartUnknown = new(5009, ExitCode.Failed);
 
-    /// <summary>An offer has a serial that the hospital has used already. Its masks are wiped.</summary>
-    /// <remedy>Nothing, if this happens occasionally: the message was late. The next attempt has new keys.</remedy>
+    /// <summary>An offer carries a serial number that the hospital has already used and whose masks it has
+    /// erased.</summary>
+    /// <remedy>An occasional occurrence needs no action, as it only means that a message arrived late. The next attempt
+    /// uses new keys.</remedy>
     public static readonly FaultNumber SecaggStaleRound = new(5010, ExitCode.Failed);
 
-    /// <summary>A hospital could not open the secret shares that another hospital had encrypted for it. The shares were
-    /// damaged or were not created by the protocol.</summary>
-    /// <remedy>The round continues without the hospital that could not open them, or starts again. The record names the
-    /// hospital that is blamed. This is one hospital's claim, not a proof. If several hospitals blame the same one, or
-    /// if the error returns, check that the blamed hospital runs an unmodified version.</remedy>
+    /// <summary>A hospital could not decrypt the secret shares that another hospital sent it. The shares were damaged
+    /// or were not generated according to the protocol.</summary>
+    /// <remedy>The round restarts or continues without the hospital that could not decrypt them. The round record shows
+    /// which hospital was blamed, but this is one hospital's claim rather than proof. If several hospitals blame the
+    /// same one or the error recurs, check that the blamed hospital runs an unmodified version.</remedy>
     public static readonly FaultNumber SecaggBadShare = new(5012, ExitCode.Failed);
 
-    /// <summary>Too few hospitals signed the same list of remaining hospitals. No hospital releases its shares, and the
-    /// sum stays masked.</summary>
-    /// <remedy>Find out why the hospitals in the message did not sign. The round starts again.</remedy>
+    /// <summary>Too few hospitals signed the same list of survivors, so none of them releases its shares and the
+    /// aggregate stays masked.</summary>
+    /// <remedy>Find out why the hospitals listed in the message did not sign. The round restarts.</remedy>
     public static readonly FaultNumber SecaggNotEnoughSignatures = new(5013, ExitCode.Failed);
 
-    /// <summary>The hub sent two versions of a message that it may send only once: the members of a key generation, an
-    /// inbox, or the survivors. The hospital left the attempt.</summary>
+    /// <summary>The hospital left the attempt because the hub sent two versions of a message that may be sent only
+    /// once: the member list for a key generation, an inbox of secret shares or the list of survivors.</summary>
     /// <remedy>Check whether two hubs are running. If not, treat this as an attack.</remedy>
     public static readonly FaultNumber SecaggEquivocation = new(5014, ExitCode.Failed);
 
-    /// <summary>The available shares are not enough to recover a secret that is needed to remove the masks.</summary>
-    /// <remedy>The round starts again with new keys. If the error returns with the same hospital, suspend that
+    /// <summary>Too few shares are available to reconstruct a secret that is needed to remove the masks.</summary>
+    /// <remedy>The round restarts with new keys. If the error recurs with the same hospital, suspend that
     /// hospital.</remedy>
     public static readonly FaultNumber SecaggShareUnrecoverable = new(5015, ExitCode.Failed);
 
-    /// <summary>A hospital has rejected a sum, and has not used it. The sum is not what the named hospitals sent for
-    /// this round: it was changed, replayed, or is incomplete. The hub may have done this, or a hospital has sent a
-    /// wrong vector. Nobody can tell which. The hospital's release record notes the rejection.</summary>
-    /// <remedy>The hub repeats the round. Tell the federation's office: a sound federation never has this error. If
-    /// it returns, check the memory and the disk of the hub's machine, and who controls that machine.</remedy>
+    /// <summary>A hospital rejected an aggregate without using it, because it does not match what the listed hospitals
+    /// sent for this round. The aggregate was altered or replayed, or is incomplete. It is impossible to tell whether
+    /// the hub is responsible or a hospital sent an incorrect vector. The rejection is logged in the hospital's release
+    /// record.</summary>
+    /// <remedy>The hub repeats the round, but you should notify the federation office, because this error never occurs
+    /// in a healthy federation. If it recurs, check the hub machine's memory and disk, and who controls that
+    /// machine.</remedy>
     public static readonly FaultNumber SecaggBadSum = new(5016, ExitCode.Failed);
 
-    /// <summary>The sum could overflow with this number of hospitals, these weights and this range. The result would be
-    /// wrong.</summary>
+    /// <summary>With this number of hospitals, these weights and this range, the aggregate could overflow and produce a
+    /// wrong result.</summary>
     /// <remedy>Set <c>job.secure-aggregation.ring-bits</c> to 64, or lower the range or the weight cap.</remedy>
     public static readonly FaultNumber SecaggOverflow = new(5017, ExitCode.Failed);
 
-    /// <summary>A message has the wrong length or order. Its sender is excluded from this attempt.</summary>
-    /// <remedy>Check that the party in the message runs the same version.</remedy>
+    /// <summary>A message has the wrong length or order, so its sender is excluded from this attempt.</summary>
+    /// <remedy>Check that the sender identified in the message runs the same version.</remedy>
     public static readonly FaultNumber SecaggMalformed = new(5021, ExitCode.Failed);
 
-    /// <summary>The hub named a hospital that is not in the study or not in the key generation.</summary>
-    /// <remedy>Run the same version at the hub and the hospitals. If the error returns, report it: the hub may be
-    /// dishonest.</remedy>
+    /// <summary>The hub listed a hospital that is not part of the study or the key generation.</summary>
+    /// <remedy>Make sure the hub and the hospitals run the same version. If the error recurs, report it, because the
+    /// hub may be dishonest.</remedy>
     public static readonly FaultNumber SecaggNotInvited = new(5022, ExitCode.Failed);
 
-    /// <summary>Another hospital has sent a key that is not valid, or job keys that cannot be opened.</summary>
-    /// <remedy>Check that the hospital in the message runs an unmodified version. Suspend it if the error
-    /// returns.</remedy>
+    /// <summary>Another hospital sent an invalid key, or job keys that cannot be decrypted.</summary>
+    /// <remedy>Check that the hospital identified in the message runs an unmodified version, and suspend it if the
+    /// error recurs.</remedy>
     public static readonly FaultNumber SecaggBadKey = new(5023, ExitCode.Failed);
 
-    /// <summary>A hospital was restarted during a job, and has lost the job's temporary keys, which exist only in
-    /// memory. Its identity is not affected. A hospital also wipes these keys when a member is revoked or has a new
-    /// key, or when its study gets a new snapshot.</summary>
-    /// <remedy>Nothing. The hospital rejoins the job by itself. If nobody restarted it, read its log.</remedy>
+    /// <summary>A hospital restarted during a job and lost the job's temporary keys, which are held only in memory. Its
+    /// identity is unaffected. A hospital also erases these keys when a member is revoked or changes keys, or when it
+    /// takes a new snapshot for the study.</summary>
+    /// <remedy>No action is needed, as the hospital rejoins the job automatically. If nobody restarted it, check its
+    /// log.</remedy>
     public static readonly FaultNumber SecaggSecretsLost = new(5025, ExitCode.Failed);
 
-    /// <summary>The hub offered a round that does not follow from the job and its sums. For example, an exact job
-    /// began with other hospitals. Or a step is longer than its job has planned.</summary>
-    /// <remedy>Run the same version at the hub and the hospitals. If the error returns, report it: the hub may be
-    /// dishonest.</remedy>
+    /// <summary>The hub offered a round that is inconsistent with the job and its previous aggregates. For example, a
+    /// job without differential privacy started with a different set of hospitals, or a step's vector is longer than
+    /// the job planned.</summary>
+    /// <remedy>Make sure the hub and the hospitals run the same version. If the error recurs, report it, because the
+    /// hub may be dishonest.</remedy>
     public static readonly FaultNumber SecaggPlanMismatch = new(5027, ExitCode.Failed);
 
-    /// <summary>In a job with differential privacy, a hospital's privacy ledger is missing or is older than a state
-    /// that the hospital has already signed. The ledger was restored from a backup, replaced or lost. The other
-    /// hospitals agree on no keys with this hospital, and tell the hub which state they saw. In the next attempt the
-    /// hub sends that state to the hospital. The hospital's ledger then refuses ([FA-6025](#fa-6025-ledgerrollback)),
-    /// and the job continues without this hospital.</summary>
-    /// <remedy>At that hospital, find the cause and run <c>fedactors privacy reconcile</c>
+    /// <summary>In a job with differential privacy, a hospital's privacy ledger is missing or older than a state that
+    /// the hospital has already signed, so it must have been restored from a backup, replaced or lost. The other
+    /// hospitals refuse to agree on keys with it and tell the hub which state they saw. The hub forwards that state to
+    /// the hospital in the next attempt, at which point its ledger refuses the job ([FA-6025](#fa-6025-ledgerrollback))
+    /// and the job continues without it.</summary>
+    /// <remedy>At that hospital, investigate the cause and run <c>fedactors privacy reconcile</c>
     /// ([backup.md](../deploy/backup.md#reconcile-the-ledger)). The other hospitals do not need to do
     /// anything.</remedy>
     public static readonly FaultNumber SecaggLedgerBehind = new(5028, ExitCode.Failed);
 
-    /// <summary>A hospital cannot catch up with a job, and is out of it. A hospital computes the job's state from all
-    /// sums, and takes it from nobody. The hub has deleted a sum that this hospital lacks, or no member of the key
-    /// generation has the key of a sum, or that key has ended before the sum's round.</summary>
-    /// <remedy>If keys are missing, start the nodes of the hospitals that took part last, then submit the job again.
-    /// If a sum is deleted, abort and export the job, and submit a new one with <c>start-from</c>. For longer
-    /// absences, raise <c>node.hub.kept-sums</c>.</remedy>
+    /// <summary>A hospital cannot catch up with a job and has dropped out of it. Each hospital derives the job's state
+    /// from all of its aggregates rather than trusting anyone else's copy. Here, the hub has deleted an aggregate that
+    /// the hospital missed, no member of the key generation holds the key to an aggregate, or that key expired before
+    /// the aggregate's round.</summary>
+    /// <remedy>If keys are missing, start the nodes of the hospitals that took part most recently, then resubmit the
+    /// job. If an aggregate has been deleted, abort and export the job, then submit a new one with <c>start-from</c>.
+    /// To let hospitals stay offline for longer, increase <c>node.hub.kept-sums</c>.</remedy>
     public static readonly FaultNumber CannotCatchUp = new(5029, ExitCode.Failed);
 
-    /// <summary>The hospitals have ended a job because of what its sums showed. Only the job's researchers can read
+    /// <summary>The hospitals ended a job because of what its aggregates showed. Only the job's researchers can read
     /// the reason.</summary>
-    /// <remedy>A researcher of the study sees the reason and its remedy with <c>fedactors job show</c>.</remedy>
+    /// <remedy>As a researcher in the study, run <c>fedactors job show</c> to see the reason and what to do about
+    /// it.</remedy>
     public static readonly FaultNumber EndedBySum = new(5030, ExitCode.Failed);
 
-    /// <summary>The hospitals do not release a result yet. Without differential privacy, most hospitals of the first
-    /// sum must have signed it, because two models of one job would reveal a sum. Each hospital whose officer reviews
-    /// results must have signed it too.</summary>
-    /// <remedy>Start the nodes of the hospitals that the message names, or ask their data officers. If the job has
-    /// failed meanwhile, submit it again.</remedy>
+    /// <summary>The hospitals are not releasing the result yet. Without differential privacy, a majority of the
+    /// hospitals in the first aggregate must have signed it, because two models from one job would reveal an aggregate.
+    /// It also needs a signature from every hospital whose data officer reviews results.</summary>
+    /// <remedy>Start the nodes of the hospitals listed in the message, or contact their data officers. If the job has
+    /// failed in the meantime, resubmit it.</remedy>
     public static readonly FaultNumber ResultHeld = new(5031, ExitCode.NotReady);
 
-    /// <summary>A hospital has refused a step for a reason that follows from the job's sums. Only the job's researchers
+    /// <summary>A hospital refused a step for a reason derived from the job's aggregates. Only the job's researchers
     /// can read the reason.</summary>
-    /// <remedy>A researcher of the study sees the reason and its own number with <c>fedactors job show</c>. If an
-    /// officer reviews the job's results, ask that officer.</remedy>
+    /// <remedy>As a researcher in the study, run <c>fedactors job show</c> to see the reason and its error number. If a
+    /// data officer reviews the job's results, ask that officer.</remedy>
     public static readonly FaultNumber ReasonSealed = new(5032, ExitCode.Failed);
 
     /// <summary>The refusal of a peer's message.</summary>

@@ -2,28 +2,29 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Simulation.Faults;
 
-/// <summary>The faults of rehearsals.</summary>
+/// <summary>Errors in rehearsals.</summary>
 internal static class SimulationFaults
 {
-    /// <summary>A node of a rehearsal ended, did not become ready, or could not train. The message repeats the last
-    /// problems in the node's log. The command has stopped the other nodes.</summary>
-    /// <remedy>Read the log that the message names. Correct the cause, and rehearse again.</remedy>
+    /// <summary>A rehearsal node exited, did not become ready or could not train, so the command stopped the other
+    /// nodes. The message quotes the most recent problems from the node's log.</summary>
+    /// <remedy>Read the log given in the message, fix the cause and run the rehearsal again.</remedy>
     public static readonly FaultNumber RehearsalNodeFailed = new(8001, ExitCode.Failed);
 
-    /// <summary>A rehearsal starts one process for each hospital. These processes would not fit into the free
-    /// memory.</summary>
+    /// <summary>A rehearsal starts one process per hospital, and there is not enough free memory for all of
+    /// them.</summary>
     /// <remedy>Select fewer hospitals in the job's query, or use <c>fedactors simulate</c>.</remedy>
     public static readonly FaultNumber RehearsalTooLarge = new(8002, ExitCode.BadInput);
 
-    /// <summary>The job needs something that a rehearsal cannot give: the model of an earlier job, a program that you
-    /// start yourself, or a file name that a node uses.</summary>
-    /// <remedy>Follow the message. To continue an earlier job, rehearse that job with <c>--keep</c>, and submit the
-    /// second job to its hub.</remedy>
+    /// <summary>The job needs something that a rehearsal cannot provide: a model from an earlier job, a program that
+    /// you start yourself, or a file name that is reserved for a node.</summary>
+    /// <remedy>Follow the advice in the message. To continue from an earlier job, rehearse that job with <c>--keep</c>
+    /// and submit the second job to the same hub.</remedy>
     public static readonly FaultNumber NotForRehearsal = new(8003, ExitCode.BadInput);
 
-    /// <summary>With <c>--cluster</c>, a demo or rehearsal starts a PostgreSQL server of its own. PostgreSQL is not
-    /// installed, or has not started.</summary>
-    /// <remedy>Run <c>sudo apt install postgresql</c>, or <c>conda install -c conda-forge postgresql</c> without root.
-    /// Otherwise put the folder of <c>initdb</c> on the PATH. On Windows, use WSL.</remedy>
+    /// <summary>With <c>--cluster</c>, a demo or rehearsal starts its own PostgreSQL server, but PostgreSQL is not
+    /// installed or failed to start.</summary>
+    /// <remedy>Run <c>sudo apt install postgresql</c>, or <c>conda install -c conda-forge postgresql</c> if you do not
+    /// have root access. If it is already installed, add the folder containing <c>initdb</c> to the PATH. On Windows,
+    /// use WSL.</remedy>
     public static readonly FaultNumber PostgresUnavailable = new(8004, ExitCode.BadInput);
 }

@@ -2,53 +2,54 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Statistics.Fits;
 
-/// <summary>The faults and warnings of the folder Regression.</summary>
+/// <summary>Warnings about regression fits.</summary>
 public static class RegressionFaults
 {
-    /// <summary>A warning in a result. The model is not the best fit, so the result has <c>"converged": false</c> and
-    /// no p-values. Either an exact fit has used up its rounds and has no estimates, or a training with local steps has
-    /// ended beside the best fit. Its predictions may still be good.</summary>
-    /// <remedy>Do not publish the coefficients. Set <c>training.algorithm = newton</c>, or raise
-    /// <c>training.rounds</c>, as the message says.</remedy>
+    /// <summary>The model did not converge, so the result carries this warning, <c>"converged": false</c> and no
+    /// p-values. Either an exact fit ran out of rounds and has no estimates, or training with local steps ended away
+    /// from the optimum. The model's predictions may still be good.</summary>
+    /// <remedy>Do not publish the coefficients. Set <c>training.algorithm = newton</c> or increase
+    /// <c>training.rounds</c>, as the message advises.</remedy>
     public static readonly FaultNumber NotConverged = new(4033, ExitCode.Failed);
 
-    /// <summary>A warning in a result. The inputs predict the outcome of some patients perfectly. For example, every
-    /// patient with a sign has cancer. The best coefficient is then infinite. The result gives no estimate for it, and
-    /// no p-values at all. A simulation can also show this number beside a hospital that cannot fit a model alone. The
-    /// federated model is then not affected.</summary>
-    /// <remedy>Leave the input out, join rare values, or set <c>training.l2</c> above 0. A regression calls
-    /// this key <c>l2</c>.</remedy>
+    /// <summary>The inputs predict the outcome perfectly for some patients, for example because every patient with a
+    /// particular sign has cancer. The best-fitting coefficient is then infinite, so the result carries this warning
+    /// and gives no estimate for that coefficient and no p-values at all. A simulation may also show this number next
+    /// to a hospital whose local model cannot be fitted, which does not affect the federated model.</summary>
+    /// <remedy>Leave out the input, merge rare values, or set <c>training.l2</c> above 0. In a regression, this key is
+    /// called <c>l2</c>.</remedy>
     public static readonly FaultNumber Separation = new(4060, ExitCode.Failed);
 
-    /// <summary>A warning in a result. An input follows from earlier ones, such as <c>female</c> beside <c>sex</c>, or
-    /// it never varies. Cox regression compares patients within a hospital, so it cannot estimate a property of
-    /// hospitals either. An exact fit without a penalty leaves the term out, as R does. With a penalty, the inputs
-    /// share their effect.</summary>
+    /// <summary>An input in this result is constant or is fully determined by earlier ones, such as <c>female</c>
+    /// alongside <c>sex</c>. Cox regression also cannot estimate hospital-level properties, because it compares
+    /// patients within each hospital. An unpenalised exact fit drops the term, as R does, whereas a penalised fit
+    /// splits the effect between the inputs.</summary>
     /// <remedy>Remove the input from the job.</remedy>
     public static readonly FaultNumber Aliased = new(4061, ExitCode.Done);
 
-    /// <summary>A warning in a result. Without the penalty, these coefficients would be far from their values, or
-    /// infinite. The causes are separation, few patients, or inputs that resemble each other.</summary>
-    /// <remedy>The predictions can be used. Do not publish these coefficients as effects. <c>training.l2 = 0</c> shows
-    /// whether it is separation. A regression calls this key <c>l2</c>.</remedy>
+    /// <summary>Some coefficients in this result depend heavily on the penalty and would be very different, or
+    /// infinite, without it. The cause is separation, a small sample or highly correlated inputs.</summary>
+    /// <remedy>You can use the predictions, but do not publish these coefficients as effects. To check for separation,
+    /// set <c>training.l2 = 0</c>. In a regression, this key is called <c>l2</c>.</remedy>
     public static readonly FaultNumber PenaltyDecides = new(4062, ExitCode.Done);
 
-    /// <summary>A warning in a result. A model with more than 500 parameters is fitted without its Hessian. Without a
-    /// penalty, its best fit may be infinite or not unique. The fit notices this only if a single input is the
+    /// <summary>The model in this result has more than 500 parameters, so it was fitted without its Hessian. Without a
+    /// penalty, the optimum may be infinite or not unique, and the fit detects this only when a single input is the
     /// cause.</summary>
     /// <remedy>Use fewer inputs, or set <c>training.l2</c> above 0.</remedy>
     public static readonly FaultNumber TooWideToCheck = new(4066, ExitCode.Done);
 
-    /// <summary>A warning in a result. No sum has shown that the coefficients are those of the best fit: the job has
-    /// noise, or too many parameters.</summary>
-    /// <remedy>Judge the model by its predictions. More rounds bring it nearer to the best fit. To publish effects, use
-    /// <c>training.algorithm = newton</c> without differential privacy.</remedy>
+    /// <summary>The aggregates could not confirm that the coefficients in this result have converged, because the job
+    /// adds noise or has too many parameters.</summary>
+    /// <remedy>Judge the model by its predictions. More rounds bring it closer to the optimum. To publish effect
+    /// estimates, use <c>training.algorithm = newton</c> without differential privacy.</remedy>
     public static readonly FaultNumber ConvergenceUnknown = new(4088, ExitCode.Done);
 
-    /// <summary>A warning in a regression or an exact training. Own intercepts for the hospitals would move an estimate
-    /// by more than its standard error. Or the arms still differ by hospital after propensity weights. The estimate
-    /// then mixes the effect with differences between hospitals.</summary>
-    /// <remedy>Add <c>strata(hospital)</c> to the formula, and to the propensity formula. A training has no formula, so
-    /// publish the effects of a regression. Odds ratios also move if hospitals only differ in their risk.</remedy>
+    /// <summary>In this regression or exact training result, giving each hospital its own intercept would shift an
+    /// estimate by more than its standard error, or the arms still differ by hospital after propensity weighting. The
+    /// estimate therefore confounds the effect with differences between hospitals.</summary>
+    /// <remedy>Add <c>strata(hospital)</c> to the formula and to the propensity formula. Training jobs have no formula,
+    /// so use a regression for any effects that you publish. Note that odds ratios shift even if hospitals differ only
+    /// in their baseline risk.</remedy>
     public static readonly FaultNumber HospitalConfounds = new(4120, ExitCode.Done);
 }

@@ -3,21 +3,22 @@ using FedActors.Tables.Faults;
 
 namespace FedActors.Statistics.NoisySums;
 
-/// <summary>The faults and warnings of the analyses with differential privacy.</summary>
+/// <summary>Errors and warnings for analyses with differential privacy.</summary>
 public static class NoiseFaults
 {
-    /// <summary>A warning in a result with differential privacy. The noise makes a figure unreliable, so the result
-    /// hides it. The rule reads only noisy sums.</summary>
-    /// <remedy>Include more patients, ask for fewer terms or groups, or raise <c>privacy.epsilon</c>. Each new job
-    /// costs budget, so try it with <c>fedactors privacy plan</c> and <c>fedactors simulate</c> first.</remedy>
+    /// <summary>A figure in this differentially private result is hidden because the noise makes it unreliable. This
+    /// decision is based only on the noisy aggregates.</summary>
+    /// <remedy>Include more patients, request fewer terms or groups, or increase <c>privacy.epsilon</c>. Each new job
+    /// spends more budget, so try your changes with <c>fedactors privacy plan</c> and <c>fedactors simulate</c>
+    /// first.</remedy>
     public static readonly FaultNumber HiddenByNoise = new(4128, ExitCode.Done);
 
-    /// <summary>A warning in a regression with differential privacy. A number seems to have a long tail: its declared
-    /// range reaches over five times as far above its noisy centre as below it. Clipping can then bias the
+    /// <summary>A numeric column in this differentially private regression appears to have a long tail: its declared
+    /// range extends more than five times as far above its noisy centre as below it. Clipping can then bias the
     /// slopes.</summary>
-    /// <remedy>Use the formula in the warning, which caps the number, and give any contrasts the new names of its
-    /// terms. If the range is only too wide, declare a lower maximum. Each new job costs budget, so simulate it
-    /// first.</remedy>
+    /// <remedy>Use the formula suggested in the warning, which caps the column, and update any contrasts to the new
+    /// term names. If the range is simply too wide, declare a lower maximum. Each new job spends more budget, so
+    /// simulate it first.</remedy>
     public static readonly FaultNumber LongTail = new(4137, ExitCode.Done);
 
     /// <summary>Refuses a part of a job that no proof for noise covers.</summary>
