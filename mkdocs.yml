@@ -37,6 +37,18 @@ nav:
       - research/rehearsal.md
       - research/from-flower.md
       - research/csharp.md
+  - Samples:
+      - samples/README.md
+      - samples/cancer-prognosis.md
+      - samples/breast-tumour.md
+      - samples/skin-lesions.md
+      - samples/brain-tumour.md
+      - samples/monai-3d.md
+      - samples/own-trainer.md
+      - samples/stroke.md
+      - samples/stroke-trial.md
+      - samples/notebook.md
+      - samples/csharp.md
   - Govern:
       - govern/approval.md
       - govern/policy.md
@@ -62,7 +74,12 @@ nav:
       - concepts/glossary.md
   - Reference:
       - reference/commands.md
-      - reference/settings.md
+      - Settings:
+          - reference/settings.md
+          - reference/settings/reference.md
+          - reference/settings/study.md
+          - reference/settings/policy.md
+          - reference/settings/dictionary.md
       - reference/errors.md
       - reference/formulas.md
       - reference/trainer-protocol.md
