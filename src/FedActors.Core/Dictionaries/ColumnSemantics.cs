@@ -7,8 +7,8 @@ using FedActors.Protocol.Text;
 namespace FedActors.Core.Dictionaries;
 
 /// <summary>
-/// The part of a column's declaration on which a model depends. Other patients may have another range, another step and
-/// other codes for missing values.
+/// The part of a column's declaration that a model depends on. Other datasets may differ in range, step and missing
+/// value codes.
 /// </summary>
 /// <param name="Type">As a dictionary writes it.</param>
 /// <param name="Unit">Empty if none was declared.</param>

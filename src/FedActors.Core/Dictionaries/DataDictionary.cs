@@ -7,7 +7,7 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Core.Dictionaries;
 
-/// <summary>Declares the columns of a dataset. Upper and lower case in their names do not matter.</summary>
+/// <summary>Declares a dataset's columns. Column names are case-insensitive.</summary>
 [SuppressMessage("Naming", "CA1711", Justification = "Data dictionary is the term of clinical research.")]
 public sealed class DataDictionary
 {

@@ -3,7 +3,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Dictionaries;
 
-/// <summary>The rules for one entry of a dictionary.</summary>
+/// <summary>Validates one entry in a data dictionary.</summary>
 public static class DeclarationRules
 {
     /// <summary>The limit for both ends of a range, and for a step. No step is smaller than its inverse.</summary>

@@ -2,8 +2,10 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Dictionaries;
 
-/// <summary>A name of columns or tensors in which <c>*</c> stands for any text. Names and patterns can come from an
-/// untrusted job, and each name meets each pattern. So both have limits.</summary>
+/// <summary>
+/// A wildcard pattern for column or tensor names, in which <c>*</c> matches any text. Names and patterns can come from
+/// an untrusted job, and every name is matched against every pattern, so both are limited.
+/// </summary>
 public sealed class NamePattern(string text)
 {
     /// <summary>The most characters in a name or a pattern.</summary>

@@ -11,7 +11,10 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Core.Noise;
 
-/// <summary>All that a job with differential privacy may release. Equal budgets have equal values.</summary>
+/// <summary>
+/// The total privacy budget of a differentially private job, covering everything that it may release. Has value
+/// equality.
+/// </summary>
 /// <param name="Privacy">The job's guarantee. It has no faults.</param>
 public sealed record NoiseBudget(PrivacyPlan Privacy)
 {

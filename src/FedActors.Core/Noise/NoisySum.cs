@@ -13,8 +13,9 @@ namespace FedActors.Core.Noise;
 //            Kairouz, Liu, Steinke, ICML 2021.
 //  Output:   the noisy sum. No exact count, norm or batch size.
 
-/// <summary>The releases of one round. A hospital makes them after it has charged its ledger. Each call draws new
-/// noise.</summary>
+/// <summary>
+/// Produces one round's noisy releases after the hospital has charged its privacy ledger. Every call draws fresh noise.
+/// </summary>
 /// <param name="hospitals">Those invited to the round.</param>
 /// <param name="random">The operating system's generator.</param>
 public sealed class NoisySum(StepNoise noise, int hospitals, IRandomSource random)

@@ -10,8 +10,10 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Core.Noise;
 
-/// <summary>The noise of one step: the parts of the job's budget that it takes, its noise multiplier and its grid.
-/// Thread-safe. See NoiseBudget.md.</summary>
+/// <summary>
+/// The noise parameters for one step: its share of the job's privacy budget, its noise multiplier and its quantization
+/// grid. Thread-safe. See NoiseBudget.md.
+/// </summary>
 /// <param name="length">The number of coordinates in a patient's vector.</param>
 /// <param name="weightCap">The largest public number of patients of one hospital.</param>
 public sealed class StepNoise(NoiseBudget budget, int length, int weightCap)

@@ -1,8 +1,8 @@
 namespace FedActors.Core.Numerics;
 
 /// <summary>
-/// Finds the root of a monotone function between two ends. Uses inverse quadratic steps where they are safe, and halves
-/// the bracket otherwise. Source: Chandrupatla, Advances in Engineering Software 28 (1997).
+/// Finds the root of a monotone function within a bracket, using inverse quadratic interpolation where it is safe and
+/// bisection otherwise. Source: Chandrupatla, Advances in Engineering Software 28 (1997).
 /// </summary>
 internal static class BracketedRoot
 {

@@ -7,7 +7,7 @@
 
 namespace FedActors.Core.Numerics;
 
-/// <summary>Solves equations with a symmetric matrix that has no negative eigenvalue.</summary>
+/// <summary>Solves linear systems with a symmetric positive semidefinite matrix by Cholesky decomposition.</summary>
 public sealed class Cholesky
 {
     private readonly List<int> _kept = [];

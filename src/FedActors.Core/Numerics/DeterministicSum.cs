@@ -10,7 +10,7 @@ using System.Runtime.Intrinsics.X86;
 
 namespace FedActors.Core.Numerics;
 
-/// <summary>Sums with the same bits on every machine.</summary>
+/// <summary>Computes sums that are bit-identical on every machine.</summary>
 public static class DeterministicSum
 {
     public const int Count = 8;

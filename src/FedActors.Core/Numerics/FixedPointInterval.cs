@@ -3,8 +3,8 @@ using System.Numerics;
 namespace FedActors.Core.Numerics;
 
 /// <summary>
-/// Two bounds on a real number of at least 0: it lies in [Low, High] / 2^bits. All arithmetic rounds outward, so the
-/// number always stays between the bounds.
+/// Interval arithmetic for a non-negative real number in [Low, High] / 2^bits. All operations round outward, so the
+/// true value always stays within the bounds.
 /// </summary>
 internal readonly record struct FixedPointInterval(BigInteger Low, BigInteger High)
 {

@@ -4,7 +4,7 @@ using System.Runtime.Intrinsics;
 
 namespace FedActors.Core.Numerics;
 
-/// <summary>Sums of x xᵀ. A matrix is its upper triangle, row after row.</summary>
+/// <summary>Accumulates sums of outer products x xᵀ. A matrix is stored as its upper triangle, row by row.</summary>
 public static class OuterProducts
 {
     // So many rows share one pass over the matrix.

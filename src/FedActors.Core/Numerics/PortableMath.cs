@@ -1,7 +1,9 @@
 namespace FedActors.Core.Numerics;
 
-/// <summary>Functions from the basic operations alone. So they give the same bits on every platform, which
-/// the hospitals need for equal states.</summary>
+/// <summary>
+/// Mathematical functions built only from basic arithmetic, so that they are bit-identical on every platform and all
+/// hospitals reach the same state.
+/// </summary>
 public static class PortableMath
 {
     private const double LogOfTwo = 0.6931471805599453;

@@ -2,7 +2,7 @@ using System.Numerics;
 
 namespace FedActors.Core.Numerics;
 
-/// <summary>An exact fraction. Exact samplers take their parameters in this form.</summary>
+/// <summary>An exact rational number, the form in which exact samplers take their parameters.</summary>
 /// <param name="Numerator">Any whole number.</param>
 /// <param name="Denominator">A whole number above 0.</param>
 public readonly record struct Rational(BigInteger Numerator, BigInteger Denominator)

@@ -3,8 +3,10 @@ using System.Runtime.InteropServices;
 
 namespace FedActors.Core.Numerics;
 
-/// <summary>Many processors multiply subnormal numbers a hundred times as slowly as others. A job could use that to
-/// make one patient slow, and .NET has no flush-to-zero mode.</summary>
+/// <summary>
+/// Flushes tiny numbers to zero to close a timing channel. Many processors multiply subnormal numbers a hundred times
+/// more slowly than others, which a job could exploit to make one patient slow, and .NET has no flush-to-zero mode.
+/// </summary>
 public static class Subnormals
 {
     // A product of four such numbers is still normal.

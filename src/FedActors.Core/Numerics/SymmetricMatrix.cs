@@ -6,7 +6,7 @@
 
 namespace FedActors.Core.Numerics;
 
-/// <summary>Nobody changes its rows.</summary>
+/// <summary>A symmetric matrix stored as full rows, which must not be modified.</summary>
 public sealed record SymmetricMatrix(double[][] Rows)
 {
     private const int MaxSweeps = 50;

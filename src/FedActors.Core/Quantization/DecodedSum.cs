@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace FedActors.Core.Quantization;
 
-/// <summary>The content of a sum of encoded updates.</summary>
+/// <summary>The decoded contents of a sum of encoded updates.</summary>
 /// <param name="Mean">The weighted mean of the parties' values, length d.</param>
 /// <param name="TotalWeight">Omega: the sum of the parties' weights.</param>
 /// <param name="Parties">Number of parties in the sum.</param>

@@ -3,8 +3,10 @@ using System.Runtime.InteropServices;
 
 namespace FedActors.Core.Quantization;
 
-/// <summary>The type of a model's stored and sent numbers. Never change the values: journals and plan hashes contain
-/// them.</summary>
+/// <summary>
+/// The numeric type in which a model is stored and sent. Never change the values, because journals and plan hashes
+/// contain them.
+/// </summary>
 public enum ElementType
 {
     /// <summary>IEEE binary64, 8 bytes a number.</summary>
@@ -14,8 +16,7 @@ public enum ElementType
     Float32 = 2,
 }
 
-/// <summary>Converts between the doubles that code computes with and the stored numbers. Bytes are
-/// little-endian.</summary>
+/// <summary>Converts between the doubles used for computation and a model's stored little-endian numbers.</summary>
 public static class Elements
 {
     /// <summary>Bytes of one number.</summary>

@@ -5,9 +5,9 @@ using FedActors.Protocol.Cryptography;
 namespace FedActors.Core.Quantization;
 
 /// <summary>
-/// A model's parameters, followed by the strategy's state. Both are stored in the layout's number type. The SHA-256 of
-/// all bytes identifies the model. The object never changes, so it can be shared. Only a model in
-/// <see cref="JobBuffers"/> is wiped, after its last use.
+/// The global model's parameters followed by the strategy's state, both stored in the layout's numeric type and
+/// identified by the SHA-256 of all the bytes. It is immutable and can be shared, except that a model held in
+/// <see cref="JobBuffers"/> is wiped after its last use.
 /// </summary>
 public sealed class GlobalModel
 {

@@ -7,9 +7,9 @@ using FedActors.Protocol.Payloads;
 namespace FedActors.Core.Quantization;
 
 /// <summary>
-/// The large arrays of one job at one hospital. A job with a large model needs four: the model, the next model, its
-/// vector, and the sealed bytes of its upload or of the sum. New memory costs five times as much as a copy, so each
-/// round uses the same arrays. An array that nobody returns is left to the garbage collector. Thread-safe.
+/// Pools the large arrays for one job at one hospital, because allocating memory costs five times as much as copying
+/// it. A job with a large model reuses four arrays in every round: the model, the next model, its vector, and the
+/// sealed bytes of the upload or sum. An array that is never returned is left to the garbage collector. Thread-safe.
 /// </summary>
 public sealed class JobBuffers
 {

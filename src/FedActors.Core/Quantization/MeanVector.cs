@@ -6,8 +6,8 @@ using System.Runtime.InteropServices;
 namespace FedActors.Core.Quantization;
 
 /// <summary>
-/// The mean of the parties' values. It keeps the bytes of the sum and converts only the block that is read. As
-/// doubles, the mean of a model in binary32 would take twice the model's memory.
+/// The mean of the parties' values. It keeps the sum as bytes and converts only the block being read, because holding
+/// the mean of a binary32 model as doubles would take twice the model's memory.
 /// </summary>
 [CollectionBuilder(typeof(MeanVector), nameof(Create))]
 public sealed class MeanVector : IEnumerable<double>

@@ -3,8 +3,8 @@ using System.Numerics.Tensors;
 namespace FedActors.Core.Quantization;
 
 /// <summary>
-/// Limits the size of a model's numbers. A job ends if its next model is over the limit. A hospital refuses to
-/// train on such a model, because with very large weights a single patient can decide whether training fails. The limit
+/// Limits the magnitude of a model's parameters, and ends a job whose next model exceeds it. Hospitals refuse to train
+/// on such a model because, with very large weights, a single patient can determine whether training fails. The limit
 /// is public, and checking it needs no patient data.
 /// </summary>
 public static class ModelBound

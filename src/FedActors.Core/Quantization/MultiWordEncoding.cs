@@ -8,7 +8,7 @@ using System.Numerics;
 
 namespace FedActors.Core.Quantization;
 
-/// <summary>Writes a hospital's real numbers for a sum, and reads their totals.</summary>
+/// <summary>Encodes a hospital's real numbers as integer words for a secure sum, and decodes the totals.</summary>
 public static class MultiWordEncoding
 {
     /// <summary>The largest size of a number, rounded down.</summary>

@@ -6,7 +6,7 @@ namespace FedActors.Core.Quantization;
 //      Residues mod 2^w of fixed-point numbers, wide enough that a sum over all hospitals cannot wrap.
 //  Bound:    n * (FullWeight * Range * 2^FractionBits + 1 + NoiseTail) < 2^(w-1), decided in exact arithmetic.
 
-/// <summary>The room that the words of a round need.</summary>
+/// <summary>The word size, scale and headroom that a round's fixed-point encoding needs.</summary>
 /// <param name="WordBits">w: 32 or 64.</param>
 /// <param name="FractionBits">The scale is 2^FractionBits, 0 to 62.</param>
 /// <param name="Range">Largest absolute value of a coordinate before weight and scale.</param>

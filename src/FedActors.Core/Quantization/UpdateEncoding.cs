@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace FedActors.Core.Quantization;
 
-/// <summary>How one party's update becomes bytes. The values come first, and the details follow them.</summary>
+/// <summary>Encodes one party's update as bytes: first the values, then the accompanying details.</summary>
 public abstract record UpdateEncoding
 {
     /// <summary>d: the number of values in an update.</summary>
@@ -63,7 +63,7 @@ public abstract record UpdateEncoding
     }
 }
 
-/// <summary>What a party sends besides the values of its update.</summary>
+/// <summary>The metadata that a party sends along with its update values.</summary>
 /// <param name="Weight">The party's weight in the means.</param>
 public sealed record UpdateDetails(long Weight)
 {

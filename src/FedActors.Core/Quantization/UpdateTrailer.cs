@@ -11,7 +11,7 @@ using System.Numerics;
 
 namespace FedActors.Core.Quantization;
 
-/// <summary>The last section of a <see cref="FixedPointEncoding"/>.</summary>
+/// <summary>The final section of a <see cref="FixedPointEncoding"/>, which follows the update values.</summary>
 internal readonly struct UpdateTrailer(FixedPointEncoding encoding)
 {
     private const int WholeBits = 31;

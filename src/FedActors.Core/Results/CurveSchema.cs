@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace FedActors.Core.Results;
 
-/// <summary>A curve of a result, with the record of its points.</summary>
+/// <summary>Defines a curve in a result, and the record type of its points.</summary>
 /// <typeparam name="TPoint">As the row of a <see cref="TableSchema{TRow}"/>, but without labels. It begins with x and
 /// y.</typeparam>
 /// <param name="name">Also names the CSV file.</param>

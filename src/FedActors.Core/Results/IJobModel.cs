@@ -4,8 +4,10 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Results;
 
-/// <summary>What the federation must know of a job's weights to store them, to hand them to a later job, and to let
-/// hospitals recognise them. Only the analysis knows what they mean.</summary>
+/// <summary>
+/// What the federation needs to know about a job's weights to store them, pass them to a later job and let hospitals
+/// recognise them. Only the analysis knows what they mean.
+/// </summary>
 public interface IJobModel : IWarmStart
 {
     /// <summary>Whether no sum has to decide the model's inputs first.</summary>

@@ -7,8 +7,10 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Results;
 
-/// <summary>How a job has ended. One hospital proposes it, the others compare it with their own, and the job's
-/// researchers get it encrypted.</summary>
+/// <summary>
+/// A job's final outcome. One hospital proposes it, the others compare it with their own, and the job's researchers
+/// receive it encrypted.
+/// </summary>
 /// <param name="Result">The bytes of <c>result.json</c>. For a job that is not done, they describe its newest model.
 /// Null if it has none.</param>
 /// <param name="Fault">Why a sum has ended the job; otherwise null.</param>
@@ -40,7 +42,7 @@ public sealed record JobOutcome(byte[]? Result, Fault? Fault, Digest Model, Immu
     }
 }
 
-/// <summary>The text of a <see cref="EncryptedProgress"/>.</summary>
+/// <summary>The plaintext of an <see cref="EncryptedProgress"/>.</summary>
 /// <param name="Rounds">The rounds since the last progress report, without their hospitals.</param>
 /// <param name="Refusal">The reason of a refusal that follows from a sum; otherwise null.</param>
 public sealed record JobProgressReport(ImmutableArray<RoundRecord> Rounds, Fault? Refusal = null)

@@ -9,8 +9,8 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Core.Results;
 
 /// <summary>
-/// What a job publishes: <c>result.json</c>. It holds no time, path, attempt or open sum. A part that does not apply is
-/// absent. A hidden or undefined number is null in the file.
+/// A job's published result, <c>result.json</c>. It contains no timestamps, paths, attempts or decrypted sums. Sections
+/// that do not apply are omitted, and hidden or undefined numbers are written as null.
 /// </summary>
 /// <param name="Job">The job's name within its study.</param>
 /// <param name="Analysis">The name of the analysis, such as <c>train</c>.</param>

@@ -5,8 +5,8 @@ using System.Text.Json.Serialization;
 namespace FedActors.Core.Results;
 
 /// <summary>
-/// Reads a sorted dictionary with ordinal keys. By default it would be sorted by the current culture, which can also
-/// treat two different keys as equal.
+/// Deserializes a sorted dictionary with ordinal key comparison. The default would sort by the current culture, which
+/// can also treat two different keys as equal.
 /// </summary>
 public sealed class OrdinalDictionaryConverter<TValue> : JsonConverter<ImmutableSortedDictionary<string, TValue>>
 {

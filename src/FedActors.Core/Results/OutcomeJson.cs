@@ -6,8 +6,10 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Results;
 
-/// <summary>The form in which hospitals store and send their records of rounds and results. It keeps every bit of a
-/// number. People never see it.</summary>
+/// <summary>
+/// The internal JSON format in which hospitals store and send round records and results. It preserves every bit of a
+/// number, and users never see it.
+/// </summary>
 public static class OutcomeJson
 {
     private static readonly JsonSerializerOptions Options = new()

@@ -3,8 +3,10 @@ using System.Text.Json.Serialization;
 
 namespace FedActors.Core.Results;
 
-/// <summary>A count of patients, rows or events that a result may show. No number converts to this type, so a true
-/// count cannot enter a table by mistake: it must pass <see cref="SmallCounts.Round"/>.</summary>
+/// <summary>
+/// A count of patients, rows or events that is safe to publish. No number converts to this type, so a true count cannot
+/// end up in a table by mistake: it must go through <see cref="SmallCounts.Round"/>.
+/// </summary>
 [JsonConverter(typeof(NumberOrNull))]
 public readonly record struct PublishedCount
 {

@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace FedActors.Core.Results;
 
 /// <summary>
-/// Compares two versions of a <c>result.json</c>. Keys, their order and all texts must be equal. Numbers may differ a
-/// little, because p-values and intervals use functions whose last bits depend on the platform.
+/// Compares two versions of a <c>result.json</c>. Keys, key order and all strings must match exactly, but numbers may
+/// differ slightly, because p-values and intervals use functions whose last bits depend on the platform.
 /// </summary>
 internal static class ResultComparison
 {

@@ -5,8 +5,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace FedActors.Core.Results;
 
-/// <summary>The JSON format of the results: camelCase names, numbers that round-trip, and null for a number that does
-/// not exist.</summary>
+/// <summary>The JSON format for results: camelCase names, round-trip numbers, and null for undefined numbers.</summary>
 public static class ResultJson
 {
     /// <summary>Indented, for people.</summary>

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace FedActors.Core.Results;
 
-/// <summary>The persons of a job, not their rows.</summary>
+/// <summary>A job's patient counts, which count people rather than rows.</summary>
 /// <param name="Total">All patients of the hospitals' datasets: used, held out and left out.</param>
 /// <param name="Used">Those that the fit or the description is made of. This count is never rounded.</param>
 /// <param name="Events">Used patients with the outcome; null unless the outcome is an event.</param>
@@ -45,7 +45,9 @@ public sealed record LeftOutPatients(string Reason, PublishedCount Patients)
     public string Describe() => Label is null ? Reason : $"{Reason} ({Label})";
 }
 
-/// <summary>A published table, as the file holds it. A <see cref="TableSchema{TRow}"/> writes and reads it.</summary>
+/// <summary>
+/// A published table as stored in the result file, written and read through a <see cref="TableSchema{TRow}"/>.
+/// </summary>
 /// <param name="Name">Also names its CSV file.</param>
 /// <param name="Columns">The names of a row's labels, then those of its values.</param>
 public sealed record ResultTable(string Name, ImmutableArray<string> Columns, ImmutableArray<ResultRow> Rows)
@@ -72,7 +74,9 @@ public sealed record ResultTable(string Name, ImmutableArray<string> Columns, Im
 /// <param name="Values">NaN for a hidden or undefined number.</param>
 public sealed record ResultRow(ImmutableArray<string> Labels, double[] Values);
 
-/// <summary>A published curve, as the file holds it. A <see cref="CurveSchema{TPoint}"/> writes and reads it.</summary>
+/// <summary>
+/// A published curve as stored in the result file, written and read through a <see cref="CurveSchema{TPoint}"/>.
+/// </summary>
 /// <param name="Name">Also names its CSV file.</param>
 /// <param name="Points">Each has one number for each column: x, y, and further ones.</param>
 public sealed record ResultCurve(string Name, ImmutableArray<string> Columns, double[][] Points)
@@ -81,7 +85,7 @@ public sealed record ResultCurve(string Name, ImmutableArray<string> Columns, do
     public string? Group { get; init; }
 }
 
-/// <summary>A statistical test. A number that does not exist is NaN.</summary>
+/// <summary>The result of a statistical test. Undefined numbers are NaN.</summary>
 /// <param name="Statistic">Chi-square, unless the test has a <see cref="ResidualDf"/> or its name says otherwise.
 /// </param>
 /// <param name="P">Two-sided.</param>
@@ -91,7 +95,7 @@ public sealed record ResultTest(string Name, double Statistic, double Df, double
     public double? ResidualDf { get; init; }
 }
 
-/// <summary>All rounds of one step.</summary>
+/// <summary>How many rounds one step took, and which hospitals took part in them.</summary>
 /// <param name="Hospitals">Those in at least one of its sums, sorted.</param>
 public sealed record StepHospitals(string Name, int Rounds, ImmutableArray<string> Hospitals);
 
@@ -103,7 +107,7 @@ public sealed record StepHospitals(string Name, int Rounds, ImmutableArray<strin
 public sealed record SecureAggregationSummary(
     bool Enabled, int Threshold, int RingBits, int ToleratedDropouts, int ToleratedColluders);
 
-/// <summary>The guarantee of a whole job. Without differential privacy, it has only its mode.</summary>
+/// <summary>The privacy guarantee for a whole job. Without differential privacy, only the mode is set.</summary>
 public sealed record ResultPrivacy(string Mode)
 {
     public double? Epsilon { get; init; }

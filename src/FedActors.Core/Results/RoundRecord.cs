@@ -7,8 +7,10 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Core.Results;
 
-/// <summary>A round, as each hospital records it when it folds the sum. Researchers get it encrypted. The hub has only
-/// a <see cref="CommittedSum"/>.</summary>
+/// <summary>
+/// A hospital's record of a round, written when it applies the sum. Researchers receive it encrypted, whereas the hub
+/// has only a <see cref="CommittedSum"/>.
+/// </summary>
 /// <param name="Model">SHA-256 of the job's weights after the round.</param>
 public sealed record RoundRecord(
     RoundId Id, ImmutableArray<HospitalId> Included, ImmutableArray<Dropout> Dropped, Digest Model)
@@ -98,7 +100,7 @@ public sealed record RoundRecord(
     ];
 }
 
-/// <summary>One measurement of a round. Only its analysis knows what it means.</summary>
+/// <summary>One metric from a round, whose meaning is defined by the analysis.</summary>
 /// <param name="Key">Says who measured. It is also the key of the details in JSON for people.</param>
 /// <param name="Round">The round of training that gave the measured model; 0 for the start model.</param>
 /// <param name="Name">The name of the main figure, for people.</param>

@@ -4,10 +4,10 @@ using System.Text.Json;
 
 namespace FedActors.Core.Results;
 
-/// <summary>A number in a column that the job names, such as the column of one group of patients.</summary>
+/// <summary>A number in a column whose name comes from the job, such as the column for one patient group.</summary>
 public sealed record NamedValue(string Column, double Value);
 
-/// <summary>Names a column otherwise than the parameter of its row's record.</summary>
+/// <summary>Overrides a column's name, which by default comes from the row record's parameter.</summary>
 [AttributeUsage(AttributeTargets.Parameter)]
 public sealed class ColumnNameAttribute(string name) : Attribute
 {
@@ -17,8 +17,10 @@ public sealed class ColumnNameAttribute(string name) : Attribute
     public string Name => name;
 }
 
-/// <summary>Converts between the record of a row and the cells that <c>result.json</c> holds. Each parameter of the
-/// record is a column. <see cref="TableSchema{TRow}"/> has the rules.</summary>
+/// <summary>
+/// Maps a row record to and from the cells in <c>result.json</c>, with one column per record parameter. See
+/// <see cref="TableSchema{TRow}"/> for the rules.
+/// </summary>
 internal sealed class RowLayout<TRow>
 {
     private readonly string _table;

@@ -1,7 +1,9 @@
 namespace FedActors.Core.Results;
 
-/// <summary>Rounds the counts of a job without differential privacy, and tells which groups are small. The rounding
-/// follows OpenSAFELY's convention. See docs/concepts/disclosure-control.md.</summary>
+/// <summary>
+/// Disclosure control for jobs without differential privacy: rounds counts, following OpenSAFELY's convention, and
+/// decides which groups are too small. See docs/concepts/disclosure-control.md.
+/// </summary>
 /// <param name="Minimum">The study's <c>minimum-count</c>. With 1, no rule applies.</param>
 public sealed record SmallCounts(int Minimum)
 {

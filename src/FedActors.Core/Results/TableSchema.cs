@@ -3,7 +3,8 @@ using System.Text.Json;
 
 namespace FedActors.Core.Results;
 
-/// <summary>A table of a result, with the record of its rows. An analysis writes records, and a report reads them.
+/// <summary>
+/// Defines a table in a result, and the record type of its rows. Analyses write these records, and reports read them.
 /// </summary>
 /// <typeparam name="TRow">A positional record. Each parameter is a column, with the parameter's name in camelCase or
 /// with a <see cref="ColumnNameAttribute"/>. A <c>string</c> is a label. A <c>double</c> is an estimate, and NaN if it

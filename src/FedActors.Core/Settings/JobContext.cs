@@ -7,7 +7,9 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Core.Settings;
 
-/// <summary>What every analysis knows of its job. Its own settings come in a record of its own.</summary>
+/// <summary>
+/// The job information available to every analysis. An analysis's own settings come in a separate record.
+/// </summary>
 public sealed record JobContext(JobTerms Terms, JobSettings Settings)
 {
     /// <inheritdoc cref="CompiledJob.Start"/>

@@ -6,7 +6,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Settings;
 
-/// <summary>The settings that every job has, and those of its analysis. The hub only relays them.</summary>
+/// <summary>A job's common settings together with those of its analysis. The hub only relays them.</summary>
 public sealed record JobSettings
 {
     /// <summary>The analysis of a job that names none.</summary>
@@ -76,7 +76,7 @@ public sealed record JobSettings
     public JobSettings WithOwn(object settings) => this with { Own = SettingsJson.ToElement(settings) };
 }
 
-/// <summary>How real numbers become the integers of a secure sum.</summary>
+/// <summary>The settings for converting real numbers into the integers used in secure aggregation.</summary>
 public sealed record SecureAggregationPlan
 {
     [Setting("Bits of the integers in a sum: auto, 32 or 64. Exact sums always have 64. For scripts, auto is 64 if 32 "

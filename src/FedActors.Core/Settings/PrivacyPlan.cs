@@ -7,8 +7,10 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Core.Settings;
 
-/// <summary>Where noise is added, and who is therefore kept from learning about patients. Never change the names or
-/// numbers: policies and hashes contain them.</summary>
+/// <summary>
+/// Where noise is added, and therefore from whom patients are protected. Never change the names or numbers, because
+/// policies and hashes contain them.
+/// </summary>
 public enum PrivacyMode
 {
     /// <summary>No noise. What hospitals send is not protected.</summary>
@@ -29,8 +31,10 @@ public enum PrivacyMode
     PatientDistributed = 2,
 }
 
-/// <summary>The privacy guarantee of a job for each patient of a hospital. It covers all records of one patient. The
-/// accountants check the ranges of most numbers here.</summary>
+/// <summary>
+/// A job's privacy guarantee for each patient at a hospital, covering all of that patient's records. The accountants
+/// validate the ranges of most of these numbers.
+/// </summary>
 public sealed record PrivacyPlan(
     [Setting("Who adds the noise that protects patients. off: nobody. patient-local: each hospital adds all the noise "
         + "itself. patient-distributed: each adds a share, and the secure sum holds all of it (one local step a "

@@ -10,8 +10,10 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Core.Settings;
 
-/// <summary>Writes a record of settings as JSON with the keys of the job file, and reads it back. Reading is strict,
-/// because a stranger may have written the text.</summary>
+/// <summary>
+/// Serializes a settings record to and from JSON, using the job file's keys. Parsing is strict, because the text may be
+/// untrusted.
+/// </summary>
 public static class SettingsJson
 {
     private static readonly JsonSerializerOptions Options = new()

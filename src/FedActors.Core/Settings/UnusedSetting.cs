@@ -2,7 +2,7 @@ using FedActors.Protocol.Settings;
 
 namespace FedActors.Core.Settings;
 
-/// <summary>A setting that has no effect in a job. A job file that gives it is refused.</summary>
+/// <summary>A setting that would have no effect in a job. A job file that specifies it is refused.</summary>
 /// <param name="Key">Its path below <c>job</c>.</param>
 /// <param name="Reason">Completes "It has no effect, because".</param>
 /// <param name="Alternative">Completes "Remove it, or".</param>

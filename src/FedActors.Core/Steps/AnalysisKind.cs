@@ -5,7 +5,7 @@ using FedActors.Protocol.Settings;
 
 namespace FedActors.Core.Steps;
 
-/// <summary>An analysis that jobs can name with <c>analysis = NAME</c>.</summary>
+/// <summary>A type of analysis that jobs can select with <c>analysis = NAME</c>.</summary>
 public abstract class AnalysisKind
 {
     private protected AnalysisKind() { }

@@ -5,8 +5,8 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Core.Steps;
 
 /// <summary>
-/// Runs analyses one after another, for example: prepare, fit, evaluate. Each part starts with the state and weights
-/// that the earlier parts left, and counts its rounds from 0. A part may need no round at all.
+/// Runs analyses in sequence, such as prepare, fit and evaluate. Each part starts from the state and weights left by
+/// the earlier parts, and counts its rounds from 0. A part may need no rounds at all.
 /// </summary>
 public sealed class AnalysisSequence : IAnalysis
 {

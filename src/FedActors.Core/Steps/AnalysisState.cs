@@ -7,8 +7,8 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Core.Steps;
 
 /// <summary>
-/// Everything that a job has learnt from its sums. It never leaves a hospital. A round of training changes only the
-/// weights, and most other rounds change only the findings.
+/// Everything that a job has learnt from its sums. It never leaves a hospital. Training rounds change only the weights,
+/// and most other rounds change only the findings.
 /// </summary>
 /// <param name="Weights">The model. Its bytes say nothing of a layout.</param>
 public sealed record AnalysisState(StateParts Parts, GlobalModel Weights)

@@ -3,8 +3,10 @@ using FedActors.Core.Quantization;
 
 namespace FedActors.Core.Steps;
 
-/// <summary>The last numbers of a noisy sum, such as the count of dropped patients. A hospital that takes local
-/// steps sends no sum, so it appends them to its update.</summary>
+/// <summary>
+/// The trailing values of a noisy sum, such as the count of dropped patients. A hospital that takes local steps sends
+/// no such sum, so it appends them to its update instead.
+/// </summary>
 public static class AuxiliaryTotals
 {
     // The range of an update has room for this many times a hospital's nominal patients, because of the noise.

@@ -2,7 +2,7 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Core.Steps;
 
-/// <summary>An analysis that is not part of FedActors, and that a program has added to its catalogue.</summary>
+/// <summary>An analysis that is not built into FedActors, but was added to the catalogue by a host program.</summary>
 /// <param name="Name">As <see cref="AnalysisKind.Name"/>.</param>
 /// <param name="Revision">As <see cref="AnalysisKind.Revision"/>.</param>
 /// <param name="Summary">As <see cref="AnalysisKind.Summary"/>.</param>

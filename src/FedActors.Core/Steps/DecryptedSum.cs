@@ -10,7 +10,7 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Core.Steps;
 
-/// <summary>The sum of the hospitals' answers to one step.</summary>
+/// <summary>The decrypted aggregate of the hospitals' answers to one step.</summary>
 /// <param name="Decoded">The weighted mean of the vectors, with its weight and its counts.</param>
 public sealed record DecryptedSum(DecodedSum Decoded)
 {
@@ -33,8 +33,10 @@ public sealed record DecryptedSum(DecodedSum Decoded)
     internal SumStep? Step { get; init; }
 }
 
-/// <summary>The state part that says how much of its <see cref="NoiseBudget"/> a job has used. It includes the sum that
-/// is being folded, and no failed attempt.</summary>
+/// <summary>
+/// The state part that records how much of its <see cref="NoiseBudget"/> a job has used. It includes the sum being
+/// applied, but not failed attempts.
+/// </summary>
 [StatePart("spent-parts")]
 public sealed record SpentBudget(BudgetBySet Parts)
 {
@@ -47,7 +49,7 @@ public sealed record SpentBudget(BudgetBySet Parts)
     private static BudgetBySet Find(AnalysisState state) => state.Find<SpentBudget>()?.Parts ?? default;
 }
 
-/// <summary>The state part that names the hospitals of an exact analysis, from its first sum on.</summary>
+/// <summary>The state part that fixes an exact analysis's set of hospitals from its first sum onwards.</summary>
 /// <param name="Names">Sorted.</param>
 [StatePart("fixed-hospitals")]
 public sealed record FixedHospitals(ImmutableArray<string> Names)
@@ -55,8 +57,11 @@ public sealed record FixedHospitals(ImmutableArray<string> Names)
     public ImmutableArray<HospitalId> ToIds() => [.. Names.Select(name => new HospitalId(name))];
 }
 
-/// <summary>The state part which says that some hospitals gave no used patient. Later sums hold only the others, and a
-/// few hospitals could read each other's share. So each hospital compares their number with its policy.</summary>
+/// <summary>
+/// The state part that records that some hospitals contributed no patients. Later sums contain only the remaining
+/// hospitals, which could infer each other's contributions if there are few of them, so each hospital checks their
+/// number against its policy.
+/// </summary>
 /// <param name="Hospitals">Those that gave a used patient.</param>
 /// <param name="Causes">What has removed the other hospitals, in a sentence. It names no hospital.</param>
 [StatePart("remaining-hospitals")]

@@ -6,8 +6,10 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Core.Steps;
 
-/// <summary>Estimates how many selected patients have added nothing to a job with differential privacy. Each sum
-/// counts them in its last number. The estimate is the mean of these counts, weighted by inverse variance.</summary>
+/// <summary>
+/// Estimates how many selected patients contributed nothing to a differentially private job. Each sum counts them in
+/// its last coordinate, and the estimate is the inverse-variance weighted mean of those counts.
+/// </summary>
 public static class DroppedPatients
 {
     // The result warns if the count is above this many standard deviations, and above this share of the patients.

@@ -4,8 +4,10 @@ using FedActors.Core.Results;
 
 namespace FedActors.Core.Steps;
 
-/// <summary>How far a stage of a job has come if it ends before a step that the privacy budget cannot pay for. A stage
-/// is a part of an <see cref="AnalysisSequence"/>.</summary>
+/// <summary>
+/// Records how far a stage got when it ended early, before a step that the privacy budget could not pay for. A stage is
+/// one part of an <see cref="AnalysisSequence"/>.
+/// </summary>
 /// <param name="Steps">What the result calls the stage's steps, in the plural.</param>
 public sealed record EarlyEnd(string Steps, int Completed, int Planned)
 {

@@ -2,9 +2,11 @@ using FedActors.Core.Quantization;
 
 namespace FedActors.Core.Steps;
 
-/// <summary>Replaces a step that the privacy budget cannot pay for, and ends its stage. Each hospital sends zeros, so
-/// the step reads no patient and costs nothing. Its sum is verified and replayed like any other, which makes all
-/// hospitals agree on the end. See SecureAggregation.md, "Ending early".</summary>
+/// <summary>
+/// Replaces a step that the privacy budget cannot pay for, and ends its stage. Every hospital sends zeros, so the step
+/// reads no patient data and costs nothing. Its sum is verified and replayed like any other, so all hospitals agree on
+/// the end. See SecureAggregation.md, "Ending early".
+/// </summary>
 /// <param name="Unpaid">It has an <see cref="Step.EarlyEnd"/>.</param>
 internal sealed record EndOfStageStep(Step Unpaid) : Step(StepName)
 {

@@ -8,8 +8,8 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Core.Steps;
 
 /// <summary>
-/// Decides which vectors the federation adds. An analysis is a pure function from the sums so far to the next question.
-/// It has no patients, clock or I/O. Every hospital builds it from the same job.
+/// Decides which vectors the federation sums. An analysis is a pure function from the sums so far to the next query,
+/// with no access to patient data, a clock or I/O. Every hospital builds it from the same job.
 /// </summary>
 /// <remarks><see cref="Start"/>, <see cref="NextStep"/> and <see cref="Update"/> must give equal bits on every
 /// platform. So they call no <c>Math.Pow</c>, <c>Exp</c> or <c>Log</c>. P-values belong in
@@ -60,11 +60,11 @@ public interface IAnalysis
     JobResult Review(AnalysisState state, JobResult result, IReadOnlyList<RoundRecord> rounds) => result;
 }
 
-/// <summary>Builds the analysis that a job names.</summary>
+/// <summary>Creates the analysis that a job specifies.</summary>
 /// <exception cref="FaultException">The job names no known analysis, or its settings do not fit.</exception>
 public delegate IAnalysis AnalysisFactory(JobContext job);
 
-/// <summary>The limits of an analysis. A hospital answers no round beyond them.</summary>
+/// <summary>The limits that an analysis declares. A hospital refuses any round that exceeds them.</summary>
 /// <param name="MaxRounds">The most sums. Repeated attempts do not count.</param>
 public sealed record AnalysisLimits(int MaxRounds)
 {

@@ -6,7 +6,7 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Core.Steps;
 
-/// <summary>The patients of one hospital.</summary>
+/// <summary>Provides access to one hospital's patient data.</summary>
 public interface IHospitalData : IAsyncDisposable
 {
     /// <summary>Opens the patients that a job asks for. Several jobs may be open, each on its own thread. For a
@@ -19,7 +19,7 @@ public interface IHospitalData : IAsyncDisposable
         HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken cancellationToken);
 }
 
-/// <summary>One job's view of a hospital's patients. Patients stay behind it.</summary>
+/// <summary>One job's view of a hospital's patient data, which stays behind this interface.</summary>
 public interface IJobData
 {
     /// <summary>The view with the real patients. A job with differential privacy calls this only after its charge, so

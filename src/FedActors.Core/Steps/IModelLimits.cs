@@ -3,8 +3,7 @@ using FedActors.Core.Results;
 
 namespace FedActors.Core.Steps;
 
-/// <summary>A hospital's limits on how models are trained. The policy applies them without knowing any algorithm.
-/// </summary>
+/// <summary>A hospital's limits on model training, which the policy can apply without knowing any algorithm.</summary>
 public interface IModelLimits
 {
     /// <summary>Returns one verdict for each limit that applies to the model.</summary>

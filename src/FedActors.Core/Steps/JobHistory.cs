@@ -10,8 +10,8 @@ using FedActors.Protocol.SecureSum;
 namespace FedActors.Core.Steps;
 
 /// <summary>
-/// All that a hospital has computed from the sums of one job. A hospital never takes a state from anybody: each one
-/// follows from <see cref="Update"/>. So the limits of the analysis hold even if a sum was forged. Immutable.
+/// Everything that a hospital has computed from one job's sums. A hospital never accepts a state from anyone else but
+/// derives each one through <see cref="Update"/>, so the analysis's limits hold even if a sum was forged. Immutable.
 /// </summary>
 public sealed class JobHistory
 {

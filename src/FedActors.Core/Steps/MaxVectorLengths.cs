@@ -3,9 +3,10 @@ using FedActors.Core.Quantization;
 namespace FedActors.Core.Steps;
 
 /// <summary>
-/// The longest answers of an analysis, whatever the sums are. The hub sees the length of each vector, and sums can
-/// decide it: a histogram's bins follow from a deviation, and a rare value gets no coefficient. So a job pads all its
-/// vectors to at most three lengths: for the rounds of training, for the sums about its fit, and for all others.
+/// Upper bounds on an analysis's vector lengths that hold whatever the sums are. The hub sees each vector's length,
+/// which could otherwise leak data: a histogram's bins depend on a standard deviation, and a rare value has no
+/// coefficient. A job therefore pads all its vectors to at most three lengths: one for training rounds, one for the
+/// sums about its fit, and one for everything else.
 /// </summary>
 /// <param name="Numbers">The largest <see cref="Step.Length"/> of a step that improves no model.</param>
 public readonly record struct MaxVectorLengths(long Numbers)

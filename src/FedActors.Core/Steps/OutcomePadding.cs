@@ -2,8 +2,10 @@ using FedActors.Core.Results;
 
 namespace FedActors.Core.Steps;
 
-/// <summary>The length that a job's outcome is padded to. Warnings, hidden rows and the digits of numbers change the
-/// true length. So the room follows only from the job and from its rounds, which the hub knows.</summary>
+/// <summary>
+/// Computes the length to which a job's outcome is padded. The true length varies with warnings, hidden rows and the
+/// digits of numbers, so the padded length depends only on the job and its rounds, which the hub already knows.
+/// </summary>
 public static class OutcomePadding
 {
     private const int Min = 8 << 10;

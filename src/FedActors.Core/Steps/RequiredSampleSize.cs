@@ -1,7 +1,9 @@
 namespace FedActors.Core.Steps;
 
-/// <summary>What an analysis with differential privacy needs, beside what the hospitals have. It is a rule of
-/// thumb.</summary>
+/// <summary>
+/// A rule-of-thumb estimate of the sample size that a differentially private analysis needs, compared with what the
+/// hospitals have.
+/// </summary>
 /// <param name="Purpose">Completes "The job needs 100 patients".</param>
 /// <param name="Events">Patients with the rarer outcome; 0 if the analysis has no such outcome.</param>
 public sealed record RequiredSampleSize(string Purpose, double Patients, double Events)

@@ -8,7 +8,9 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Core.Steps;
 
-/// <summary>The parts of a result that follow from the job and its committed rounds, whatever the analysis.</summary>
+/// <summary>
+/// The parts of a result that are derived from the job and its committed rounds, whatever the analysis.
+/// </summary>
 /// <param name="quorum">For an exact job, with all its hospitals.</param>
 public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<RoundRecord> committed)
 {

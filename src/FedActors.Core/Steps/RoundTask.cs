@@ -11,7 +11,9 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Steps;
 
-/// <summary>One round as a hospital has derived it from job, state and hospitals. It is never sent.</summary>
+/// <summary>
+/// One round's work, as a hospital derives it from the job, the state and the participants. It is never sent.
+/// </summary>
 /// <param name="Participants">As <see cref="RoundOffer.Participants"/>.</param>
 public sealed record RoundTask(
     AnalysisRun Run, AnalysisState State, Step Step, ImmutableArray<HospitalId> Participants, Quorum Quorum)

@@ -4,7 +4,7 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Core.Steps;
 
-/// <summary>The result of one rule of a hospital's policy for a job.</summary>
+/// <summary>The outcome of checking a job against one rule in a hospital's policy.</summary>
 /// <param name="Rule">The key in the policy.</param>
 /// <param name="Asked">The value in the job.</param>
 /// <param name="Allowed">The value that the policy allows.</param>

@@ -9,8 +9,8 @@ using FedActors.Protocol.Cryptography;
 namespace FedActors.Core.Steps;
 
 /// <summary>
-/// What the analyses of a job have found: at most one record of each type. A later analysis reads the records of
-/// earlier ones. Immutable.
+/// The findings of a job's analyses, with at most one record of each type. Later analyses read the records of earlier
+/// ones. Immutable.
 /// </summary>
 /// <remarks>The bytes hold one line for each record: its <see cref="StatePartAttribute"/> key, a space, and JSON.
 /// JSON keeps every bit of a double. A record must not contain a collection without a fixed order.</remarks>

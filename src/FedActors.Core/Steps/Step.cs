@@ -10,7 +10,9 @@ using FedActors.Protocol.Randomness;
 
 namespace FedActors.Core.Steps;
 
-/// <summary>What the hospitals compute in one round. A step is never sent: each node derives it itself.</summary>
+/// <summary>
+/// What the hospitals compute in one round. Steps are never sent, because each node derives them for itself.
+/// </summary>
 /// <param name="Name">One word for operators and results, such as prepare, train or evaluate.</param>
 [SuppressMessage("Naming", "CA1716", Justification = "Step is a keyword only in Visual Basic.")]
 public abstract record Step(string Name)
@@ -78,7 +80,7 @@ public abstract record Step(string Name)
     public virtual ImmutableArray<string> ListOutOfRangeTensors(DecodedSum sum) => [];
 }
 
-/// <summary>What a hospital gives a step, so that the step can answer.</summary>
+/// <summary>The inputs that a hospital supplies to a step so that it can compute its answer.</summary>
 /// <param name="Encoding">As <see cref="Step.ChooseEncoding"/> gives it for the invited hospitals.</param>
 /// <param name="Patients">As <see cref="Readiness.Patients"/>.</param>
 public sealed record StepInput(HospitalId Hospital, IJobData Data, FixedPointEncoding Encoding, long Patients)
@@ -101,7 +103,7 @@ public sealed record NoiseSource(IRandomSource Random, long NominalPatients);
 /// <param name="Total">Parts of this round.</param>
 public readonly record struct StepProgress(int Done, int Total);
 
-/// <summary>How the answer to a step went. This stays at the hospital.</summary>
+/// <summary>The outcome of answering a step, which never leaves the hospital.</summary>
 /// <param name="HasFailed">Whether the work ended early.</param>
 /// <param name="Cause">The exception that ended it; null if numbers were not finite. Log only its type and its place:
 /// its message may contain a patient's values.</param>

@@ -15,7 +15,10 @@ namespace FedActors.Core.Steps;
 //            With differential privacy, a failure costs only its patient. Any other failure throws, and nothing is
 //            sent.
 
-/// <summary>All hospitals answer a question with whole numbers. The sum is exact, and caps no hospital.</summary>
+/// <summary>
+/// A step in which all hospitals answer a query with integers. The sum is exact, and no hospital's contribution is
+/// capped.
+/// </summary>
 public sealed record SumStep : Step
 {
     /// <summary>The largest number in an answer. A double then holds the sum of 2^17 hospitals exactly.</summary>
@@ -131,7 +134,9 @@ public sealed record SumStep : Step
     }
 }
 
-/// <summary>Something that each hospital counts. The federation knows only the length of the answer.</summary>
+/// <summary>
+/// A query that each hospital evaluates on its own data. The federation knows only the length of the answer.
+/// </summary>
 public interface IQuestion
 {
     /// <summary>How many numbers answer the question.</summary>

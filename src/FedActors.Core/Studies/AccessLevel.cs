@@ -1,6 +1,6 @@
 namespace FedActors.Core.Studies;
 
-/// <summary>Whom a hospital must trust if it approves a study. Each level includes the lower ones.</summary>
+/// <summary>Whom a hospital has to trust when it approves a study. Each level includes the lower ones.</summary>
 public enum AccessLevel
 {
     /// <summary>Only jobs with differential privacy.</summary>
@@ -14,7 +14,7 @@ public enum AccessLevel
     Trusted = 3,
 }
 
-/// <summary>What raises a study above <see cref="AccessLevel.Private"/>.</summary>
+/// <summary>A feature that raises a study's access level above <see cref="AccessLevel.Private"/>.</summary>
 public enum AccessFeature
 {
     /// <summary>A job without differential privacy. All other features need

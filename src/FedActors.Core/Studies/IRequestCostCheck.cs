@@ -3,7 +3,9 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Studies;
 
-/// <summary>Reads an unapproved request within a fixed budget, so that no researcher can keep a hospital busy.
+/// <summary>
+/// Parses an unapproved request within a fixed budget, so that a researcher cannot tie up a hospital with an expensive
+/// one.
 /// </summary>
 public interface IRequestCostCheck
 {

@@ -8,9 +8,9 @@ using FedActors.Protocol.Text;
 namespace FedActors.Core.Studies;
 
 /// <summary>
-/// The access level of a study, and the features that cause it. No disclosure rule can make many exact results safe.
-/// So each study has a level that states the trust it needs, and a hospital's policy names the highest level that it
-/// allows. See docs/concepts/disclosure-control.md.
+/// A study's access level, and the features that determine it. No disclosure rule can make a large number of exact
+/// results safe, so each study has a level that states how much trust it requires, and a hospital's policy sets the
+/// highest level that it accepts. See docs/concepts/disclosure-control.md.
 /// </summary>
 /// <param name="Needs">In the order of <see cref="AccessFeature"/>.</param>
 public sealed record StudyAccess(ImmutableArray<AccessRequirement> Needs)

@@ -11,8 +11,10 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Studies;
 
-/// <summary>A job, read within its study. It keeps the few facts that a hospital needs about each earlier job when it
-/// judges the next one. The whole analysis may have to be built again.</summary>
+/// <summary>
+/// A job parsed in the context of its study. It keeps only the few facts about an earlier job that a hospital needs to
+/// assess the next one, so the full analysis may have to be rebuilt.
+/// </summary>
 public sealed record StudyJob
 {
     private readonly StrongBox<PrivacyTerms> _terms = new();                    // all copies of this record share it

@@ -10,8 +10,10 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Core.Studies;
 
-/// <summary>Reads studies and their jobs, and checks that they agree. The client and each hospital make the same
-/// checks. The reader remembers the jobs that it has used last. Thread-safe.</summary>
+/// <summary>
+/// Parses studies and their jobs and checks that they are consistent, in the same way on the client and at each
+/// hospital. It caches the most recently used jobs. Thread-safe.
+/// </summary>
 public sealed class StudyReader(AnalysisFactory analyses)
 {
     /// <summary>The most analyses that a reader keeps. One with noise takes about 50 kB. A hospital works on at most
@@ -210,7 +212,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
     private sealed record CachedRun(AnalysisRun Run, int Weight);
 }
 
-/// <summary>The jobs that a study has planned.</summary>
+/// <summary>The jobs that are planned in a study.</summary>
 /// <param name="Unknown">Those with an analysis or a setting that this node does not know. A hospital declines them,
 /// and serves the others.</param>
 public sealed record PlannedJobs(ImmutableArray<StudyJob> Known, ImmutableArray<UnknownJob> Unknown)

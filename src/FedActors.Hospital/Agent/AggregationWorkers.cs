@@ -3,8 +3,10 @@ using FedActors.Protocol.Machines;
 
 namespace FedActors.Hospital.Agent;
 
-/// <summary>Gives each job of a hospital its own <see cref="AggregationWorker"/>, so that a large job delays no other
-/// one. A worker stays until it has answered all its tasks. So a job's next party begins after the last one has closed.
+/// <summary>
+/// Gives each of a hospital's jobs its own <see cref="AggregationWorker"/>, so that a large job cannot delay the
+/// others. A worker lives until it has answered all its tasks, so a job's next party starts only after the previous one
+/// has closed.
 /// </summary>
 internal sealed class AggregationWorkers(ReactionBuilder effects)
 {

@@ -11,9 +11,9 @@ namespace FedActors.Hospital.Agent;
 
 /// <summary>
 /// The persistent actor that represents one hospital, a client in federated learning. It only hosts the
-/// <see cref="HospitalMachine"/>, which makes all decisions. It passes messages in, and carries out effects.
-/// Parent: the site. Children: a <see cref="StepWorker"/> (local training) and a <see cref="AggregationWorker"/>
-/// (secure aggregation) for each job, and one <see cref="StudyWorker"/>. Persistence id: <c>hospital-{id}</c>.
+/// <see cref="HospitalMachine"/>, which makes all decisions, by passing messages in and performing the effects. Parent:
+/// the site. Children: a <see cref="StepWorker"/> (local training) and an <see cref="AggregationWorker"/> (secure
+/// aggregation) for each job, and one <see cref="StudyWorker"/>. Persistence id: <c>hospital-{id}</c>.
 /// </summary>
 public sealed class HospitalAgent : JournalingActor
 {

@@ -6,7 +6,9 @@ using static FedActors.Infrastructure.Storage.RecordSchema;
 
 namespace FedActors.Hospital.Agent;
 
-/// <summary>All events of a hospital's journal. An actor system that writes them needs <see cref="Config"/>.</summary>
+/// <summary>
+/// The schema of all events in a hospital's journal. An actor system that writes them needs <see cref="Config"/>.
+/// </summary>
 public sealed class HospitalJournal(ExtendedActorSystem system) : JournalSerializer(system, Records)
 {
     /// <summary>The events. <see cref="ProtocolRecords"/> describes the parts that nodes also send.</summary>

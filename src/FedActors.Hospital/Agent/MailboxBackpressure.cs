@@ -3,10 +3,10 @@ using Akka.Actor;
 namespace FedActors.Hospital.Agent;
 
 /// <summary>
-/// Limits the hub's messages that wait in a hospital's mailboxes. A <see cref="Receipt"/> follows the messages from
-/// time to time, and shows that they are handled. A message beyond the limit is lost, and the hub's deadline or its
-/// next question makes up for it. The hub can replace the connection's inbox, so all inboxes share one backlog.
-/// Thread-safe.
+/// Limits how many hub messages can wait in a hospital's mailboxes. A <see cref="Receipt"/> is queued behind the
+/// messages from time to time to show that they have been handled. Messages beyond the limit are dropped, and the hub's
+/// deadline or next request recovers from the loss. All inboxes share one backlog, because the hub can cause the
+/// connection's inbox to be replaced. Thread-safe.
 /// </summary>
 internal sealed class MailboxBackpressure(TimeProvider clock)
 {

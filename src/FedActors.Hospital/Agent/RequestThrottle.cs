@@ -11,10 +11,9 @@ using FedActors.Protocol.Text;
 namespace FedActors.Hospital.Agent;
 
 /// <summary>
-/// Enforces invariant 13: no request stops a hospital's other studies before an officer has approved it. A request
-/// enters the study log only after a trial within the <see cref="ParsingLimit"/>, so all later readers can trust its
-/// cost.
-/// All costs are shares of that limit. Not thread-safe.
+/// Enforces invariant 13: a request that no officer has approved cannot hold up a hospital's other studies. A request
+/// enters the study log only after a trial parse within the <see cref="ParsingLimit"/>, so all later readers can trust
+/// its cost. Costs are expressed as fractions of that limit. Not thread-safe.
 /// </summary>
 internal sealed class RequestThrottle(HospitalStudies studies)
 {

@@ -6,11 +6,11 @@ using FedActors.Protocol.Messages;
 namespace FedActors.Hospital.Agent;
 
 /// <summary>
-/// Hands out the work of a hospital's jobs. Whatever the hub sends, these rules hold:
+/// Dispatches the work for a hospital's jobs. Whatever the hub sends, these rules hold:
 /// <list type="bullet">
-/// <item>A job has one executor. Its next executor starts only when the last one has stopped.</item>
-/// <item>An executor has one task. At most one more task of its job waits.</item>
-/// <item>Only so many programs run at once. They take turns, round by round, in the order of their offers.</item>
+/// <item>A job has one executor, and its next executor starts only after the previous one has stopped.</item>
+/// <item>An executor runs one task, and at most one more task from its job can be waiting.</item>
+/// <item>A limited number of programs run at once, taking turns round by round in the order of their offers.</item>
 /// </list>
 /// </summary>
 internal sealed class StepExecutors(HospitalId hospital, int programsAtOnce, ReactionBuilder effects)

@@ -15,8 +15,8 @@ using static FedActors.Protocol.Messages.StudyProtocol;
 namespace FedActors.Hospital.Agent;
 
 /// <summary>
-/// Answers the <see cref="StudyProtocol"/> at a hospital. It keeps a study or a job only if a researcher has signed it.
-/// It writes to the disk, so its host gives it a thread of its own, and one question at a time.
+/// The hospital's side of the <see cref="StudyProtocol"/>, which stores a study or job only if a researcher has signed
+/// it. It writes to disk, so its host gives it a dedicated thread and one request at a time.
 /// </summary>
 /// <param name="log">Writes a line to the hospital's own log.</param>
 internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)

@@ -6,8 +6,10 @@ using FedActors.Protocol.Messages;
 
 namespace FedActors.Hospital.Agent;
 
-/// <summary>Runs a hospital's <see cref="StudyInbox"/> on a thread of its own, because it waits for the disk. If it
-/// fails, the hub asks again. Parent: HospitalAgent. Children: none.</summary>
+/// <summary>
+/// The actor that runs a hospital's <see cref="StudyInbox"/> on a dedicated thread, because the inbox blocks on the
+/// disk. If it fails, the hub asks again. Parent: HospitalAgent. Children: none.
+/// </summary>
 internal sealed class StudyWorker : ReceiveActor
 {
     public StudyWorker(HospitalSite site)

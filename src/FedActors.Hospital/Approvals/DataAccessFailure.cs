@@ -1,6 +1,6 @@
 namespace FedActors.Hospital.Approvals;
 
-/// <summary>Why a job has read patients, but has sent no sum.</summary>
+/// <summary>Why a job read patient data but sent no sum.</summary>
 public enum DataAccessFailure
 {
     /// <summary>Something has failed outside a single patient's own computation.</summary>

@@ -1,7 +1,9 @@
 namespace FedActors.Hospital.Approvals;
 
-/// <summary>A decision as the node's log has it. It holds no reason, because a reason is free text that could name a
-/// patient.</summary>
+/// <summary>
+/// An officer's decision as it appears in the node's log. It omits the reason, which is free text that could identify a
+/// patient.
+/// </summary>
 /// <param name="Kind">One of the words in docs/deploy/monitoring.md.</param>
 /// <param name="Officer">Empty if the node cannot know who has decided.</param>
 /// <param name="Subject">The study, the job as STUDY.JOB, or whatever else the decision is about.</param>

@@ -5,7 +5,7 @@ using FedActors.Protocol.Keys;
 
 namespace FedActors.Hospital.Approvals;
 
-/// <summary>What a hospital knows about itself when it judges a study or a job.</summary>
+/// <summary>What a hospital knows about itself when it assesses a study or job.</summary>
 /// <param name="Roster">The members at this moment.</param>
 public sealed record HospitalFacts(HospitalId Hospital, Roster Roster, DateTimeOffset Now)
 {

@@ -2,8 +2,10 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Hospital.Approvals;
 
-/// <summary>A <see cref="StudyLog"/> on a disk. The node and the officer's commands write it at the same time.
-/// Thread-safe.</summary>
+/// <summary>
+/// A <see cref="StudyLog"/> stored on disk, which the node and the officer's commands can write concurrently.
+/// Thread-safe.
+/// </summary>
 public interface IStoredStudyLog
 {
     /// <summary>The study log as it is now. It is the same object until somebody adds an event.</summary>

@@ -4,10 +4,11 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Hospital.Approvals;
 
-/// <summary>A failure that the hub can see, and that one patient's rows may have caused. Epsilon does not cover it. So
-/// the hospital stops all its jobs with differential privacy until its data officer has acknowledged it. Or an exact
-/// fit that seems manipulated. That stops nothing, because the hospital has withheld its sums, and the hub has seen no
-/// sign.
+/// <summary>
+/// A failure that is visible to the hub and may have been caused by one patient's rows. Epsilon does not cover this, so
+/// the hospital stops all its differentially private jobs until its data officer acknowledges the incident. An exact
+/// fit that appears to be manipulated is also an incident, but it stops nothing, because the hospital has withheld its
+/// sums and the hub has seen no sign of it.
 /// </summary>
 /// <param name="Number">Counts the hospital's incidents, from 1.</param>
 /// <param name="Failures">One error, or the crashes and missed deadlines of one study. Oldest first.</param>

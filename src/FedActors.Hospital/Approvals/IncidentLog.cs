@@ -2,9 +2,10 @@ using System.Collections.Immutable;
 
 namespace FedActors.Hospital.Approvals;
 
-/// <summary>Decides which failures of jobs are incidents. An error or a manipulated fit is one at once. A crash or a
-/// missed deadline usually has an ordinary cause, so only the third in a study is one. Immutable. See
-/// ClippedSum.md.</summary>
+/// <summary>
+/// Decides which job failures count as incidents. An error or a manipulated fit counts immediately, whereas crashes and
+/// missed deadlines usually have ordinary causes, so only the third in a study counts. Immutable. See ClippedSum.md.
+/// </summary>
 public sealed record IncidentLog
 {
     /// <summary>So many crashes and missed deadlines in one study make an incident. The count then begins anew.

@@ -6,9 +6,9 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Hospital.Approvals;
 
 /// <summary>
-/// Where a job stands in an approved study. It must fit two versions: the one in force, because the officer has
-/// approved only that, and the newest, because a removal counts at once. The version that the job names decides nothing
-/// but its hospitals. So nobody gains by naming an old one.
+/// A job's status within an approved study. The job must fit two versions of the study: the one in force, because that
+/// is all the officer has approved, and the newest, because removals take effect immediately. The version that the job
+/// refers to determines only its hospitals, so nothing is gained by referring to an old one.
 /// </summary>
 /// <param name="roster">Null if the members are unknown. Then no other hospital's renewal counts.</param>
 public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobEntry entry, Roster? roster)

@@ -3,7 +3,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Approvals;
 
-/// <summary>A job as one hospital knows it.</summary>
+/// <summary>One hospital's view of a job.</summary>
 /// <param name="Name">STUDY.JOB. The first job with a name keeps it, so nobody can swap a job that an officer has read.
 /// </param>
 public sealed record JobEntry(string Name, SignedJob Signed, DateTimeOffset ReceivedAt)

@@ -5,8 +5,10 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Hospital.Approvals;
 
-/// <summary>The patients who share one privacy budget. Another ledger begins with nothing spent. So it must never
-/// replace the old one unnoticed.</summary>
+/// <summary>
+/// The patients who share one privacy budget. A different ledger would start with nothing spent, so it must never
+/// replace the old one unnoticed.
+/// </summary>
 /// <param name="Ledger">As <see cref="PrivacyLedger.Origin"/>.</param>
 public sealed record PrivacyScope(string Scope, Digest Ledger)
 {

@@ -2,7 +2,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Approvals;
 
-/// <summary>A job whose files a hospital should have.</summary>
+/// <summary>A job whose attached files a hospital should have.</summary>
 /// <param name="Author">Who has signed the job, or the version of the study that plans it.</param>
 /// <param name="IsApproved">Whether the officer has approved the job, or it has begun.</param>
 public sealed record RequiredFiles(CompiledJob Compiled, string Author, bool IsApproved)

@@ -3,7 +3,7 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.Approvals;
 
-/// <summary>What an old copy of a hospital's disk lacks, as far as a witness knows.</summary>
+/// <summary>What is missing from a rolled-back hospital disk, as far as a witness can tell.</summary>
 /// <param name="Seen">The highest head that a witness has shown, and that the copy lacks.</param>
 /// <param name="Decisions">The officers' decisions in the copy.</param>
 /// <param name="Releases">The entries in the copy's release record.</param>

@@ -8,7 +8,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Approvals;
 
-/// <summary>A study as one hospital knows it.</summary>
+/// <summary>One hospital's view of a study.</summary>
 /// <param name="Signed">The version in force: the approved one, or a narrower one that has followed it. Without an
 /// approval, the newest one.</param>
 /// <param name="ReceivedAt">When the first version arrived.</param>

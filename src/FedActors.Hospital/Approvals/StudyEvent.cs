@@ -7,8 +7,10 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Approvals;
 
-/// <summary>One entry in a hospital's <see cref="StudyLog"/>. The node writes what it has received and begun. The data
-/// officer writes the decisions. No message of the hub can write a decision.</summary>
+/// <summary>
+/// An entry in a hospital's <see cref="StudyLog"/>. The node records what it has received and started, and the data
+/// officer records decisions. No message from the hub can record a decision.
+/// </summary>
 public abstract record StudyEvent(DateTimeOffset At)
 {
     /// <summary>The operating system's account that ran the command; null for the console and for the node.</summary>

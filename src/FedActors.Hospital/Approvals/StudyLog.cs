@@ -8,7 +8,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Approvals;
 
-/// <summary>A hospital's studies, jobs and decisions. Immutable. The same events give the same study log.</summary>
+/// <summary>A hospital's studies, jobs and decisions, rebuilt deterministically from its events. Immutable.</summary>
 public sealed record StudyLog
 {
     public static StudyLog Empty { get; } = new();

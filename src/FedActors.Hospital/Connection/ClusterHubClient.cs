@@ -10,8 +10,8 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Hospital.Connection;
 
 /// <summary>
-/// The connection of a hospital that is a member of the hub's cluster. Messages travel through Akka.Remote, files over
-/// HTTPS.
+/// The hub client for a hospital that is a member of the hub's cluster. Messages travel through Akka.Remote, and files
+/// over HTTPS.
 /// </summary>
 /// <param name="https">Finds the leader, and moves the files.</param>
 /// <param name="join">Joins the cluster. It is called once, when a leader has said that the hospital may, and

@@ -5,8 +5,8 @@ using FedActors.Protocol.Cryptography;
 namespace FedActors.Hospital.Connection;
 
 /// <summary>
-/// A file that a hospital is receiving, such as start weights or a sealed sum. The bytes go straight to their final
-/// place in memory, and never to the disk. Not thread-safe.
+/// A file that a hospital is downloading, such as initial weights or a sealed sum. The bytes go straight to their final
+/// place in memory and never touch the disk. Not thread-safe.
 /// </summary>
 /// <param name="name">The SHA-256 by which the hub knows the file. The receiver checks the bytes.</param>
 /// <param name="length">As the hospital expects it. No further byte is read, whatever the hub sends.</param>

@@ -18,9 +18,7 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Hospital.Connection;
 
-/// <summary>
-/// A hospital's HTTPS requests to its hub, through a proxy if there is one. Thread-safe.
-/// </summary>
+/// <summary>Makes a hospital's HTTPS requests to its hub, through a proxy if there is one. Thread-safe.</summary>
 public sealed class HubClient : IHubClient
 {
     private const int ChunkBytes = 1 << 18;

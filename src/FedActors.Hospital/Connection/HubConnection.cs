@@ -12,8 +12,8 @@ using FedActors.Protocol.Randomness;
 namespace FedActors.Hospital.Connection;
 
 /// <summary>
-/// A hospital's connection to its hub: see <see cref="ConnectionMachine"/>. Parent: the site. Child: the
-/// <see cref="HubInbox"/>.
+/// The actor that manages a hospital's connection to its hub; see <see cref="ConnectionMachine"/>. Parent: the site.
+/// Child: the <see cref="HubInbox"/>.
 /// </summary>
 public sealed class HubConnection(HubConnection.ConnectionSettings settings, IActorRef agent)
     : MachineActor(CreateMachine(settings), settings.Clock, new MachineHost(Context))

@@ -5,8 +5,10 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Hospital.Connection;
 
-/// <summary>Decides whether a hospital is in contact with its hub, for <c>/readyz</c>, the console and the doctor. The
-/// doctor is another process, so the node keeps the facts in two empty files.</summary>
+/// <summary>
+/// Determines whether a hospital is in contact with its hub, for <c>/readyz</c>, the console and the doctor command.
+/// The doctor runs in a separate process, so the node records this state in two empty files.
+/// </summary>
 /// <param name="folder">The hospital's data folder.</param>
 public sealed class HubConnectivity(string folder)
 {

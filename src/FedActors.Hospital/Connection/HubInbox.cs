@@ -16,10 +16,10 @@ using InboxMessage = FedActors.Hospital.Connection.ConnectionMachine.InboxMessag
 namespace FedActors.Hospital.Connection;
 
 /// <summary>
-/// Passes the hub's messages to a hospital's agent, and the agent's answers to the connection. It moves each large
-/// <see cref="Payload"/> as a file. It fetches only an <see cref="ExpectedFile"/>. A job has one download and one
-/// upload at a time, and delays no other job. The inbox is replaced when the hub restarts. Parent: the
-/// <see cref="HubConnection"/>. Children: none.
+/// The actor that passes the hub's messages to a hospital's agent, and the agent's answers to the connection. It
+/// transfers each large <see cref="Payload"/> as a file, and downloads only an <see cref="ExpectedFile"/>. Each job has
+/// one download and one upload at a time, without delaying other jobs. The inbox is replaced when the hub restarts.
+/// Parent: the <see cref="HubConnection"/>. Children: none.
 /// </summary>
 internal sealed class HubInbox : ReceiveActor
 {

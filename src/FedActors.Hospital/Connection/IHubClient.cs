@@ -5,7 +5,9 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Hospital.Connection;
 
-/// <summary>How a hospital reaches its hub. Each method throws <see cref="HubException"/> if it cannot.</summary>
+/// <summary>
+/// A hospital's client for its hub. Every method throws <see cref="HubException"/> if it cannot reach the hub.
+/// </summary>
 public interface IHubClient : IDisposable
 {
     /// <summary>Asks the hub a question.</summary>
@@ -22,7 +24,7 @@ public interface IHubClient : IDisposable
     Task SendAsync(Digest name, long total, Func<long, ByteString> getChunkAt, CancellationToken cancellationToken);
 }
 
-/// <summary>Why the hub cannot be reached, or refuses a request.</summary>
+/// <summary>Thrown when the hub is unreachable or refuses a request.</summary>
 /// <param name="isFinal">Whether it is useless to try the same again.</param>
 public sealed class HubException(Fault fault, bool isFinal = false, Exception? cause = null)
     : Exception(fault.What, cause)

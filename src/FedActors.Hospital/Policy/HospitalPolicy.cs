@@ -12,8 +12,8 @@ using FedActors.Protocol.Text;
 namespace FedActors.Hospital.Policy;
 
 /// <summary>
-/// What a hospital's data officer allows. The policy is a local file, and no message can change it. The hospital
-/// declines a job that breaks a rule.
+/// The rules set by a hospital's data officer. The policy is a local file that no message can change, and the hospital
+/// declines any job that breaks a rule.
 /// </summary>
 /// <param name="Scope">The name of the patient group that shares one budget. The ledger has the same scope.</param>
 /// <param name="Modes">The modes with noise that a job may have.</param>

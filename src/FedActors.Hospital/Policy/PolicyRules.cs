@@ -11,7 +11,7 @@ using FedActors.Protocol.Text;
 namespace FedActors.Hospital.Policy;
 
 /// <summary>
-/// Checks a job against all rules of a hospital's policy. It reads only the job and the policy, so a refusal reveals
+/// Checks a job against every rule in a hospital's policy. It reads only the job and the policy, so a refusal reveals
 /// nothing about patients.
 /// </summary>
 public static class PolicyRules

@@ -6,7 +6,7 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.Policy;
 
-/// <summary>A hospital's ledger and noise, for a job with differential privacy.</summary>
+/// <summary>A hospital's privacy ledger and noise for a differentially private job.</summary>
 /// <param name="Limit">The policy's budget for all jobs together.</param>
 /// <param name="Clock">Dates the ledger's records.</param>
 /// <param name="OwnKey">Verifies the heads that the hospital signed.</param>

@@ -5,7 +5,8 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Policy;
 
-/// <summary>A hospital's limits on what a job may compute and publish. They hold with and without a policy file.
+/// <summary>
+/// A hospital's limits on what a job may compute and publish, which apply with or without a policy file.
 /// </summary>
 /// <param name="Training">The limits on the settings that shape an update.</param>
 public sealed record UpdateLimits(IModelLimits Training)

@@ -14,9 +14,9 @@ namespace FedActors.Hospital.Records;
 //            A signature would not help, because the node's key is on the same machine. See docs/research/results.md.
 
 /// <summary>
-/// A file of entries that only grows, and that reveals any change. Each method throws
-/// <see cref="InvalidDataException"/> if the file was changed. It throws <see cref="IOException"/> or
-/// <see cref="UnauthorizedAccessException"/> if the file cannot be used.
+/// An append-only, tamper-evident file of entries. Every method throws <see cref="InvalidDataException"/> if the file
+/// has been altered, and <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/> if it cannot be
+/// accessed.
 /// </summary>
 /// <param name="name">The name of both files, without an extension.</param>
 /// <param name="json">Must write an entry on one line.</param>

@@ -4,7 +4,9 @@ using FedActors.Infrastructure.Storage;
 
 namespace FedActors.Hospital.Records;
 
-/// <summary>A small file with a place in the study log. Its loss only makes the node repeat something.</summary>
+/// <summary>
+/// A small file that stores a position in the study log. Losing it only makes the node repeat some work.
+/// </summary>
 public sealed class Bookmark(string path)
 {
     /// <summary>0 if the file is missing or cannot be read.</summary>

@@ -11,7 +11,7 @@ namespace FedActors.Hospital.Records;
 //            zero bytes. So a link depends on every byte of all lines so far, and on their order.
 //  Salt:     random. Links leave the hospital. Without the salt, a hub could test a guess of a snapshot's hash.
 
-/// <summary>An entry with its place in an <see cref="AppendOnlyFile{T}"/>.</summary>
+/// <summary>An entry together with its position in an <see cref="AppendOnlyFile{T}"/>.</summary>
 /// <param name="Number">From 1.</param>
 public sealed record ChainedEntry<T>(long Number, DateTimeOffset Time, T Entry, string Salt)
 {

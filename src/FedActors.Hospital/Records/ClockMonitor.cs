@@ -5,8 +5,8 @@ using FedActors.Infrastructure.Storage;
 namespace FedActors.Hospital.Records;
 
 /// <summary>
-/// Keeps the <see cref="ClockRecord"/> in a hospital's data folder. Only the running node writes it. A crash loses
-/// the running time since the last <see cref="Save"/>, which only delays deletions. Thread-safe.
+/// Maintains the <see cref="ClockRecord"/> in a hospital's data folder, which only the running node writes. A crash
+/// loses the uptime since the last <see cref="Save"/>, which merely delays deletions. Thread-safe.
 /// </summary>
 /// <param name="data">The node's data folder.</param>
 public sealed class ClockMonitor(string data, TimeProvider clock)

@@ -8,7 +8,7 @@ using System.Collections.Immutable;
 
 namespace FedActors.Hospital.Records;
 
-/// <summary>What a hospital's node knows about its own clock. Immutable.</summary>
+/// <summary>What a hospital node knows about its own clock. Immutable.</summary>
 public sealed record ClockRecord
 {
     /// <summary>The running time after which the node believes its own clock.</summary>

@@ -6,9 +6,9 @@ using FedActors.Protocol.Cryptography;
 namespace FedActors.Hospital.Records;
 
 /// <summary>
-/// The names of the jobs that the hub no longer lists as unfinished, so that the data officer is not asked about them.
-/// The hub's word is unverified. It therefore stays out of the study log, and no approval or release depends on it: a
-/// lying hub can only hide a request that it need not have relayed in the first place.
+/// Lists the jobs that the hub no longer reports as unfinished, so that the data officer is not asked about them. This
+/// information is unverified, so it is kept out of the study log and no approval or release depends on it. A lying hub
+/// can only hide a request that it need not have relayed in the first place.
 /// </summary>
 /// <param name="data">The node's data folder.</param>
 public sealed class EndedJobsFile(string data)

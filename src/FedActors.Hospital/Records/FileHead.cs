@@ -4,7 +4,9 @@ using FedActors.Protocol.Cryptography;
 
 namespace FedActors.Hospital.Records;
 
-/// <summary>Where an <see cref="AppendOnlyFile{T}"/> ends. The default value is the head of an empty file.</summary>
+/// <summary>
+/// The current end of an <see cref="AppendOnlyFile{T}"/>. The default value represents an empty file.
+/// </summary>
 /// <param name="Entries">The number of lines.</param>
 /// <param name="Bytes">The length of these lines.</param>
 /// <param name="Link">The link of the last line.</param>

@@ -7,9 +7,9 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Hospital.Records;
 
 /// <summary>
-/// The files that have travelled with jobs: <c>files/STUDY/SHA256</c>. A file gets this name only when it has that
-/// hash. No name of a file that a researcher has chosen reaches the disk. Each study fetches its own copy, so a job
-/// cannot use another study's file by naming its hash.
+/// Stores the files attached to jobs as <c>files/STUDY/SHA256</c>. A file receives this name only once its hash is
+/// verified, and file names chosen by researchers never reach the disk. Each study downloads its own copy, so a job
+/// cannot use another study's file by quoting its hash.
 /// </summary>
 /// <param name="data">The node's data folder.</param>
 public sealed class FileStore(string data)

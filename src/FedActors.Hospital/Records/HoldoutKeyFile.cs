@@ -8,9 +8,9 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Hospital.Records;
 
 /// <summary>
-/// The secret key that decides which patients a hospital holds out. The file contains 64 hex digits. Like the privacy
-/// ledger, the key belongs to one patient population for all time. Back it up together with the ledger. No message and
-/// no log contains the key.
+/// Stores the secret key that determines which patients a hospital holds out, as 64 hex digits. Like the privacy
+/// ledger, the key belongs to one patient population permanently, and the two should be backed up together. It never
+/// appears in a message or log.
 /// </summary>
 public static class HoldoutKeyFile
 {

@@ -9,8 +9,8 @@ using FedActors.Protocol.Text;
 namespace FedActors.Hospital.Records;
 
 /// <summary>
-/// A hospital's files of its jobs: <c>jobs/STUDY.JOB.keys</c>, and one for each other <see cref="JobFileKind"/>. A file
-/// is a list of parts, each after its length in four bytes. Only the node's user can read them.
+/// Stores a hospital's job files: <c>jobs/STUDY.JOB.keys</c>, and one for each other <see cref="JobFileKind"/>. Each
+/// file is a list of parts with four-byte length prefixes, and is readable only by the node's user.
 /// </summary>
 /// <param name="folder">Created with the first file.</param>
 /// <param name="isFlushed">Whether each write waits for the disk. A node must wait. A simulation need not.</param>

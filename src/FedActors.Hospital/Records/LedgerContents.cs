@@ -2,7 +2,7 @@ using FedActors.Core.Privacy.Ledgers;
 
 namespace FedActors.Hospital.Records;
 
-/// <summary>The content of a ledger file.</summary>
+/// <summary>The contents of a privacy ledger file.</summary>
 /// <param name="Ledger">The ledger after the last valid record. Null if not even the first record is valid.</param>
 /// <param name="Damage">The damage to the next record, or null.</param>
 /// <param name="WholeBytes">Number of bytes up to the end of the last valid record.</param>

@@ -4,8 +4,9 @@ using System.Runtime.InteropServices;
 namespace FedActors.Hospital.Records;
 
 /// <summary>
-/// Locks a ledger for one writer. The lock is on the file itself. So it also works if the file has several names, and
-/// needs no second file. It covers one byte far beyond the end, so that others can still read the records.
+/// Locks a privacy ledger for a single writer. The lock is taken on the file itself, so it needs no second file and
+/// works even if the file has several names. It covers one byte far beyond the end, so others can still read the
+/// records.
 /// </summary>
 internal static class LedgerLock
 {

@@ -8,7 +8,8 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Hospital.Records;
 
-/// <summary>What a person does to a privacy ledger while no job charges it: creating, reading and reconciling it.
+/// <summary>
+/// Manual operations on a privacy ledger while no job is charging it: creating, reading and reconciling it.
 /// </summary>
 public sealed class LedgerMaintenance(string path)
 {
@@ -147,7 +148,7 @@ public sealed class LedgerMaintenance(string path)
     private FaultException Refuse(PrivacyRefusal refusal) => new(refusal.ToFault(path));
 }
 
-/// <summary>What a person knows about the spending that a ledger lacks.</summary>
+/// <summary>An operator's account of the spending that is missing from a privacy ledger.</summary>
 /// <param name="Person">Who is responsible.</param>
 /// <param name="Witness">The newest head that the hub or another hospital knows; null for the recorded one.</param>
 /// <param name="SharedUpTo">The last record that the ledger shares with the missing one; null for none.</param>

@@ -20,9 +20,9 @@ namespace FedActors.Hospital.Records;
 //            at least what was released.
 
 /// <summary>
-/// Stores a <see cref="PrivacyLedger"/> as a write-ahead log: a charge to the privacy budget is on the disk before
-/// its release is allowed. All methods are thread-safe. Each call may wait for the disk, so an actor that calls them
-/// needs its own dispatcher, as StepWorker has.
+/// Stores a <see cref="PrivacyLedger"/> as a write-ahead log, so that every charge is on disk before its release is
+/// allowed. Thread-safe. Any call may block on the disk, so a calling actor needs its own dispatcher, as StepWorker
+/// has.
 /// </summary>
 public sealed class PrivacyLedgerFile : IStoredLedger
 {

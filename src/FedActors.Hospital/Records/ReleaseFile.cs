@@ -10,8 +10,9 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Hospital.Records;
 
 /// <summary>
-/// The release record in a hospital's data folder: <c>releases.jsonl</c> and <c>releases.head</c>. The node's executors
-/// and the officer's command line write it. Any number of threads and processes may use it at once.
+/// Stores the release record in a hospital's data folder, as <c>releases.jsonl</c> and <c>releases.head</c>. Both the
+/// node's executors and the officer's commands write to it, and any number of threads and processes may use it
+/// concurrently.
 /// </summary>
 public sealed class ReleaseFile : IReleaseRecord, IHashChain
 {

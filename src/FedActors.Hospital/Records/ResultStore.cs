@@ -7,8 +7,10 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Records;
 
-/// <summary>The results that a hospital has signed or holds, for its own people: <c>results/STUDY.JOB.json</c>. If a
-/// sum has ended a job, a text file says why.</summary>
+/// <summary>
+/// Stores the results that a hospital has signed or is holding, for its own staff, as <c>results/STUDY.JOB.json</c>. If
+/// a sum ended a job, a text file explains why.
+/// </summary>
 /// <param name="data">The node's data folder.</param>
 public sealed class ResultStore(string data)
 {

@@ -1,6 +1,6 @@
 namespace FedActors.Hospital.Records;
 
-/// <summary>The operating system's account that runs this command.</summary>
+/// <summary>The operating system account that is running this command.</summary>
 public static class SystemAccount
 {
     /// <summary>Officers run their commands as the node's user. So this adds the account that sudo names.</summary>

@@ -5,8 +5,10 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.Records;
 
-/// <summary>The other hospitals' heads, in a hospital's data folder. They are not in the journal, because a write that
-/// fails there stops the agent, and a partner's news must not stop this hospital.</summary>
+/// <summary>
+/// Stores the other hospitals' record heads in a hospital's data folder. They are kept out of the journal because a
+/// failed journal write stops the agent, and an update from a partner must not be able to stop this hospital.
+/// </summary>
 /// <param name="warn">Gets a sentence when the file can no longer be used.</param>
 public sealed class WitnessFile(string data, Action<string> warn)
 {

@@ -4,7 +4,8 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Releases;
 
-/// <summary>A hospital's durable list of everything that left it. Thread-safe. Each call may wait for the disk.
+/// <summary>
+/// A durable record of everything that has left a hospital. Thread-safe. Any call may block on the disk.
 /// </summary>
 public interface IReleaseRecord
 {

@@ -1,6 +1,6 @@
 namespace FedActors.Hospital.Releases;
 
-/// <summary>What a hospital has released for the newest round of a job. It follows from the release record.</summary>
+/// <summary>What a hospital has released for a job's latest round, derived from the release record.</summary>
 /// <param name="Round">0 if the hospital has released nothing.</param>
 /// <param name="State">As <see cref="ReleaseEntry.State"/>; null if it is not known.</param>
 public sealed record LastRelease(int Round, string? State)

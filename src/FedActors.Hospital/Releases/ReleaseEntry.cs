@@ -10,7 +10,7 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Hospital.Releases;
 
-/// <summary>What an entry of the release record is about.</summary>
+/// <summary>The type of an entry in the release record.</summary>
 public enum ReleaseKind
 {
     /// <summary>A vector that the hospital computed from its patients.</summary>
@@ -29,8 +29,9 @@ public enum ReleaseKind
     Rejection = 5,
 }
 
-/// <summary>One entry of a hospital's release record. It holds no value of a patient. A part that does not apply is
-/// null.</summary>
+/// <summary>
+/// An entry in a hospital's release record. It contains no patient values, and fields that do not apply are null.
+/// </summary>
 /// <param name="Person">Who signed the job, who deleted the snapshot, or who restored the node.</param>
 /// <param name="Job">The job's name within its study. Empty for a deletion.</param>
 /// <param name="Snapshot">The SHA-256 of the study's rows.</param>

@@ -11,7 +11,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.SecureAggregation;
 
-/// <summary>What a party may use while it handles one request.</summary>
+/// <summary>The context available to an aggregation party while it handles one request.</summary>
 /// <param name="Site">With the members for which the job is approved.</param>
 /// <param name="Witness">The heads of the other hospitals' ledgers that the journal holds.</param>
 /// <param name="Sender">Gets the answer.</param>

@@ -14,10 +14,10 @@ using FedActors.Protocol.SecureSum;
 namespace FedActors.Hospital.SecureAggregation;
 
 /// <summary>
-/// The client side of the round protocol and of secure aggregation, for one job. It exchanges keys, and replays the
-/// aggregates of earlier rounds to derive the next step itself, so that it need not trust the hub. It then masks the
-/// hospital's update, and at the end signs the job's result. It sees no patient. Its calls take long and wait for the
-/// disk, so only the <see cref="AggregationWorker"/> makes them. Not thread-safe.
+/// The client side of the round protocol and secure aggregation for one job. It exchanges keys, and replays the
+/// aggregates from earlier rounds to derive the next step itself, so that it need not trust the hub. It then masks the
+/// hospital's update, and finally signs the job's result. It never sees patient data. Its calls are slow and block on
+/// the disk, so only the <see cref="AggregationWorker"/> makes them. Not thread-safe.
 /// </summary>
 /// <param name="buffers">The job's large arrays. The party shares them with the executor and the connection.</param>
 internal sealed class AggregationParty(ISumProtection protection, JobBuffers buffers) : IDisposable

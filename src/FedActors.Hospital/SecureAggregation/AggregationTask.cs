@@ -7,9 +7,11 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.SecureAggregation;
 
-/// <summary>One request to a <see cref="AggregationParty"/>. The job's <see cref="AggregationWorker"/> runs such tasks
-/// one after the other, so that the <see cref="HospitalMachine"/> can answer meanwhile. No task sees a
-/// patient.</summary>
+/// <summary>
+/// One request to an <see cref="AggregationParty"/>. The job's <see cref="AggregationWorker"/> runs these tasks
+/// sequentially, leaving the <see cref="HospitalMachine"/> free to respond in the meantime. Tasks never see patient
+/// data.
+/// </summary>
 /// <param name="Request">A message of the hub, or a <see cref="AggregationRequest"/>.</param>
 internal sealed record AggregationTask(AggregationParty Party, object Request, AggregationContext Context)
 {
@@ -25,7 +27,9 @@ internal sealed record AggregationTask(AggregationParty Party, object Request, A
     }
 }
 
-/// <summary>What a hospital's machine asks of a party, beside the hub's messages.</summary>
+/// <summary>
+/// A request from a hospital's state machine to an aggregation party, other than a message from the hub.
+/// </summary>
 internal abstract record AggregationRequest
 {
     /// <summary>Send this vector. The release record has its entry.</summary>
@@ -46,7 +50,7 @@ internal abstract record AggregationRequest
     public sealed record CloseParty : AggregationRequest;
 }
 
-/// <summary>What a party tells its hospital's machine.</summary>
+/// <summary>A notification from an aggregation party to its hospital's state machine.</summary>
 public abstract record AggregationNotification
 {
     /// <summary>The protocol allows an answer to this offer.</summary>

@@ -2,8 +2,10 @@ using Akka.Actor;
 
 namespace FedActors.Hospital.SecureAggregation;
 
-/// <summary>Runs each <see cref="AggregationTask"/> of one job, on a thread of its own. Parent: HospitalAgent.
-/// Children: none.</summary>
+/// <summary>
+/// The actor that runs each <see cref="AggregationTask"/> for one job on a dedicated thread. Parent: HospitalAgent.
+/// Children: none.
+/// </summary>
 internal sealed class AggregationWorker : ReceiveActor
 {
     public AggregationWorker() => Receive<AggregationTask>(task => Sender.Tell(task.Run()));

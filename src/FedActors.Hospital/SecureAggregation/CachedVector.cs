@@ -5,8 +5,10 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.SecureAggregation;
 
-/// <summary>The vector of a round without differential privacy. Each repeat of the round gets it again. Two different
-/// vectors of a program could reveal more than one.</summary>
+/// <summary>
+/// Caches the vector for a round without differential privacy, so that every retry sends the same one. Two different
+/// vectors from a program could reveal more than one does.
+/// </summary>
 /// <param name="Plan">As <see cref="SumShape.Plan"/>.</param>
 internal sealed record CachedVector(int Round, Digest Plan, byte[] Vector)
 {

@@ -5,10 +5,10 @@ using FedActors.Protocol.Messages;
 namespace FedActors.Hospital.SecureAggregation;
 
 /// <summary>
-/// The submissions of a job that the hub has closed. A hospital answers no further round for them. Each submission has
-/// a new signature of the job's author. The first half of that signature names the submission, because anybody can
-/// make a second valid signature by negating the other half. So the hub can neither invent a submission nor fill the
-/// file.
+/// Tracks the submissions of a job that the hub has closed, for which a hospital answers no further rounds. Each
+/// submission has a new signature from the job's author, and is identified by the first half of it, because anyone can
+/// create a second valid signature by negating the other half. The hub therefore can neither invent a submission nor
+/// fill up the file.
 /// </summary>
 internal static class ClosedSubmissions
 {

@@ -11,9 +11,10 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.SecureAggregation;
 
-/// <summary>What stands between one job's vectors and the hub. Nodes have only <see cref="SecureAggregationClient"/>. A
-/// method that refuses throws <see cref="RoundRefusedException"/> or <see cref="FaultException"/>. Not
-/// thread-safe.</summary>
+/// <summary>
+/// Protects one job's vectors from the hub. Real nodes always use <see cref="SecureAggregationClient"/>. Methods refuse
+/// a request by throwing <see cref="RoundRefusedException"/> or <see cref="FaultException"/>. Not thread-safe.
+/// </summary>
 public interface ISumProtection : IDisposable
 {
     /// <summary>Whether the party keeps its last vector and its last answer, to repeat them.</summary>
@@ -47,7 +48,7 @@ public interface ISumProtection : IDisposable
     ReleaseRule ChooseReleaseRule(JobHistory history, AggregationContext context);
 }
 
-/// <summary>Whose signatures a result needs before a hospital encrypts it to a researcher.</summary>
+/// <summary>Specifies whose signatures a result needs before a hospital encrypts it for a researcher.</summary>
 /// <param name="Reviewers">Each of them must sign. While there is one, researchers get no progress either.</param>
 /// <param name="Voters">Most of them must sign, unless there is none. A hospital signs one result, so a job without
 /// noise cannot release two models. Their difference would be a sum.</param>

@@ -10,9 +10,10 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.SecureAggregation;
 
-/// <summary>The hub chooses the hospitals and the kind of an attempt. These rules limit its choice, so that it cannot
-/// get two sums whose difference is a single vector, unless the officer has approved the level trusted. See
-/// SecureAggregation.md, "Offer".</summary>
+/// <summary>
+/// Restricts the hub's choice of hospitals and attempt kind, so that it cannot obtain two sums that differ by a single
+/// vector unless the officer has approved the trusted access level. See SecureAggregation.md, "Offer".
+/// </summary>
 internal static class OfferRules
 {
     /// <summary>Why the hospital masks no vector for this offer; null if it does.</summary>

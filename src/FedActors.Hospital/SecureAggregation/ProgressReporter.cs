@@ -8,7 +8,7 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Hospital.SecureAggregation;
 
-/// <summary>Writes what a hospital tells the researchers of a running job.</summary>
+/// <summary>Writes a hospital's progress reports for the researchers of a running job.</summary>
 internal sealed class ProgressReporter : IDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);

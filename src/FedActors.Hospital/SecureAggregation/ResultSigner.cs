@@ -17,8 +17,10 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.SecureAggregation;
 
-/// <summary>A hospital's side of the <see cref="ResultProtocol"/>. Each method throws
-/// <see cref="RoundRefusedException"/> if the hospital does not answer.</summary>
+/// <summary>
+/// The hospital's side of the <see cref="ResultProtocol"/>. Every method throws <see cref="RoundRefusedException"/> if
+/// the hospital declines to answer.
+/// </summary>
 internal static class ResultSigner
 {
     // Each held result is an entry in the study log, and an alert. A hub that offers two in turn must not flood the

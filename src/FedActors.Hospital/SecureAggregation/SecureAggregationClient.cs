@@ -15,8 +15,10 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.SecureAggregation;
 
-/// <summary>One job's keys at a hospital: the job keys of its key file, the current key generation, and the open
-/// attempt. See SecureAggregation.md.</summary>
+/// <summary>
+/// A hospital's secure aggregation client for one job. It holds the job keys from the key file, the current key
+/// generation and the open attempt. See SecureAggregation.md.
+/// </summary>
 internal sealed class SecureAggregationClient : ISumProtection
 {
     private JobKeys? _keys;

@@ -9,9 +9,9 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Hospital.SecureAggregation;
 
 /// <summary>
-/// Builds a job's analysis at a hospital, and finds its first state. A job starts from its seed, from weights that it
-/// brings, or from the released result of an earlier job.
-/// Each method throws <see cref="RoundRefusedException"/> if the job cannot begin here.
+/// Builds a job's analysis at a hospital and determines its initial state, which comes from the job's seed, from
+/// weights supplied with the job, or from an earlier job's released result. Every method throws
+/// <see cref="RoundRefusedException"/> if the job cannot start here.
 /// </summary>
 /// <param name="nominalPatients">What the hub has added.</param>
 internal sealed class StartWeights(long nominalPatients, AggregationContext context)

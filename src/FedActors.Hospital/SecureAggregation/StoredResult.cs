@@ -6,8 +6,10 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.SecureAggregation;
 
-/// <summary>The one result of a job that a hospital has signed, or has imported. It stays until the study ends, for
-/// later jobs and for a researcher's new key.</summary>
+/// <summary>
+/// The single result that a hospital has signed or imported for a job. It is kept until the study ends, for later jobs
+/// and in case a researcher has a new key.
+/// </summary>
 /// <param name="Job">As <see cref="SignedJob.Hash"/>.</param>
 /// <param name="Outcome">The bytes of the <see cref="JobOutcome"/>.</param>
 /// <param name="Answers">The bytes of each <see cref="ResultAnswer"/> that this hospital holds, its own first.</param>

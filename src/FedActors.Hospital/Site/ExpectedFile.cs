@@ -3,8 +3,11 @@ using FedActors.Protocol.Messages;
 
 namespace FedActors.Hospital.Site;
 
-/// <summary>Party → the hospital's own connection. An approved job expects the file that this message names. Fetch
-/// it, and deliver the message again. A hospital fetches no other file.</summary>
+/// <summary>
+/// Tells the hospital's connection that an approved job is waiting for the file named in this message, so that it
+/// downloads the file and redelivers the message. The aggregation party sends it, and a hospital downloads no other
+/// files.
+/// </summary>
 /// <param name="Length">The party has derived or checked it.</param>
 internal sealed record ExpectedFile(ICarriesPayload Message, int Length)
 {

@@ -13,7 +13,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Site;
 
-/// <summary>A hospital's own patients, key and rules. They never leave the hospital.</summary>
+/// <summary>A hospital's own patient data, key and rules, none of which ever leave the hospital.</summary>
 /// <param name="Hospital">The hospital's name.</param>
 /// <param name="Data">The patients. Nothing else reads them.</param>
 /// <param name="Security">The signing key and the rules for secure sums.</param>
@@ -122,7 +122,7 @@ public sealed record HospitalSite(
     public UpdateLimits? Updates { get; init; }
 }
 
-/// <summary>A hospital's rules and ledger for jobs with differential privacy.</summary>
+/// <summary>A hospital's rules and privacy ledger for differentially private jobs.</summary>
 /// <param name="Policy">The data officer's rules.</param>
 /// <param name="Ledger">The record of the spent privacy budget. Null if the file could not be opened.</param>
 /// <param name="Unavailable">Why the ledger could not be opened. The hospital then declines every job with differential
@@ -153,7 +153,7 @@ public sealed record HospitalPrivacyOptions(
     }
 }
 
-/// <summary>A hospital's settings for secure sums.</summary>
+/// <summary>A hospital's secure aggregation settings.</summary>
 /// <param name="Key">The hospital's signing key.</param>
 /// <param name="Roster">The members that the hospital trusts.</param>
 /// <param name="Random">The source of keys, seeds and shares.</param>

@@ -7,7 +7,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Site;
 
-/// <summary>A hospital's studies. Every real node has them.</summary>
+/// <summary>Gives access to a hospital's studies. It is present on every real node.</summary>
 /// <param name="Clock">Decides when a study has ended.</param>
 public sealed record HospitalStudies(IStoredStudyLog StudyLog, StudyReader Reader, TimeProvider Clock)
 {

@@ -4,7 +4,7 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Hospital.Site;
 
-/// <summary>A record in which each entry is linked to the one before. Thread-safe.</summary>
+/// <summary>A log in which each entry is linked to the previous one by its hash. Thread-safe.</summary>
 public interface IHashChain
 {
     /// <summary>The link of each entry, oldest first. All these entries are on the disk, so no crash loses one.

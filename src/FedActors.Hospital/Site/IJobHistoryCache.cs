@@ -3,8 +3,7 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.Site;
 
-/// <summary>Lets the hospitals of one process share a job's history. It also stores that history. Thread-safe.
-/// </summary>
+/// <summary>Stores a job's history, and lets hospitals in the same process share it. Thread-safe.</summary>
 public interface IJobHistoryCache
 {
     /// <summary>The longest history that a hospital has; null before the first has begun.</summary>

@@ -5,7 +5,7 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Hospital.Site;
 
-/// <summary>What a hospital keeps of a job on its disk.</summary>
+/// <summary>The kinds of file that a hospital keeps on disk for a job.</summary>
 public enum JobFileKind
 {
     /// <summary>The job keys of all key generations. Deleted when the job closes. No backup holds them.</summary>
@@ -31,8 +31,10 @@ public enum JobFileKind
     Closed = 7,
 }
 
-/// <summary>A hospital's files of its jobs. A file is a list of byte strings. Thread-safe. Each call may wait for the
-/// disk, and throws <see cref="FaultException"/> if the disk cannot be used.</summary>
+/// <summary>
+/// Stores a hospital's job files, each of which is a list of byte strings. Thread-safe. Any call may block on the disk,
+/// and throws <see cref="FaultException"/> if the disk is unusable.
+/// </summary>
 public interface IJobStore
 {
     /// <summary>A hospital stores its state after so many bytes of large sums. The hub may then delete them.</summary>
@@ -51,7 +53,7 @@ public interface IJobStore
     void Delete(string job, JobFileKind file);
 }
 
-/// <summary>Files in memory. They do not survive the process.</summary>
+/// <summary>An in-memory job store whose files do not outlive the process.</summary>
 public sealed class MemoryJobStore : IJobStore
 {
     private readonly ConcurrentDictionary<(string Job, JobFileKind File), byte[][]> _files = new();

@@ -14,8 +14,10 @@ namespace FedActors.Hospital.Site;
 //            entry is written.
 //  Proof:    ClippedSum.md
 
-/// <summary>Records the failures of a node's jobs with differential privacy, and its manipulated fits. Thread-safe.
-/// Each call may wait for the disk.</summary>
+/// <summary>
+/// Records failures in a node's differentially private jobs, and fits that appear to be manipulated. Thread-safe. Any
+/// call may block on the disk.
+/// </summary>
 /// <param name="log">Writes a line to the hospital's own log.</param>
 public sealed class IncidentRecorder(
     IStoredStudyLog studyLog, IJobStore store, TimeProvider clock, Action<Effect.Log> log)

@@ -3,6 +3,9 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.Site;
 
-/// <summary>The only event of a hospital's journal, and its snapshot: other hospitals have signed newer heads of their
-/// privacy ledgers. Approvals, charges and releases have files of their own, because people read them.</summary>
+/// <summary>
+/// Records that other hospitals have signed newer privacy ledger heads. This is the only event in a hospital's journal,
+/// and also serves as its snapshot. Approvals, charges and releases have their own files, because people need to read
+/// them.
+/// </summary>
 internal sealed record LedgerHeadsSeen(ImmutableArray<SignedLedgerHead> Heads);

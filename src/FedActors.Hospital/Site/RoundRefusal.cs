@@ -7,7 +7,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Site;
 
-/// <summary>Why a hospital takes no further part in an attempt.</summary>
+/// <summary>Why a hospital is withdrawing from an attempt.</summary>
 /// <param name="Detail">Whole sentences. They hold no patient's value.</param>
 /// <param name="Number">The number of the fault that the detail describes; null if it has none.</param>
 public sealed record RoundRefusal(DropReason Reason, string Detail, FaultNumber? Number = null)
@@ -37,7 +37,7 @@ public sealed record RoundRefusal(DropReason Reason, string Detail, FaultNumber?
         new(id, hospital, Reason, Detail) { Number = Number, Subject = Subject, Ledger = Ledger };
 }
 
-/// <summary>Ends the answer to a message of the hub with an <see cref="Site.RoundRefusal"/>.</summary>
+/// <summary>Aborts the handling of a hub message with a <see cref="Site.RoundRefusal"/>.</summary>
 public sealed class RoundRefusedException(RoundRefusal roundRefusal) : Exception(roundRefusal.Detail)
 {
     /// <inheritdoc cref="RoundRefusal.Of(DropReason, FaultNumber, string)"/>

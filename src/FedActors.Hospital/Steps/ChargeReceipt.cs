@@ -5,7 +5,8 @@ using FedActors.Hospital.Policy;
 
 namespace FedActors.Hospital.Steps;
 
-/// <summary>Proof that the privacy ledger has stored a charge. The only way to get one is to charge the ledger.
+/// <summary>
+/// Proof that the privacy ledger has stored a charge. The only way to obtain one is to charge the ledger.
 /// </summary>
 internal sealed class ChargeReceipt
 {

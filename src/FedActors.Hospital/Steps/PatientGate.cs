@@ -40,7 +40,7 @@ internal sealed record PatientGate(Digest JobHash, Digest Snapshot, DataView Vie
     }
 }
 
-/// <summary>A view of a job's patients, and the model that it was last prepared for.</summary>
+/// <summary>A view of a job's patient data, and the model for which it was last prepared.</summary>
 internal sealed class DataView(IJobData data)
 {
     public IJobData Data => data;

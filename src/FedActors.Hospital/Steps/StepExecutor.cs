@@ -19,10 +19,10 @@ using FedActors.Protocol.Text;
 namespace FedActors.Hospital.Steps;
 
 /// <summary>
-/// A hospital's local computation in a round. It runs one <see cref="Step"/>, such as local
-/// training or a query, on the hospital's patients, and returns the encoded update. With differential privacy, it
-/// charges the privacy ledger before it reads any patient. It records each update in the release record before the
-/// update can leave. It blocks on data and disks, so its host gives it a thread of its own, and one task at a time.
+/// A hospital's local computation in a round. It runs one <see cref="Step"/>, such as local training or a query, on the
+/// hospital's patient data and returns the encoded update. With differential privacy, it charges the privacy ledger
+/// before reading any data, and it enters every update in the release record before the update can leave. It blocks on
+/// data access and disks, so its host gives it a dedicated thread and one task at a time.
 /// </summary>
 /// <param name="log">Writes a line to the hospital's own log.</param>
 internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)

@@ -8,8 +8,9 @@ using FedActors.Protocol.Messages;
 namespace FedActors.Hospital.Steps;
 
 /// <summary>
-/// Checks the step that a hospital has derived against its policy. No rule sees a patient, because a refusal must not
-/// reveal one. But a step can follow from sums. So after the first round only researchers may read the reason.
+/// Checks the step that a hospital has derived against its policy. No rule sees patient data, so a refusal cannot
+/// reveal any. A step can depend on earlier sums, however, so after the first round only researchers may read the
+/// reason.
 /// </summary>
 internal static class StepRules
 {

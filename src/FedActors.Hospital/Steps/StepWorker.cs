@@ -10,8 +10,8 @@ using FedActors.Protocol.SecureSum;
 namespace FedActors.Hospital.Steps;
 
 /// <summary>
-/// Runs the <see cref="StepExecutor"/> of one job on a thread of its own. So a long round delays no other job. Parent:
-/// HospitalAgent. Children: none.
+/// The actor that runs one job's <see cref="StepExecutor"/> on a dedicated thread, so that a long round cannot delay
+/// other jobs. Parent: HospitalAgent. Children: none.
 /// </summary>
 internal sealed class StepWorker : ReceiveActor
 {

@@ -6,8 +6,8 @@ using FedActors.Infrastructure.Storage;
 namespace FedActors.Hub.Api;
 
 /// <summary>
-/// Who did what, in the hub's database. Every node of the hub writes here, whether it leads or not. Each method blocks,
-/// and throws <see cref="DbException"/> if the database fails.
+/// Records who did what in the hub's database. Every hub node writes to it, whether or not it is the leader. All
+/// methods block, and throw <see cref="DbException"/> if the database fails.
 /// </summary>
 public sealed class AuditTrail(StateDatabase database)
 {

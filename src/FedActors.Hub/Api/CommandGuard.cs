@@ -16,7 +16,7 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Hub.Api;
 
-/// <summary>What a caller wants to do at the hub.</summary>
+/// <summary>The kind of action that a caller wants to perform at the hub.</summary>
 /// <param name="Command">Such as <c>job abort</c>.</param>
 /// <param name="Object">What the command acts on.</param>
 /// <param name="Roles">Who may do it.</param>
@@ -24,8 +24,8 @@ namespace FedActors.Hub.Api;
 public sealed record HubAction(string Command, string Object, ImmutableArray<Role> Roles, bool IsJournaled);
 
 /// <summary>
-/// Every command passes here, whichever way it reaches the hub. The guard checks the caller's role and writes the
-/// <see cref="AuditTrail"/>. A change or an export is journaled before it runs, and its outcome before the answer.
+/// Checks the caller's role and writes the <see cref="AuditTrail"/> for every command, however it reaches the hub.
+/// Changes and exports are journaled before they run, and their outcome is journaled before the reply is sent.
 /// </summary>
 public static class CommandGuard
 {

@@ -11,7 +11,9 @@ using static FedActors.Infrastructure.Commands.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 
-/// <summary>Hands a researcher what the hospitals have encrypted to them. The hub can read none of it.</summary>
+/// <summary>
+/// Delivers to a researcher the results that the hospitals have encrypted for them, none of which the hub can read.
+/// </summary>
 public static class JobResults
 {
     /// <summary>The weights of a job's result, under the result's key.</summary>

@@ -8,7 +8,7 @@ using static FedActors.Infrastructure.Commands.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 
-/// <summary>The hub's commands about hospitals and about its own nodes.</summary>
+/// <summary>The hub's commands for hospitals and for its own nodes.</summary>
 internal static class NodeCommands
 {
     public static async Task<HubReply> ListHospitalsAsync(

@@ -321,7 +321,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     }
 }
 
-/// <summary>A node of a hub.</summary>
+/// <summary>One node of a hub.</summary>
 /// <param name="Status">The node's status in the cluster: up, joining, unreachable, ...</param>
 /// <param name="IsLeader">Whether this node runs the jobs.</param>
 public sealed record HubNode(string Address, ImmutableArray<string> Roles, string Status, bool IsLeader)

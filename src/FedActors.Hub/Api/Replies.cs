@@ -6,7 +6,7 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Hub.Api;
 
-/// <summary>Replies that several commands build in the same way.</summary>
+/// <summary>Builds the replies that several commands have in common.</summary>
 internal static class Replies
 {
     /// <summary>Sends the change of a job to the scheduler, and says whether it has changed anything.</summary>

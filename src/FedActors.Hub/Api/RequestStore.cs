@@ -5,8 +5,8 @@ using FedActors.Infrastructure.Storage;
 namespace FedActors.Hub.Api;
 
 /// <summary>
-/// The requests that wait for the office, in the hub's database. So every node of the hub has them, also after a
-/// restart. Each method blocks, and throws <see cref="DbException"/> if the database fails.
+/// Stores pending membership requests in the hub's database, so that they are available on every hub node and survive a
+/// restart. All methods block, and throw <see cref="DbException"/> if the database fails.
 /// </summary>
 public sealed class RequestStore(StateDatabase database)
 {

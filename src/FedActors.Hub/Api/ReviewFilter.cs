@@ -7,9 +7,9 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Hub.Api;
 
 /// <summary>
-/// Hides the rounds of a job from its researchers, until the reviewing officers have released its result. A small group
-/// ends a job early, so the number of rounds would tell what the officer may want to keep. The
-/// <see cref="OperatorHub"/> passes everything that a researcher's command reads through this screen.
+/// Hides a job's rounds from its researchers until the reviewing officers have released its result. A small group ends
+/// a job early, so the number of rounds could reveal what an officer may want to withhold. The
+/// <see cref="OperatorHub"/> passes everything that a researcher's command reads through this filter.
 /// </summary>
 internal static class ReviewFilter
 {

@@ -8,7 +8,7 @@ using static FedActors.Infrastructure.Commands.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 
-/// <summary>The hub's commands about rounds.</summary>
+/// <summary>The hub's commands for rounds.</summary>
 internal static class RoundCommands
 {
     private static readonly TimeSpan MaxHoldTime = TimeSpan.FromSeconds(3);

@@ -10,7 +10,7 @@ using FedActors.Protocol.Messages;
 
 namespace FedActors.Hub.Api;
 
-/// <summary>Describes rounds as replies, and says why a job waits.</summary>
+/// <summary>Builds the replies that describe rounds and explain why a job is waiting.</summary>
 internal static class RoundReport
 {
     /// <summary>The job's open round, or the reason why the job waits.</summary>

@@ -13,7 +13,7 @@ using static FedActors.Infrastructure.Commands.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 
-/// <summary>The hub's commands about studies and datasets.</summary>
+/// <summary>The hub's commands for studies and datasets.</summary>
 internal static class StudyCommands
 {
     public static async Task<HubReply> ProposeAsync(

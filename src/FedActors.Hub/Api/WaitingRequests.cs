@@ -7,8 +7,8 @@ using FedActors.Infrastructure.Membership;
 namespace FedActors.Hub.Api;
 
 /// <summary>
-/// Keeps requests at the hub until an operator carries them to the office. The hub decides nothing: its checks only
-/// keep rubbish out. Each method blocks, and throws <see cref="DbException"/> if the database fails.
+/// Holds membership requests at the hub until an operator takes them to the office. The hub makes no decisions, and its
+/// checks only filter out junk. All methods block, and throw <see cref="DbException"/> if the database fails.
 /// </summary>
 public sealed class WaitingRequests(MemberIdentity hub, RequestStore store)
 {

@@ -5,13 +5,13 @@ using FedActors.Protocol.Payloads;
 namespace FedActors.Hub.Blobs;
 
 /// <summary>
-/// A hub's actors ↔ the store that keeps large sums, results and jobs' files by their SHA-256:
+/// The messages between the hub's actors and the blob store, which holds large sums, results and job files by SHA-256:
 /// <code>
 ///   requester                               store
 ///      │ ── Put ──────────────────────────▶ │
-///      │ ◀────────────────── Stored, Failed │
+///      │ ◀──────────── Stored, BlobFailed ─ │
 ///      │ ── Get ──────────────────────────▶ │
-///      │ ◀────────── Found, Missing, Failed │
+///      │ ◀──── Found, Missing, BlobFailed ─ │
 ///      │ ── Prune ────────────────────────▶ │   no answer
 /// </code>
 /// </summary>

@@ -12,9 +12,9 @@ using static FedActors.Hub.Blobs.BlobProtocol;
 namespace FedActors.Hub.Blobs;
 
 /// <summary>
-/// Stores large payloads by their SHA-256, in the journal's database. The actor has its own dispatcher,
-/// because it waits for the disk. A blob lies in rows of one megabyte, because a database copies a whole row several
-/// times. Parent: none. Children: none.
+/// An actor that stores large payloads by SHA-256 in the journal database. Blobs are split into one-megabyte rows,
+/// because databases copy a whole row several times. It has its own dispatcher because it blocks on the disk. Parent:
+/// none. Children: none.
 /// </summary>
 public sealed class BlobStore : ReceiveActor
 {

@@ -12,8 +12,9 @@ using FedActors.Protocol.Randomness;
 namespace FedActors.Hub.Cluster;
 
 /// <summary>
-/// Adds vectors for the leading node. Each node with the role aggregator starts its own host. A peer that signs
-/// with the hub's key gets a seat. Parent: the hub's system. Children: a seat for each session.
+/// An actor that aggregates vectors on behalf of the leader, started on every node with the aggregator role. Each peer
+/// that signs with the hub's key is given its own child actor, called a seat. Parent: the hub's system. Children: one
+/// seat per session.
 /// </summary>
 public sealed class AggregatorHost : ReceiveActor
 {

@@ -8,8 +8,8 @@ using static FedActors.Infrastructure.Storage.RecordSchema;
 namespace FedActors.Hub.Cluster;
 
 /// <summary>
-/// The long messages of the <see cref="AggregationProtocol"/> between the nodes of a hub, as Protobuf. No hospital
-/// reads or sends them. <see cref="ControlSerializer"/> has the short ones.
+/// The Protobuf schema for the large <see cref="AggregationProtocol"/> messages between hub nodes, which hospitals
+/// never read or send. <see cref="ControlSerializer"/> handles the small ones.
 /// </summary>
 internal static class ClusterSchema
 {

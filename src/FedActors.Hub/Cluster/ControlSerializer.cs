@@ -14,9 +14,9 @@ using static FedActors.Hub.SecureAggregators.AggregationProtocol;
 namespace FedActors.Hub.Cluster;
 
 /// <summary>
-/// Serializes the control messages between a hub's nodes with Hyperion. The bytes name the types to create, and no
-/// constructor runs. So they are read only if the hub signed them, and can create only the types listed here. These
-/// types contain only names, numbers and texts.
+/// Serializes control messages between hub nodes with Hyperion. Because the payload names the types to create and no
+/// constructors run, it is deserialized only if the hub signed it, and only into the types listed here, which contain
+/// nothing but names, numbers and strings.
 /// </summary>
 internal static class ControlSerializer
 {

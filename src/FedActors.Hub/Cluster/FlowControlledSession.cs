@@ -7,8 +7,8 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Hub.Cluster;
 
 /// <summary>
-/// One end of a session between two nodes of a hub. Sends messages in pieces, and limits the number of unconfirmed
-/// pieces. Otherwise a long vector would delay the cluster's heartbeats, which use the same connection.
+/// One end of a session between two hub nodes. It sends messages in pieces and limits how many are unacknowledged, so
+/// that a long vector cannot delay the cluster heartbeats on the same connection.
 /// </summary>
 internal sealed class FlowControlledSession(SessionEndpoint end, IActorRef peer, IActorRef self)
 {

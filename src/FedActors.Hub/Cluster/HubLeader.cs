@@ -15,8 +15,8 @@ using FedActors.Protocol.Randomness;
 namespace FedActors.Hub.Cluster;
 
 /// <summary>
-/// Runs a hub's jobs while this node leads: see <see cref="LeaderMachine"/>. Parent: the hub. Children: a reader of the
-/// journal for a moment; blob store and job scheduler, only while this node leads.
+/// The actor that runs a hub's jobs while this node is the leader; see <see cref="LeaderMachine"/>. Parent: the hub.
+/// Children: briefly a journal reader, and the blob store and job scheduler while this node leads.
 /// </summary>
 public sealed class HubLeader(HubLeader.LeaderSettings settings)
     : MachineActor(new LeaderMachine(OperatorHub.Timeout), settings.Clock, new MachineHost(Context))

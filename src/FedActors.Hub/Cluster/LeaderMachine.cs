@@ -6,13 +6,13 @@ using FedActors.Protocol.Machines;
 namespace FedActors.Hub.Cluster;
 
 /// <summary>
-/// Decides when a node runs its hub's jobs. The node claims the lead in the database, opens the gateway for hospitals,
-/// and passes every request to the job scheduler. While another node leads, it refuses operators' requests: a request
-/// that waited here could run much later than its sender expects.
+/// The state machine that decides when a node runs its hub's jobs. The node claims leadership in the database, opens
+/// the hospital gateway and forwards every request to the job scheduler. While another node leads, it rejects operator
+/// requests, because a queued request could run much later than its sender expects.
 /// <code>
 ///   Starting ─▶ Idle ─▶ Claiming ─▶ Reading ─▶ Serving ─▶ Stopping ─▶ Closing ─▶ Idle
 /// </code>
-/// A node that must resign also returns to Idle from Claiming and Reading. It confirms the resignation only in Idle.
+/// A node that must resign also returns to Idle from Claiming and Reading, and confirms its resignation only in Idle.
 /// </summary>
 /// <param name="timeout">How long an operator waits for an answer.</param>
 internal sealed class LeaderMachine(TimeSpan timeout) : StateMachine

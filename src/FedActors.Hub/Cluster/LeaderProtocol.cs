@@ -1,7 +1,7 @@
 namespace FedActors.Hub.Cluster;
 
 /// <summary>
-/// A hub's node ↔ its leader actor. In a cluster, the singleton speaks for the node.
+/// The messages between a hub node and its leader actor. In a cluster, the singleton speaks for the node.
 /// <code>
 ///   node                                  leader
 ///      │ ── Lead ────────────────────────────▶ │   claims the lead in the database, and runs the jobs

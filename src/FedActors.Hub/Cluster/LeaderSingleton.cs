@@ -3,8 +3,8 @@ using Akka.Actor;
 namespace FedActors.Hub.Cluster;
 
 /// <summary>
-/// A cluster singleton: it runs on one node of the hub at a time and gives that node the lead. When the cluster asks it
-/// to stop, it first waits until the node has resigned. Parent: the singleton's manager. Children: none.
+/// The cluster singleton that makes its node the hub's leader. When the cluster asks it to stop, it first waits for the
+/// node to resign. Parent: the singleton manager. Children: none.
 /// </summary>
 public sealed class LeaderSingleton : ReceiveActor
 {

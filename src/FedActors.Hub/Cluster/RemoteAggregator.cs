@@ -10,16 +10,16 @@ using FedActors.Protocol.Randomness;
 namespace FedActors.Hub.Cluster;
 
 /// <summary>
-/// The leading node's proxy for a SecureAggregator on another node. Forwards messages between that aggregator and the
-/// supervisor. Losing the other node only costs time, because the supervisor sends its vectors again.
-/// Parent: RoundSupervisor. Children: none.
+/// The leader's proxy for a SecureAggregator on another node, which forwards messages between that aggregator and the
+/// supervisor. Losing the other node only costs time, because the supervisor resends its vectors. Parent:
+/// RoundSupervisor. Children: none.
 /// <code>
 ///   remote aggregator                    aggregator host, seat
-///      │ ── Hello ──────────────────────────▶ │
-///      │ ◀──────────────────── Challenge ──── │   both ends sign with the hub's key
+///      │ ── SessionHello ───────────────────▶ │
+///      │ ◀─────────────────────── Challenge ─ │   both ends sign with the hub's key
 ///      │ ── Envelope (Attach) ──────────────▶ │
-///      │ ◀───────────────── Pulse (bare) ──── │   from the seat, which receives all further messages
-///      │ ◀────────── Envelope, Pulse ───────▶ │   the AggregationProtocol
+///      │ ◀──────────────── Heartbeat (bare) ─ │   from the seat, which receives all further messages
+///      │ ◀────── Envelope, Heartbeat ───────▶ │   the AggregationProtocol
 /// </code>
 /// </summary>
 internal sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
@@ -134,7 +134,7 @@ internal sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
     }
 }
 
-/// <summary>A node that adds vectors for the leading node.</summary>
+/// <summary>A remote node that aggregates vectors on behalf of the leader.</summary>
 public sealed record AggregatorNode(IActorRef Host, Func<bool> IsThere) : RemoteNode(Host, IsThere)
 {
     public override Props CreateProxy(SigningKey hubKey) => RemoteAggregator.Props(hubKey, this);

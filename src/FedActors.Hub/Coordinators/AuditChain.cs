@@ -11,7 +11,7 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hub.Coordinators;
 
-/// <summary>Computes the links of a job's chain.</summary>
+/// <summary>Computes the links in a job's audit hash chain.</summary>
 internal static class AuditChain
 {
     /// <summary>Link 0.</summary>

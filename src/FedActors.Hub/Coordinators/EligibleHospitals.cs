@@ -5,8 +5,10 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Coordinators;
 
-/// <summary>The hospitals that a job may invite. The scheduler and the coordinator must agree on when a round can
-/// begin. So both ask here.</summary>
+/// <summary>
+/// Determines which hospitals a job may invite. The scheduler and the coordinator both use it, because they must agree
+/// on when a round can start.
+/// </summary>
 /// <param name="Members">The job's hospitals that are members now, sorted.</param>
 /// <param name="Absence">Why a hospital cannot take part now; null if it can.</param>
 internal sealed record EligibleHospitals(

@@ -10,7 +10,9 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Coordinators;
 
-/// <summary>An event in the coordinator's journal. None holds anything that the hub could learn a sum from.</summary>
+/// <summary>
+/// An event in the coordinator's journal. No event contains anything from which the hub could learn a sum.
+/// </summary>
 public abstract record FederationEvent(DateTimeOffset At)
 {
     /// <param name="Signed">As <see cref="SignedJob.Hash"/>.</param>
@@ -55,7 +57,9 @@ public abstract record FederationEvent(DateTimeOffset At)
     public sealed record ResultReleased(DateTimeOffset At, ReleasedResult Result, bool IsFinal) : FederationEvent(At);
 }
 
-/// <summary>What the hub knows of a key generation.</summary>
+/// <summary>
+/// The public identifiers and members of a key generation, which are all that the hub knows about it.
+/// </summary>
 /// <param name="Members">Sorted.</param>
 /// <param name="MemberKeys">As <see cref="Roster.HashKeys"/> gave it for the members when the key generation
 /// began.</param>

@@ -7,7 +7,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Coordinators;
 
-/// <summary>The hospitals that a round invites, or why no round can begin now.</summary>
+/// <summary>The hospitals that a round invites, or the reason why no round can start yet.</summary>
 internal abstract record Invitation
 {
     /// <summary>The round can begin.</summary>
@@ -93,7 +93,7 @@ internal abstract record Invitation
     }
 }
 
-/// <summary>The order in which one round prefers hospitals. It depends only on the job's seed and the round.</summary>
+/// <summary>Ranks hospitals for selection in a round, based only on the job's seed and the round number.</summary>
 internal readonly record struct HospitalSampler(long Seed, int Round)
 {
     /// <summary>For a round in which the order does not matter.</summary>

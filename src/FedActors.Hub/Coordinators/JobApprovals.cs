@@ -6,7 +6,7 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Hub.Coordinators;
 
-/// <summary>What the hospitals of a study have told the hub about one job.</summary>
+/// <summary>The approval status that each of a study's hospitals has reported to the hub for one job.</summary>
 /// <param name="Hospitals">The study's hospitals, sorted. Some may be revoked.</param>
 /// <param name="Answers">A hospital without an entry has not answered yet.</param>
 public sealed record JobApprovals(

@@ -13,8 +13,8 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Hub.Coordinators;
 
 /// <summary>
-/// Keeps the large payloads of one job in the blob store, and serves hospitals that catch up: with sums, or with an
-/// earlier result from another hospital. It can read neither.
+/// Keeps one job's large payloads in the blob store, and serves hospitals that are catching up with missed sums or with
+/// an earlier result from another hospital. It cannot read either.
 /// </summary>
 /// <param name="journal">Owns the job's blobs.</param>
 internal sealed class JobArchive(string journal, ReactionBuilder effects)

@@ -9,7 +9,7 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Hub.Coordinators;
 
-/// <summary>Decides whether a failed attempt at a round ends the job, and with which fault.</summary>
+/// <summary>Decides whether a failed attempt at a round ends the job, and with which error.</summary>
 internal static class JobFailurePolicy
 {
     /// <summary>The fix for a fault whose cause lies outside the job.</summary>

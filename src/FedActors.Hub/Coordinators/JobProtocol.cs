@@ -9,14 +9,14 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Hub.Coordinators;
 
 /// <summary>
-/// JobScheduler ↔ Coordinator:
+/// The messages between JobScheduler and Coordinator:
 /// <code>
 ///   scheduler                           coordinator
-///      │ ── StartJob ──────────────────────▶ │
-///      │ ◀─────────── JobStarted, JobRefused │
-///      │ ◀───────── RoundReported, each time │
-///      │ ── AbortJob, RecordsRequested, ... ──▶ │   at any time
-///      │ ◀─ JobFinished, JobFailed, JobWaits │
+///      │ ── StartJob ──────────────────────────▶ │
+///      │ ◀───────────── JobStarted, JobRefused ─ │
+///      │ ◀─────────── RoundReported, each time ─ │
+///      │ ── StopJob, RecordsRequested, ... ────▶ │   at any time
+///      │ ◀─── JobFinished, JobFailed, JobWaits ─ │
 /// </code>
 /// </summary>
 public static class JobProtocol

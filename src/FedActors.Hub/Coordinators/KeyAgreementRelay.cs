@@ -12,8 +12,8 @@ using static FedActors.Protocol.Messages.KeyProtocol;
 namespace FedActors.Hub.Coordinators;
 
 /// <summary>
-/// The hub's half of the <see cref="KeyProtocol"/>. It only sorts and relays. A key generation needs the keys of all
-/// its members. So if one fails after its announcement, the others begin again without it.
+/// The hub's side of the <see cref="KeyProtocol"/>, which only sorts and relays messages. A key generation needs keys
+/// from all its members, so if one fails after its announcement, the others start again without it.
 /// </summary>
 internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext hub, ReactionBuilder effects)
 {

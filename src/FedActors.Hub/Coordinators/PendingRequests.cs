@@ -2,7 +2,7 @@ using FedActors.Protocol.Machines;
 
 namespace FedActors.Hub.Coordinators;
 
-/// <summary>The senders of requests that wait for the same reply.</summary>
+/// <summary>The senders of requests that are waiting for the same reply.</summary>
 internal sealed class PendingRequests(ReactionBuilder effects)
 {
     private readonly List<Peer> _senders = [];

@@ -15,9 +15,9 @@ using static FedActors.Protocol.Messages.ResultProtocol;
 namespace FedActors.Hub.Coordinators;
 
 /// <summary>
-/// The hub's half of the <see cref="ResultProtocol"/>: one hospital proposes the result, all compare and sign it, and
-/// those that agree release it. The hub sees only who agrees. Nothing here is journaled. After a restart, the hospitals
-/// sign the same result again.
+/// The hub's side of the <see cref="ResultProtocol"/>: one hospital proposes the result, all compare and sign it, and
+/// those that agree release it. The hub sees only who agrees. Nothing is journaled here, because the hospitals simply
+/// sign the same result again after a restart.
 /// </summary>
 /// <param name="id">The attempt after the last round.</param>
 /// <param name="signers">The hospitals that are in at least one sum, sorted.</param>

@@ -7,8 +7,10 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Coordinators;
 
-/// <summary>What a coordinator knows of its job beyond the journal, from one start until the job waits or ends. It
-/// chooses the hospitals and the kind of each attempt.</summary>
+/// <summary>
+/// A coordinator's transient state for its job, which lasts from one start until the job waits or ends. It chooses the
+/// hospitals for each attempt, and whether to use dropout recovery.
+/// </summary>
 internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, DateTimeOffset now)
 {
     // A hospital that is outside the key generation is asked this often whether it wants to join.

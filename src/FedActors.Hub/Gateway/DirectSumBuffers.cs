@@ -5,9 +5,9 @@ using FedActors.Protocol.Payloads;
 namespace FedActors.Hub.Gateway;
 
 /// <summary>
-/// The running sums of one job's direct attempts. The job alternates between two arrays: hospitals download one sum
-/// while the next one grows. Each conversation has its own sum, so a late upload cannot reach a newer attempt. Not
-/// thread-safe.
+/// The running sums for one job's attempts without dropout recovery. The job alternates between two arrays, so that
+/// hospitals can download one sum while the next accumulates. Each conversation has its own sum, so a late upload
+/// cannot reach a newer attempt. Not thread-safe.
 /// </summary>
 internal sealed class DirectSumBuffers
 {

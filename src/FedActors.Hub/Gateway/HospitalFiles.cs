@@ -7,9 +7,9 @@ using FedActors.Protocol.Payloads;
 namespace FedActors.Hub.Gateway;
 
 /// <summary>
-/// Tracks the large payloads that a hub and its hospitals transfer as files. A file's name is its SHA-256. In each job,
-/// a hospital may download the last file that the hub has offered it, and the result that it must sign. It may upload
-/// the file of its last message. The <see cref="HospitalGateway"/> registers these files. Thread-safe.
+/// Tracks the large payloads that a hub and its hospitals transfer as files, each named by its SHA-256. For each job, a
+/// hospital may download the last file that the hub offered it and the result that it must sign, and may upload the
+/// file from its last message. The <see cref="HospitalGateway"/> registers these files. Thread-safe.
 /// </summary>
 /// <remarks>
 /// In a <i>direct attempt</i> of a round, the hub adds each masked update to a <see cref="RunningSum"/> while the

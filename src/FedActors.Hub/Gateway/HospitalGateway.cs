@@ -7,8 +7,8 @@ using FedActors.Protocol.Machines;
 namespace FedActors.Hub.Gateway;
 
 /// <summary>
-/// Exchanges messages with the hospitals on other nodes: see <see cref="GatewayMachine"/>. Parent: the hub. Children:
-/// none.
+/// The actor that exchanges messages with hospitals on other nodes; see <see cref="GatewayMachine"/>. Parent: the hub.
+/// Children: none.
 /// </summary>
 public sealed class HospitalGateway(HubIdentity identity, TimeProvider clock, HospitalFiles files)
     : MachineActor(new GatewayMachine(identity), clock, new MachineHost(Context))

@@ -7,8 +7,9 @@ using FedActors.Protocol.SecureSum;
 namespace FedActors.Hub.Gateway;
 
 /// <summary>
-/// Which hospitals a leader can reach. The <see cref="GatewayMachine"/> writes this, and the hub's other machines read
-/// it. A hospital that is away for longer than the hub's patience is gone: no round waits for it. Thread-safe.
+/// Tracks which hospitals the leader can reach. The <see cref="GatewayMachine"/> updates it, and the hub's other state
+/// machines read it. A hospital that has been offline for longer than the hub's grace period counts as gone, and no
+/// round waits for it. Thread-safe.
 /// </summary>
 /// <param name="members">The hospitals of the federation at this moment, sorted.</param>
 /// <param name="timeout">How long a hospital may be away.</param>

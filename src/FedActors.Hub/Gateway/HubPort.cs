@@ -32,7 +32,8 @@ using Microsoft.Extensions.Hosting;
 namespace FedActors.Hub.Gateway;
 
 /// <summary>
-/// The hub's only public port: HTTPS, with certificates on both sides. The certificate decides which paths exist.
+/// The hub's only public port, which uses HTTPS with mutual TLS. The client certificate determines which paths are
+/// available.
 /// <code>
 ///   hospitals     POST /v1/messages               a question, answered by the hospital gateway
 ///                 GET  /v1/files/SHA256           a large payload of the hub, from the byte that Range names
@@ -43,8 +44,8 @@ namespace FedActors.Hub.Gateway;
 ///                 GET  /v1/status                 whether this node leads, see NodeStatus
 ///   the invited   POST /v1/join                   a request for the office
 /// </code>
-/// A node that does not lead the hub answers 421, or says so in its answer to a question.
-/// Strangers, slow clients and floods cannot disturb the hospitals: each has its own limits.
+/// A node that is not the leader responds with 421, or says so in its reply to a request. Unknown peers, slow clients
+/// and floods each have their own limits, so they cannot disrupt the hospitals.
 /// </summary>
 public sealed class HubPort : IAsyncDisposable
 {

@@ -9,8 +9,8 @@ using FedActors.Protocol.Payloads;
 namespace FedActors.Hub.Gateway;
 
 /// <summary>
-/// A file that a hospital sends, and how much of it has arrived. An upload names a checksum of each piece, and only
-/// a piece that fits is used. Any other file is checked at its end. Thread-safe.
+/// A file being uploaded by a hospital, and how much of it has arrived. An upload lists a checksum for each chunk, and
+/// only matching chunks are used; any other file is verified once it is complete. Thread-safe.
 /// </summary>
 /// <param name="sum">Gets the pieces. If it is null, they go to a spool in the folder.</param>
 /// <param name="moved">Hears the length of each new piece.</param>

@@ -3,7 +3,8 @@ using FedActors.Protocol.Payloads;
 
 namespace FedActors.Hub.Gateway;
 
-/// <summary>A file that a hospital downloads. A later sum may reuse its memory, but not before it is disposed.
+/// <summary>
+/// A file being downloaded by a hospital. A later sum may reuse its memory, but only after it is disposed.
 /// </summary>
 public sealed class OutgoingFile : IDisposable
 {

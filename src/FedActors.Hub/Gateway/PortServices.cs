@@ -6,7 +6,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace FedActors.Hub.Gateway;
 
-/// <summary>What the hub's port offers besides the hospitals' messages and files.</summary>
+/// <summary>The services that the hub's port offers in addition to hospital messages and files.</summary>
 /// <param name="Requests">Takes requests for the office.</param>
 /// <param name="AddServices">Adds the services that <paramref name="AnswerPeople"/> needs.</param>
 /// <param name="AnswerPeople">Builds the pipeline for people's commands. Each request has the feature

@@ -6,8 +6,8 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Hub.Gateway;
 
 /// <summary>
-/// Hospitals on other nodes, behind the <see cref="HospitalGateway"/>. A message to a hospital that is away for a
-/// moment waits for it.
+/// Reaches hospitals on other nodes through the <see cref="HospitalGateway"/>. Messages to a hospital that is briefly
+/// offline are held until it returns.
 /// </summary>
 /// <param name="members">The hospitals of the federation at this moment, sorted.</param>
 /// <param name="timeout">How long a hospital may be away.</param>

@@ -5,7 +5,8 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Hub.Gateway;
 
 /// <summary>
-/// Accepts sessions. Answers a caller's hello with a challenge, and refuses a replay of a session's first piece.
+/// Accepts new sessions by answering a caller's hello with a challenge, and rejects a replay of a session's first
+/// piece.
 /// </summary>
 /// <param name="key">Signs this node's messages.</param>
 /// <param name="nonce">A random value that is new at each start.</param>

@@ -5,9 +5,9 @@ using static FedActors.Hub.SecureAggregators.AggregationProtocol;
 namespace FedActors.Hub.RoundSupervisors;
 
 /// <summary>
-/// The current aggregator of one attempt. Hospitals upload only to the leading node. So that node adds large vectors
-/// itself, because forwarding them would cost more. Small vectors go to the hub's aggregator node, if it has one. They
-/// are kept, so that this node can take over.
+/// Manages the aggregator for one attempt. Hospitals upload only to the leader, which adds large vectors itself because
+/// forwarding them would cost more. Small vectors go to the hub's aggregator node, if there is one, and are also kept
+/// locally so that the leader can take over.
 /// </summary>
 internal sealed class AttemptAggregator(ReactionBuilder effects)
 {

@@ -12,8 +12,9 @@ using static FedActors.Protocol.Messages.RoundProtocol;
 namespace FedActors.Hub.RoundSupervisors;
 
 /// <summary>
-/// The last two phases of a guarded attempt: the survivors sign the sets of dealers and survivors, and then release the
-/// secret shares that remove the masks. Nothing here is journaled, because the hospitals repeat their answers.
+/// The last two phases of an attempt with dropout recovery: the survivors sign the sets of dealers and survivors, and
+/// then release the secret shares that remove the masks. Nothing is journaled here, because the hospitals can repeat
+/// their answers.
 /// </summary>
 /// <param name="masked">The sum of the survivors' uploads.</param>
 /// <param name="deals">Of all dealers, sorted.</param>

@@ -3,8 +3,10 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Hub.RoundSupervisors;
 
-/// <summary>Sorts the hospitals' answers into groups that can be added. The hub does not know the job's state, so it
-/// follows the largest group.</summary>
+/// <summary>
+/// Groups the hospitals' answers by which of them can be added together. The hub does not know the job's state, so it
+/// follows the largest group.
+/// </summary>
 /// <typeparam name="TKey">What the answers of one group have in common.</typeparam>
 /// <typeparam name="TAnswer">One hospital's answer.</typeparam>
 internal sealed class MajorityVote<TKey, TAnswer> where TKey : notnull

@@ -6,8 +6,8 @@ using FedActors.Protocol.Text;
 namespace FedActors.Hub.RoundSupervisors;
 
 /// <summary>
-/// Counts and times the rounds of this process for Prometheus. No number and no label comes from patients: a loss or a
-/// number of patients does not belong here.
+/// Records this process's round counts and timings for Prometheus. No value or label may be derived from patient data,
+/// so losses and patient counts do not belong here.
 /// </summary>
 public static class NodeMetrics
 {

@@ -7,7 +7,10 @@ using FedActors.Protocol.Messages;
 
 namespace FedActors.Hub.RoundSupervisors;
 
-/// <summary>The hospitals that one phase still waits for, its deadline, and those that have left the attempt.</summary>
+/// <summary>
+/// Tracks the hospitals that a phase is still waiting for, the phase's deadline, and the hospitals that have left the
+/// attempt.
+/// </summary>
 internal sealed class PendingHospitals(string job, TimeSpan extension, IHospitalView hospitals, ReactionBuilder effects)
 {
     /// <summary>The message of the deadline's timer.</summary>

@@ -9,7 +9,7 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Hub.RoundSupervisors;
 
-/// <summary>Decides whether the hospitals that are left can make a sum, and says why they cannot.</summary>
+/// <summary>Decides whether the remaining hospitals are enough to form a sum and, if not, explains why.</summary>
 internal static class QuorumCheck
 {
     private const int MaxReasonsShown = 5;

@@ -4,8 +4,10 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hub.RoundSupervisors;
 
-/// <summary>An event in the journal of a guarded attempt. A hospital accepts only one version of each set. So a
-/// restarted hub must announce the same ones.</summary>
+/// <summary>
+/// A journal event for an attempt with dropout recovery. A hospital accepts only one version of each set, so a
+/// restarted hub must announce the same sets again.
+/// </summary>
 internal abstract record RoundEvent(DateTimeOffset At)
 {
     /// <summary>S: exactly these hospitals mask together.</summary>

@@ -5,7 +5,7 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hub.RoundSupervisors;
 
-/// <summary>Supervisor → requester.</summary>
+/// <summary>The supervisor's reply to a request for the state of the open round.</summary>
 /// <param name="Ready">Hospitals whose update is ready.</param>
 /// <param name="Dropped">Hospitals that have dropped out so far.</param>
 public sealed record RoundStatus(
@@ -13,5 +13,5 @@ public sealed record RoundStatus(
     ImmutableArray<HospitalId> Participants,
     ImmutableArray<HospitalId> Ready, ImmutableArray<Dropout> Dropped) : IWireMessage;
 
-/// <summary>Anyone → coordinator. Asks for the state of the open round.</summary>
+/// <summary>Asks the coordinator for the state of the open round. Any actor may send it.</summary>
 internal sealed record RoundStatusRequested : IWireMessage;

@@ -8,7 +8,7 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Hub.RoundSupervisors;
 
 /// <summary>
-/// Coordinator ↔ RoundSupervisor, one attempt:
+/// The messages between Coordinator and RoundSupervisor for one attempt:
 /// <code>
 ///   coordinator                                  supervisor
 ///      │ ── BeginRound ───────────────────────────▶ │   the offer is durable

@@ -5,8 +5,10 @@ using static FedActors.Hub.Scheduling.SchedulerProtocol;
 
 namespace FedActors.Hub.Scheduling;
 
-/// <summary>Decides who may store and read the files that travel with jobs, and how long the hub keeps them. They lie
-/// in the journal's database, so a new leader has them too. Only the blob store knows which have arrived.</summary>
+/// <summary>
+/// Decides who may store and read the files attached to jobs, and how long the hub keeps them. The files are in the
+/// journal database, so a new leader has them too, and only the blob store knows which have arrived.
+/// </summary>
 internal sealed class FileRelay(SchedulerMachine scheduler)
 {
     private SchedulerState State => scheduler.State;

@@ -7,7 +7,9 @@ using static FedActors.Infrastructure.Storage.RecordSchema;
 
 namespace FedActors.Hub.Scheduling;
 
-/// <summary>All events of the hub's journals. An actor system that writes them needs <see cref="Config"/>.</summary>
+/// <summary>
+/// The schema of all events in the hub's journals. An actor system that writes them needs <see cref="Config"/>.
+/// </summary>
 public sealed class HubJournal(ExtendedActorSystem system) : JournalSerializer(system, Records)
 {
     /// <summary>The events. <see cref="ProtocolRecords"/> describes the parts that nodes also send.</summary>

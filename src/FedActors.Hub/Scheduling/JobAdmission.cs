@@ -8,8 +8,10 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Hub.Scheduling;
 
-/// <summary>The hub's checks of a new study or job. The hub cannot read a job's settings. The researcher's program has
-/// checked them, and each hospital checks them again.</summary>
+/// <summary>
+/// The hub's admission checks for a new study or job. The hub cannot read a job's settings, which are validated by the
+/// researcher's client and again by each hospital.
+/// </summary>
 internal static class JobAdmission
 {
     /// <exception cref="FaultException">The study has faults.</exception>

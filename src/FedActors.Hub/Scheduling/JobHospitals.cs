@@ -9,7 +9,8 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Hub.Scheduling;
 
 /// <summary>
-/// Tells a <see cref="JobLauncher"/> which hospitals are there and have approved its job, and whether they are enough.
+/// Tells a <see cref="JobLauncher"/> which hospitals are online and have approved its job, and whether there are enough
+/// of them.
 /// </summary>
 /// <param name="name">The job's name.</param>
 internal sealed class JobHospitals(SchedulerMachine scheduler, string name)

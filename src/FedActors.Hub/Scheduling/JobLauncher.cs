@@ -10,7 +10,8 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Hub.Scheduling;
 
 /// <summary>
-/// The scheduler's part of one unfinished job. It starts the job's coordinator as often as needed, and ends the job.
+/// Manages one unfinished job for the scheduler, starting its coordinator as often as needed and finally ending the
+/// job.
 /// <code>
 ///   Idle ──▶ Asking ──▶ Running ──▶ ended
 ///    ▲  enough    │ ledgers  │ rounds

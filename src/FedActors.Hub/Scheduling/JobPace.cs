@@ -3,7 +3,7 @@ using FedActors.Protocol.Messages;
 
 namespace FedActors.Hub.Scheduling;
 
-/// <summary>How far a job has come.</summary>
+/// <summary>A job's progress and average time per round.</summary>
 /// <param name="Committed">Number of committed training iterations.</param>
 /// <param name="Since">When the last round was committed, or when the job began or continued.</param>
 /// <param name="PerRound">Average time for a round. Newer rounds count more. Zero before the first round.</param>

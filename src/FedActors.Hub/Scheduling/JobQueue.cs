@@ -5,9 +5,9 @@ using FedActors.Protocol.Machines;
 namespace FedActors.Hub.Scheduling;
 
 /// <summary>
-/// The unfinished jobs, and the decision when each of them begins. Each job has its own <see cref="JobLauncher"/> and
-/// its own coordinator, and runs at the same time as the others. The queue checks the waiting jobs at each tick of a
-/// timer, and at an early tick after any message that may let one begin. An ended job leaves the queue.
+/// Holds the unfinished jobs and decides when each one starts. Jobs run concurrently, each with its own
+/// <see cref="JobLauncher"/> and coordinator, and leave the queue when they end. The queue checks waiting jobs on every
+/// timer tick, and on an early tick after any message that might allow one to start.
 /// </summary>
 internal sealed class JobQueue(SchedulerMachine scheduler)
 {

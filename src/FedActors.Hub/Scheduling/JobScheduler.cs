@@ -9,8 +9,9 @@ using FedActors.Protocol.Machines;
 namespace FedActors.Hub.Scheduling;
 
 /// <summary>
-/// Keeps a hub's jobs: see <see cref="SchedulerMachine"/>. Parent: the hub. Children: a Coordinator for each unfinished
-/// job, and a short-lived one for each question about an ended job. Persistence id: <c>scheduler</c>.
+/// The persistent actor that manages a hub's jobs; see <see cref="SchedulerMachine"/>. Parent: the hub. Children: a
+/// Coordinator for each unfinished job, and a short-lived one for each query about a finished job. Persistence id:
+/// <c>scheduler</c>.
 /// </summary>
 public sealed class JobScheduler : JournalingActor
 {

@@ -9,8 +9,8 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Hub.Scheduling;
 
 /// <summary>
-/// Reads a job's journal again from its first event and writes nothing. The actor stops after its answer. Parent: the
-/// job scheduler. Children: none.
+/// A read-only actor that replays a job's journal from its first event, replies and stops. Parent: the job scheduler.
+/// Children: none.
 /// </summary>
 internal sealed class JournalAudit : ReceivePersistentActor
 {

@@ -1,9 +1,9 @@
 namespace FedActors.Hub.Scheduling;
 
 /// <summary>
-/// Decides when the hub deletes the sums, files and final models of ended studies. A clock that is ahead must delete
-/// nothing, so a date counts only once a hospital has reported it too. Each answer about an approved study carries the
-/// hospital's date.
+/// Decides when the hub deletes the sums, files and final models of studies that have ended. To keep a fast clock from
+/// deleting anything, a date counts only once a hospital has reported it too, which hospitals do in every answer about
+/// an approved study.
 /// </summary>
 internal sealed class ModelRetention(SchedulerMachine scheduler)
 {

@@ -7,8 +7,10 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hub.Scheduling;
 
-/// <summary>Asks the hospitals to encrypt an old result to a person's new key. The hub keeps nothing of it: each
-/// hospital decides anew, by the keys that its officer has approved.</summary>
+/// <summary>
+/// Asks the hospitals to re-encrypt an old result for a user's new key. The hub stores nothing about this, and each
+/// hospital decides afresh, based on the keys that its officer has approved.
+/// </summary>
 internal sealed class ReleaseRelay(ReactionBuilder effects)
 {
     /// <summary>The timer's message: answer with what has come.</summary>

@@ -7,8 +7,10 @@ using static FedActors.Hub.Scheduling.SchedulerProtocol;
 
 namespace FedActors.Hub.Scheduling;
 
-/// <summary>Carries out people's commands to the scheduler: propose a study, submit, pause, resume or abort a job, and
-/// suspend a hospital. Each command is validated, recorded as events, and then acknowledged.</summary>
+/// <summary>
+/// Handles user commands to the scheduler: proposing a study, submitting, pausing, resuming or aborting a job, and
+/// suspending a hospital. Each command is validated, recorded as events and then acknowledged.
+/// </summary>
 internal sealed class SchedulerCommands(SchedulerMachine scheduler)
 {
     private SchedulerState State => scheduler.State;

@@ -7,9 +7,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Scheduling;
 
-/// <summary>
-/// An event in the journal of the job scheduler.
-/// </summary>
+/// <summary>An event in the job scheduler's journal.</summary>
 public abstract record SchedulerEvent(DateTimeOffset At)
 {
     /// <summary>A researcher has proposed a study.</summary>
@@ -92,7 +90,7 @@ public static class JobStages
     public static bool IsOver(this JobStage stage) => stage is JobStage.Done or JobStage.Failed or JobStage.Aborted;
 }
 
-/// <summary>The stage of a job. The scheduler's journal holds its numbers.</summary>
+/// <summary>A job's lifecycle stage. The numeric values are stored in the scheduler's journal.</summary>
 public enum JobStage
 {
     /// <summary>The job waits, for example for enough hospitals.</summary>

@@ -12,8 +12,10 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Scheduling;
 
-/// <summary>The commands and questions that the <see cref="SchedulerMachine"/> takes, and its answers. They stay within
-/// the process of the leading node.</summary>
+/// <summary>
+/// The commands and queries that the <see cref="SchedulerMachine"/> accepts, and its replies. They never leave the
+/// leader's process.
+/// </summary>
 public static class SchedulerProtocol
 {
     /// <summary>A message about a job that the hub must know. Otherwise the answer is

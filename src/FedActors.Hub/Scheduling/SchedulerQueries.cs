@@ -7,8 +7,9 @@ using static FedActors.Hub.Scheduling.SchedulerProtocol;
 
 namespace FedActors.Hub.Scheduling;
 
-/// <summary>Answers people's queries about studies, jobs and hospitals, and takes their subscriptions. It records no
-/// event.</summary>
+/// <summary>
+/// Answers user queries about studies, jobs and hospitals, and accepts subscriptions. It records no events.
+/// </summary>
 internal sealed class SchedulerQueries(SchedulerMachine scheduler)
 {
     private SchedulerState State => scheduler.State;

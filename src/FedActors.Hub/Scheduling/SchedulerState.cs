@@ -9,7 +9,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Scheduling;
 
-/// <summary>A job as the scheduler knows it.</summary>
+/// <summary>The scheduler's view of a job.</summary>
 /// <param name="Name">STUDY.JOB.</param>
 /// <param name="SubmittedAt">When the job was last submitted. Attempts count from this time.</param>
 /// <param name="Stage">Never <see cref="JobStage.Running"/>, because the journal does not hold that stage.</param>
@@ -74,7 +74,7 @@ public sealed record ScheduledJob(
             + "another person of the study for the result.");
 }
 
-/// <summary>The jobs of a hub, in the order in which their files were first submitted.</summary>
+/// <summary>A hub's jobs, in the order in which their files were first submitted.</summary>
 internal sealed record SchedulerState
 {
     public static SchedulerState Empty { get; } = new();

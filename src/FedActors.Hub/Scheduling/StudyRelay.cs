@@ -12,9 +12,9 @@ using static FedActors.Protocol.Messages.StudyProtocol;
 namespace FedActors.Hub.Scheduling;
 
 /// <summary>
-/// The hub's half of the <see cref="StudyProtocol"/>. It asks a hospital each second while something waits for that
-/// hospital, and asks all hospitals when a person wants to know. An idle hub asks nothing. The answers are in memory
-/// only, because the hospitals keep the decisions.
+/// The hub's side of the <see cref="StudyProtocol"/>. It polls a hospital every second while something is waiting for
+/// it, and asks all hospitals when a user requests their status; an idle hub sends nothing. Answers are held only in
+/// memory, because the hospitals store the decisions.
 /// </summary>
 internal sealed class StudyRelay(SchedulerMachine scheduler)
 {

@@ -4,7 +4,8 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Scheduling;
 
-/// <summary>Limits what one person can store at a hub without any approval. A stolen key must not fill the disk.
+/// <summary>
+/// Limits how much one user can store at a hub without approval, so that a stolen key cannot fill the disk.
 /// </summary>
 internal sealed class UserQuota(SchedulerState state, string person, DateTimeOffset now)
 {

@@ -8,9 +8,9 @@ using static FedActors.Protocol.Messages.WitnessProtocol;
 namespace FedActors.Hub.Scheduling;
 
 /// <summary>
-/// The hub's half of the exchange of <see cref="RecordHead"/>s, by which hospitals detect a rollback. It journals each
-/// new head, and sends it back to its hospital and to the hospitals that witness that hospital. Time is counted in
-/// polls, so a change of the clock has no effect.
+/// The hub's side of the <see cref="RecordHead"/> exchange by which hospitals detect a rollback. It journals each new
+/// head, and sends it back to its hospital and to that hospital's witnesses. Time is counted in polls, so clock changes
+/// have no effect.
 /// </summary>
 internal sealed class WitnessRelay(SchedulerMachine scheduler)
 {

@@ -6,16 +6,16 @@ using FedActors.Protocol.SecureSum;
 namespace FedActors.Hub.SecureAggregators;
 
 /// <summary>
-/// RoundSupervisor ↔ SecureAggregator, which may run on another node of the hub:
+/// The messages between RoundSupervisor and SecureAggregator, which may run on another hub node:
 /// <code>
 ///   supervisor                           aggregator
 ///      │ ── AddVector ───────────────────▶ │   for each upload
-///      │ ── SumRequested ───────────────────▶ │
-///      │ ◀───────────────────────── Added ─ │
-///      │ ── UnmaskRequested ────────────────▶ │   only in a guarded attempt
-///      │ ◀──────────── Added or SumRefused ─ │
+///      │ ── SumRequested ────────────────▶ │
+///      │ ◀──────────────────────── Added ─ │
+///      │ ── UnmaskRequested ─────────────▶ │   only in a guarded attempt
+///      │ ◀────────── Added or SumRefused ─ │
 /// </code>
-/// The aggregator keeps nothing that the supervisor cannot send again.
+/// The aggregator holds nothing that the supervisor cannot resend.
 /// </summary>
 internal static class AggregationProtocol
 {

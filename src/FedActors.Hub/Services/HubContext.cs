@@ -1,6 +1,6 @@
 namespace FedActors.Hub.Services;
 
-/// <summary>What the machines of a hub can look up.</summary>
+/// <summary>The information that a hub's state machines can look up.</summary>
 /// <param name="Identity">The hub's signing key and the roster.</param>
 public sealed record HubContext(IHospitalView Hospitals, HubIdentity Identity)
 {

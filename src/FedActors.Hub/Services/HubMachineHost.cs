@@ -5,14 +5,15 @@ using FedActors.Protocol.Machines;
 
 namespace FedActors.Hub.Services;
 
-/// <summary>Starts the aggregator of an attempt.</summary>
+/// <summary>Starts the aggregator for an attempt.</summary>
 /// <param name="MayBeRemote">Whether it runs on the hub's aggregator node, if there is one.</param>
 internal sealed record StartAggregator(Peer.Child Child, bool MayBeRemote) : Effect.StartChild(Child);
 
-/// <summary>From now on, and until the job closes, its hospitals may upload files of this length.</summary>
+/// <summary>Allows a job's hospitals to upload files up to this length, from now until the job closes.</summary>
 internal sealed record AllowFiles(string Job, long MaxBytes) : Effect;
 
-/// <summary>Connects a machine of the hub to Akka. Such a machine also reaches the blob store and the hospitals.
+/// <summary>
+/// Connects one of the hub's state machines to Akka, and also gives it access to the blob store and the hospitals.
 /// </summary>
 internal sealed class HubMachineHost(IActorContext context, HubServices hub) : MachineHost(context)
 {

@@ -5,7 +5,8 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Hub.Services;
 
 /// <summary>
-/// Sends messages to a hospital's agent by the hospital's id, in any process. So no message contains an address.
+/// Sends messages to a hospital's agent by hospital id, whichever process it runs in, so that messages never contain
+/// addresses.
 /// </summary>
 public interface IHospitalDirectory : IHospitalView
 {

@@ -3,7 +3,8 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Hub.Services;
 
-/// <summary>What a hub knows of its hospitals at this moment. The defaults describe hospitals that never go away.
+/// <summary>
+/// The hub's current view of its hospitals. The default implementations describe hospitals that never go offline.
 /// </summary>
 public interface IHospitalView
 {

@@ -9,8 +9,8 @@ using FedActors.Protocol.Machines;
 namespace FedActors.Infrastructure.Actors;
 
 /// <summary>
-/// Hosts a <see cref="StateMachine"/> with a journal. For each message, it asks the machine, writes the events, and
-/// then carries out the effects. If the write fails, no effect is carried out, and the actor stops.
+/// Hosts a <see cref="StateMachine"/> in a persistent actor. For each message, it consults the state machine, persists
+/// the events and then performs the effects. If the write fails, the actor stops without performing any.
 /// </summary>
 public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
 {

@@ -3,7 +3,7 @@ using FedActors.Protocol.Machines;
 
 namespace FedActors.Infrastructure.Actors;
 
-/// <summary>Hosts a <see cref="StateMachine"/> that writes no event.</summary>
+/// <summary>Hosts a <see cref="StateMachine"/> that persists no events.</summary>
 public abstract class MachineActor(StateMachine machine, TimeProvider clock, MachineHost host)
     : UntypedActor, IWithTimers
 {

@@ -5,8 +5,10 @@ using FedActors.Protocol.Machines;
 
 namespace FedActors.Infrastructure.Actors;
 
-/// <summary>Connects a <see cref="StateMachine"/> to Akka: it names senders as peers, and carries out the effects that
-/// all machines share. Use it only within its actor.</summary>
+/// <summary>
+/// Connects a <see cref="StateMachine"/> to Akka by mapping senders to peers and performing the effects common to all
+/// state machines. Use it only from within its actor.
+/// </summary>
 public class MachineHost(IActorContext context)
 {
     private readonly ILoggingAdapter _log = context.GetLogger();

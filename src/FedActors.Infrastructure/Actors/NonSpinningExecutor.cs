@@ -4,8 +4,8 @@ using Akka.Dispatch;
 namespace FedActors.Infrastructure.Actors;
 
 /// <summary>
-/// A dispatcher's executor with one thread, which sleeps as soon as it has no work. Akka's own dedicated threads spin
-/// first. That took a tenth of a small round's processor time.
+/// A single-threaded dispatcher executor that sleeps as soon as it runs out of work. Akka's own dedicated threads spin
+/// first, which cost a tenth of a small round's CPU time.
 /// </summary>
 internal sealed class NonSpinningExecutor(Config config, IDispatcherPrerequisites prerequisites)
     : ExecutorServiceConfigurator(config, prerequisites)

@@ -4,8 +4,10 @@ using System.Text.Json.Serialization;
 
 namespace FedActors.Infrastructure.Api;
 
-/// <summary>A committed round. It is also the reply to <c>rounds show</c>. The hub leaves out what follows from the
-/// sum. A researcher's own program adds that from the hospitals' letters.</summary>
+/// <summary>
+/// A committed round, and the reply to <c>rounds show</c>. The hub omits everything derived from the sum, which the
+/// researcher's client fills in from the hospitals' encrypted progress reports.
+/// </summary>
 public sealed record CommittedRound : HubReply
 {
     public required string Job { get; init; }

@@ -1,7 +1,7 @@
 namespace FedActors.Infrastructure.Api;
 
 /// <summary>
-/// What the hub answers to a command. Each reply has its own record in this folder. Its properties are the keys of the
-/// command's <c>--json</c> output, so a new name changes a documented format.
+/// The base type for the hub's replies to commands, each of which has its own record in this folder. A reply's
+/// properties are the keys in the command's <c>--json</c> output, so renaming one changes a documented format.
 /// </summary>
 public abstract record HubReply;

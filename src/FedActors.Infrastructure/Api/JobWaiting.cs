@@ -1,4 +1,4 @@
 namespace FedActors.Infrastructure.Api;
 
-/// <summary>A job has no open round, for this reason.</summary>
+/// <summary>Explains why a job has no open round.</summary>
 public sealed record JobWaiting(string Job, bool Waiting, string Reason) : HubReply;

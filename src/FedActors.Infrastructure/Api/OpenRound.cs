@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace FedActors.Infrastructure.Api;
 
-/// <summary>The attempt that a job is making now.</summary>
+/// <summary>A job's current attempt at a round.</summary>
 /// <param name="NotConnected">The hospitals that are away, and not suspended.</param>
 public sealed record OpenRound(
     int Round, int Attempt, string Phase, DateTimeOffset OpenedAt, DateTimeOffset Deadline,

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 
 namespace FedActors.Infrastructure.Api;
 
-/// <summary>An answer on the wire: a record and its kind. The program that has asked writes the text.</summary>
+/// <summary>A reply in its wire format: a record and its kind. The requesting client turns it into text.</summary>
 [JsonConverter(typeof(Converter))]
 public sealed record OperatorReply(HubReply Document)
 {

@@ -9,7 +9,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Infrastructure.Api;
 
-/// <summary>The JSON of the hub's replies.</summary>
+/// <summary>The JSON serialization of the hub's replies.</summary>
 public static class ReplyJson
 {
     /// <summary>A null is written, unless the property says otherwise. A missing key is an error.</summary>

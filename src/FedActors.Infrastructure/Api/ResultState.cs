@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace FedActors.Infrastructure.Api;
 
-/// <summary>Whether a job's result is outdated, or waits for its release.</summary>
+/// <summary>Whether a job's result is outdated or awaiting release.</summary>
 /// <param name="Renewals">As <see cref="StudyStatus.ListRenewals"/>.</param>
 /// <param name="Reviewers">The hospitals whose data officers hold the result.</param>
 public sealed record ResultState(ImmutableArray<string> Renewals, ImmutableArray<string> Reviewers)

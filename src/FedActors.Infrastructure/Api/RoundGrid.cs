@@ -2,8 +2,7 @@ using System.Collections.Immutable;
 
 namespace FedActors.Infrastructure.Api;
 
-/// <summary>A job at one glance: who was in its last rounds, and its curves. The size does not grow with the job.
-/// </summary>
+/// <summary>A fixed-size overview of a job: which hospitals took part in its latest rounds, and its curves.</summary>
 /// <param name="Committed">The number of all committed rounds.</param>
 /// <param name="Columns">At most <see cref="Width"/> attempts, oldest first.</param>
 /// <param name="Curves">The hub sends none. A researcher's own program adds them.</param>

@@ -4,7 +4,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Infrastructure.Api;
 
-/// <summary>What the hospitals have written about a job. Only its researchers can open the progress reports.</summary>
+/// <summary>The hospitals' encrypted progress reports for a job, which only its researchers can decrypt.</summary>
 /// <param name="Committed">The number of committed rounds.</param>
 /// <param name="HasResult">Whether the hospitals have released a result.</param>
 /// <param name="Letters">Oldest first.</param>

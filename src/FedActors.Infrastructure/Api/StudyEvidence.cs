@@ -6,8 +6,10 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Infrastructure.Api;
 
-/// <summary>What people and hospitals have signed about a study, besides its newest version. A person's program
-/// derives the <see cref="StudyDetails"/> from it.</summary>
+/// <summary>
+/// Everything that users and hospitals have signed about a study, apart from its newest version. The client derives the
+/// <see cref="StudyDetails"/> from it.
+/// </summary>
 /// <param name="Earlier">All other versions, oldest first.</param>
 /// <param name="Answers">About the newest version. A hospital without an entry has not answered.</param>
 /// <param name="Jobs">In the order of their submission.</param>

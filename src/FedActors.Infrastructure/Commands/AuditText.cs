@@ -3,7 +3,7 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Infrastructure.Commands;
 
-/// <summary>Describes the hub's journals, its trail and the jobs' guarantees for people.</summary>
+/// <summary>Formats the hub's journals, its audit trail and the jobs' privacy guarantees for display.</summary>
 internal static class AuditText
 {
     public static string WriteGuarantees(PrivacyListing listing)

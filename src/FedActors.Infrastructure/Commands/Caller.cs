@@ -5,7 +5,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Infrastructure.Commands;
 
-/// <summary>Who has sent a command to the hub.</summary>
+/// <summary>Identifies who sent a command to the hub.</summary>
 public sealed record Caller(string Name, Role Role)
 {
     /// <summary>Somebody on the hub's own machine: at the loopback port, or in Petabridge.Cmd. No member can have this

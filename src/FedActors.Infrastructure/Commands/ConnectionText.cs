@@ -3,7 +3,7 @@ using static FedActors.Infrastructure.Commands.OperatorRequest;
 
 namespace FedActors.Infrastructure.Commands;
 
-/// <summary>Describes hospitals and the hub's own nodes for people.</summary>
+/// <summary>Formats the status of hospitals and hub nodes for display.</summary>
 internal static class ConnectionText
 {
     public static string Format(HospitalListing listing, DateTimeOffset now)

@@ -4,7 +4,7 @@ using FedActors.Protocol.Messages;
 
 namespace FedActors.Infrastructure.Commands;
 
-/// <summary>The text of <c>rounds explain</c>.</summary>
+/// <summary>Formats the output of <c>rounds explain</c>.</summary>
 internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffset now)
 {
     // A newer hub may know more phases and reasons.

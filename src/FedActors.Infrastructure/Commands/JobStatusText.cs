@@ -4,7 +4,7 @@ using static FedActors.Infrastructure.Commands.OperatorRequest;
 
 namespace FedActors.Infrastructure.Commands;
 
-/// <summary>Describes jobs for people.</summary>
+/// <summary>Formats job status for display.</summary>
 internal static class JobStatusText
 {
     public static string Write(JobAccepted accepted) => accepted.New

@@ -6,7 +6,7 @@ using FedActors.Protocol.Keys;
 
 namespace FedActors.Infrastructure.Commands;
 
-/// <summary>Describes the members of a federation.</summary>
+/// <summary>Formats a federation's members for display.</summary>
 public static class MembersText
 {
     public static MemberListing Describe(MembersFile file)

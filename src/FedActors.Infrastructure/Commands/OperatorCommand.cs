@@ -8,8 +8,8 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Infrastructure.Commands;
 
 /// <summary>
-/// One operator command: its words, its arguments and who may run it. Each command is defined once. The management
-/// endpoint, the command line and Petabridge.Cmd are all built from this definition.
+/// Defines an operator command: its name, its arguments and who may run it. The management endpoint, the command line
+/// and Petabridge.Cmd are all built from this single definition.
 /// </summary>
 /// <param name="Group">First word, such as <c>job</c>.</param>
 /// <param name="Name">Second word, such as <c>submit</c>.</param>
@@ -72,7 +72,7 @@ public abstract record OperatorCommand(
     }
 }
 
-/// <summary>An operator command with the type of its request.</summary>
+/// <summary>An operator command with a strongly typed request.</summary>
 public sealed record OperatorCommand<TRequest>(
     string Group, string Name, string Description, string Example, ImmutableArray<OperatorArgument> Arguments)
     : OperatorCommand(Group, Name, Description, Example, Arguments) where TRequest : OperatorRequest
@@ -82,7 +82,7 @@ public sealed record OperatorCommand<TRequest>(
     public override void AddTo(IOperatorRoutes routes) => routes.Add(this);
 }
 
-/// <summary>Receives each command with the type of its request, so that a web server can bind the request.</summary>
+/// <summary>Visits each command with its request type, so that a web server can bind the request.</summary>
 public interface IOperatorRoutes
 {
     void Add<TRequest>(OperatorCommand<TRequest> command) where TRequest : OperatorRequest;

@@ -7,8 +7,8 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Infrastructure.Commands;
 
 /// <summary>
-/// What an operator asks of a hub. Each command has its own request. <see cref="OperatorPalette"/> describes the
-/// commands and their arguments.
+/// The base type for operator requests to a hub, with one request type per command. <see cref="OperatorPalette"/>
+/// describes the commands and their arguments.
 /// </summary>
 public abstract record OperatorRequest
 {

@@ -4,8 +4,10 @@ using static FedActors.Infrastructure.Commands.OperatorRequest;
 
 namespace FedActors.Infrastructure.Commands;
 
-/// <summary>Prints the hub's records for people. A person's program does so last, after it has checked and decrypted
-/// a reply. The hub may have put any value into any field.</summary>
+/// <summary>
+/// Formats the hub's replies for display, which the client does only after verifying and decrypting them. Any field may
+/// contain any value that the hub chose.
+/// </summary>
 public static class ReplyText
 {
     /// <summary>One or more lines without control characters, and without a final line break.</summary>

@@ -4,7 +4,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Infrastructure.Commands;
 
-/// <summary>A request that sends a signed study or job.</summary>
+/// <summary>A request that carries a signed study or job.</summary>
 public abstract record RequestWithFiles : OperatorRequest
 {
     /// <summary>The files that the study or job names. When the hub has accepted the request, the client uploads those

@@ -4,7 +4,7 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Infrastructure.Commands;
 
-/// <summary>Describes rounds for people.</summary>
+/// <summary>Formats rounds for display.</summary>
 public static class RoundText
 {
     /// <summary>Stands in place of hidden rounds.</summary>

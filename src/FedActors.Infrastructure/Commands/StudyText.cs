@@ -7,7 +7,7 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Infrastructure.Commands;
 
-/// <summary>Describes studies and dictionaries for people.</summary>
+/// <summary>Formats studies and data dictionaries for display.</summary>
 internal static class StudyText
 {
     /// <summary>The first line of <c>study propose</c>, <c>amend</c> and <c>retract</c>.</summary>

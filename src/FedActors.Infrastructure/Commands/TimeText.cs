@@ -1,6 +1,6 @@
 namespace FedActors.Infrastructure.Commands;
 
-/// <summary>Describes spans of time for people.</summary>
+/// <summary>Formats time spans for display.</summary>
 public static class TimeText
 {
     public static string Ago(DateTimeOffset? at, DateTimeOffset now) =>

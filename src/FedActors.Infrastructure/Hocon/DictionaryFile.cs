@@ -5,7 +5,9 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Infrastructure.Hocon;
 
-/// <summary>Finds and writes the section <c>dictionary</c>. The caller says how to read its entries.</summary>
+/// <summary>
+/// Locates and writes the <c>dictionary</c> section of a file. The caller supplies the parser for its entries.
+/// </summary>
 public static class DictionaryFile
 {
     /// <summary>The name of the dictionary in a simulation's folder.</summary>

@@ -12,9 +12,9 @@ using FedActors.Protocol.Text;
 namespace FedActors.Infrastructure.Hocon;
 
 /// <summary>
-/// Reads one section of a HOCON file and collects all its faults: wrong types, values out of range and missing keys.
-/// <see cref="ReportUnknownKeys"/> reports each unknown key with the nearest known name. A faulty value reads as a
-/// default, so that reading can continue.
+/// Reads one section of a HOCON file and collects all its errors: wrong types, out-of-range values and missing keys.
+/// <see cref="ReportUnknownKeys"/> reports each unknown key along with the closest known name. An invalid value is read
+/// as a default so that reading can continue.
 /// </summary>
 public sealed class HoconReader : ISectionReader
 {

@@ -5,9 +5,8 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Infrastructure.Hocon;
 
 /// <summary>
-/// Checks a HOCON text before Akka's parser reads it. Akka's parser accepts a file that was cut off in the middle, and
-/// hangs on some mistakes. Deeply nested texts and texts that refer to themselves crash the process with a stack
-/// overflow.
+/// Validates HOCON text before it reaches Akka's parser, which accepts truncated files, hangs on some mistakes, and
+/// crashes the process with a stack overflow on deeply nested or self-referential input.
 /// </summary>
 public static partial class HoconStructure
 {

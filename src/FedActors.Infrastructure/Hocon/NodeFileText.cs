@@ -4,7 +4,7 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Infrastructure.Hocon;
 
-/// <summary>What the readers of a hub's and a hospital's node file share.</summary>
+/// <summary>Helpers shared by the readers of hub and hospital node files.</summary>
 public static class NodeFileText
 {
     // The data officer's commands read these keys from the file. A withdrawal in another folder would have no effect.

@@ -2,7 +2,7 @@ using FedActors.Infrastructure.Faults;
 
 namespace FedActors.Infrastructure.Hocon;
 
-/// <summary>The proxy between a hospital and its hub.</summary>
+/// <summary>Settings for the proxy between a hospital and its hub.</summary>
 /// <param name="Address">An http address; null for the proxy that the system names, if there is one.</param>
 /// <param name="User">Empty if the proxy demands no login.</param>
 /// <param name="PasswordFile">Empty if the user has no password.</param>

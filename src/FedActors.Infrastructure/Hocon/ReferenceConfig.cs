@@ -4,7 +4,7 @@ using Akka.Configuration.Hocon;
 namespace FedActors.Infrastructure.Hocon;
 
 /// <summary>
-/// The default of every key. The defaults come from the files in <c>hocon/</c>, which are embedded in this assembly.
+/// The default value of every key, loaded from the files in <c>hocon/</c> that are embedded in this assembly.
 /// </summary>
 public static class ReferenceConfig
 {

@@ -1,6 +1,6 @@
 namespace FedActors.Infrastructure.Hocon;
 
-/// <summary>The keys and values that earlier versions accepted, and what a person should do instead.</summary>
+/// <summary>Keys and values that earlier versions accepted, with advice on what to use instead.</summary>
 internal static class RemovedSettings
 {
     private const string NoiseForPrograms =

@@ -2,7 +2,7 @@ using FedActors.Infrastructure.Faults;
 
 namespace FedActors.Infrastructure.Hocon;
 
-/// <summary>Reads the address of another service. It needs TLS unless it is on this machine.</summary>
+/// <summary>Parses another service's URL, and requires TLS unless the service is on this machine.</summary>
 public static class SecureUrl
 {
     /// <summary>

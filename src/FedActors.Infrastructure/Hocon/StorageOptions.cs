@@ -1,7 +1,7 @@
 namespace FedActors.Infrastructure.Hocon;
 
 /// <summary>
-/// The databases that can hold a node's journal. The library below supports more, but the node does not.
+/// The databases that can hold a node's journal. The underlying library supports more, but nodes do not.
 /// </summary>
 public enum StorageProvider { Sqlite = 1, Postgresql = 2 }
 
@@ -11,7 +11,7 @@ public sealed record StorageOptions(StorageProvider Provider, PostgresOptions? P
     public static StorageOptions Sqlite { get; } = new(StorageProvider.Sqlite, null);
 }
 
-/// <summary>A PostgreSQL database on a server.</summary>
+/// <summary>Connection settings for a PostgreSQL database.</summary>
 /// <param name="Place">File and key path of the section, as faults name it.</param>
 /// <param name="PasswordFile">Empty to send no password.</param>
 /// <param name="Tls">Whether to use TLS and check the server's certificate and name.</param>

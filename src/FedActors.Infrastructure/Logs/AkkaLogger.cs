@@ -13,9 +13,10 @@ using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 namespace FedActors.Infrastructure.Logs;
 
 /// <summary>
-/// Akka.Hosting's bridge to <see cref="ILogger"/>, without the prefix and the stack trace that it adds to a message.
-/// Strangers can provoke lines of Akka.Remote. So these are cut to their first line, and only their first, tenth,
-/// hundredth (and so on) repetition is logged. All lines about the cluster are subject to a <see cref="LogQuota"/>.
+/// A variant of Akka.Hosting's bridge to <see cref="ILogger"/> that omits the prefix and stack trace added to each
+/// message. Because outsiders can provoke Akka.Remote log entries, those are cut to their first line, and only their
+/// first, tenth, hundredth (and so on) repetition is logged. All cluster entries are subject to a
+/// <see cref="LogQuota"/>.
 /// </summary>
 public sealed partial class AkkaLogger : LoggerFactoryLogger
 {

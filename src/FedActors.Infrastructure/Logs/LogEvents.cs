@@ -1,6 +1,7 @@
 namespace FedActors.Infrastructure.Logs;
 
-/// <summary>Event tags. One begins each log message that a program reacts to, so the words after it can change.
+/// <summary>
+/// Stable tags that begin every log message that a program reacts to, so that the wording after them is free to change.
 /// </summary>
 public static class LogEvents
 {

@@ -1,4 +1,4 @@
 namespace FedActors.Infrastructure.Logs;
 
-/// <summary>How a node writes its log.</summary>
+/// <summary>The output format of a node's log.</summary>
 public enum LogFormat { Text = 1, Json = 2 }

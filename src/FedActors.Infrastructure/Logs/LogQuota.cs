@@ -3,8 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace FedActors.Infrastructure.Logs;
 
 /// <summary>
-/// Keeps a peer from filling a log. Each kind of line has a token bucket: a burst passes, and then only one line in
-/// each interval. So a flood of one kind hides no line of another kind. Not thread-safe.
+/// Stops a peer from flooding the log. Each kind of entry has its own token bucket, which lets a burst through and then
+/// one entry per interval, so a flood of one kind cannot hide another. Not thread-safe.
 /// </summary>
 internal sealed class LogQuota
 {

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace FedActors.Infrastructure.Logs;
 
-/// <summary>One line of a log, as text or as JSON.</summary>
+/// <summary>One log entry, formatted as text or JSON.</summary>
 /// <param name="Time">In UTC.</param>
 /// <param name="Source">The actor or class that wrote the line.</param>
 public sealed record LogRecord(DateTime Time, LogLevel Level, string Source, string Message)

@@ -10,15 +10,15 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Infrastructure.Membership;
 
-/// <summary>The office's answer to one request.</summary>
+/// <summary>The office's decision on one membership request.</summary>
 /// <param name="Code">As <see cref="JoinRequest.ComputeCode"/>.</param>
 /// <param name="Member">Null if the request is refused.</param>
 /// <param name="Refusal">Null if the request is granted.</param>
 public sealed record RequestOutcome(JoinRequest Request, string Code, Member? Member, Fault? Refusal);
 
 /// <summary>
-/// The folder of the federation's office: the root with its private key, and the <see cref="OfficeState"/>. Keep the
-/// folder on a machine without a network connection. Private keys of members never come here.
+/// The federation's certificate authority (the "office"): a folder that holds the root certificate, its private key and
+/// the <see cref="OfficeState"/>. Keep this folder on an offline machine. It never contains members' private keys.
 /// </summary>
 public sealed class CertificateAuthority
 {

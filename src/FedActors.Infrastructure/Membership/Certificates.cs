@@ -8,8 +8,8 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Infrastructure.Membership;
 
 /// <summary>
-/// Makes and checks a federation's X.509 certificates. All keys are P-256. A certificate proves a name and a key; the
-/// <see cref="MembersFile"/> gives the role. A member's key also signs its messages.
+/// Issues and validates a federation's X.509 certificates, all with P-256 keys. A certificate binds a name to a key,
+/// while the <see cref="MembersFile"/> assigns the role. A member's key also signs its messages.
 /// </summary>
 public static class Certificates
 {

@@ -14,8 +14,8 @@ namespace FedActors.Infrastructure.Membership;
 public sealed record IdentityOwner(string Name, Role Role, string Fingerprint);
 
 /// <summary>
-/// The files of one member: its private key, its pinned root and its newest members file. Until the member is admitted,
-/// the folder also holds the invitation and the request.
+/// The folder that holds one member's private key, pinned root certificate and newest members file. Until the member is
+/// admitted, it also holds the invitation and the join request.
 /// </summary>
 public sealed class IdentityFolder(string path)
 {

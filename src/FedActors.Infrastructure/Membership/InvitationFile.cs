@@ -9,8 +9,8 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Infrastructure.Membership;
 
 /// <summary>
-/// The file that the office gives to a future member. It is a secret, and must never pass through the hub's operator:
-/// its one-time key tells the office that a request comes from the invited member.
+/// The file that the office gives to a prospective member. Its one-time key proves to the office that a request comes
+/// from the invitee, so it is secret and must never pass through the hub's operator.
 /// </summary>
 /// <param name="Federation">The federation's name.</param>
 /// <param name="Root">The certificate of the office's root, in Base64.</param>

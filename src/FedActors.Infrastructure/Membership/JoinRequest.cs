@@ -10,7 +10,7 @@ using FedActors.Protocol.Keys;
 namespace FedActors.Infrastructure.Membership;
 
 /// <summary>
-/// Asks the office for admission. The request is public. The hub passes it on, but cannot change its name or key.
+/// A public request to the office for admission. The hub forwards it, but cannot change its name or key.
 /// </summary>
 /// <param name="Key">The member's public key, 128 hex digits.</param>
 /// <param name="Serial">The serial number of the invitation. So each request counts once.</param>

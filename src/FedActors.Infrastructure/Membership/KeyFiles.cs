@@ -8,9 +8,8 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Infrastructure.Membership;
 
 /// <summary>
-/// Reads and writes the signing key of the office or of a member as PKCS #8, encrypted if it has a passphrase. An
-/// instance remembers each key that it has decrypted, until the key's file changes. So a command asks only once.
-/// Thread-safe.
+/// Reads and writes the office's or a member's signing key as PKCS #8, encrypted if it has a passphrase. An instance
+/// caches each decrypted key until its file changes, so a command asks for the passphrase only once. Thread-safe.
 /// </summary>
 /// <param name="askPassphrase">Is called only for an encrypted key. Returns null if nobody can be asked.</param>
 public sealed class KeyFiles(Func<string?> askPassphrase)

@@ -7,8 +7,8 @@ using FedActors.Protocol.Cryptography;
 namespace FedActors.Infrastructure.Membership;
 
 /// <summary>
-/// Links that log a person in once. Each is a file in a private folder, so whoever can write that folder can invite
-/// somebody. The file's name is the hash of the link's code. Several processes may use the folder.
+/// Manages one-time login links. Each link is a file in a private folder, named after the hash of its code, so anyone
+/// who can write to that folder can issue one. Several processes may share the folder.
 /// </summary>
 public sealed class LoginLinks(string folder, TimeProvider clock)
 {

@@ -10,8 +10,8 @@ using FedActors.Protocol.Keys;
 namespace FedActors.Infrastructure.Membership;
 
 /// <summary>
-/// An admitted member at work: its private key and its newest members file. The key signs messages and opens TLS
-/// connections. Thread-safe.
+/// An admitted member's runtime identity: its newest members file, and the private key with which it signs messages and
+/// opens TLS connections. Thread-safe.
 /// </summary>
 public sealed class MemberIdentity : IDisposable
 {

@@ -13,8 +13,8 @@ using FedActors.Protocol.Keys;
 namespace FedActors.Infrastructure.Membership;
 
 /// <summary>
-/// The public file that says who belongs to a federation. The office's root signs it. The file holds the root's
-/// certificate, so the root's fingerprint is enough to check it. The hub only relays the file.
+/// The public list of a federation's members, signed with the office's root key. It includes the root certificate, so
+/// the root's fingerprint is enough to verify it. The hub only relays the file.
 /// </summary>
 /// <remarks>The signature covers the list as JSON. So a later version can add a field to it, which this version checks
 /// and then ignores.</remarks>

@@ -1,6 +1,6 @@
 namespace FedActors.Infrastructure.Membership;
 
-/// <summary>How an offered members file relates to the file that a member has.</summary>
+/// <summary>How an offered members file relates to the one that a member already has.</summary>
 internal enum MembersFileRelation
 {
     /// <summary>It is the same file.</summary>

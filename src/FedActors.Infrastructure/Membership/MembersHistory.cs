@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace FedActors.Infrastructure.Membership;
 
 /// <summary>
-/// Orders members files, and merges the two branches of a fork. A fork begins when the office continues from an old
-/// copy of its folder. The type is pure.
+/// Orders members files, and merges the two branches of a fork, which arises when the office continues from an old copy
+/// of its folder. This type has no side effects.
 /// </summary>
 internal static class MembersHistory
 {

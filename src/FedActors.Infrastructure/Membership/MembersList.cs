@@ -5,7 +5,7 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Infrastructure.Membership;
 
-/// <summary>What the office signs in a <see cref="MembersFile"/>.</summary>
+/// <summary>The signed content of a <see cref="MembersFile"/>.</summary>
 /// <param name="Federation">The federation's name.</param>
 /// <param name="Version">Grows with each file that the office issues.</param>
 /// <param name="Expires">The federation's only expiry. After this time, no hospital releases anything. So a hub cannot
@@ -73,7 +73,7 @@ public sealed record MembersList(
     }
 }
 
-/// <summary>The hub, a hospital or a person.</summary>
+/// <summary>A federation member: the hub, a hospital or a user.</summary>
 /// <param name="Key">The public key, 128 hex digits.</param>
 /// <param name="Invitation">The serial number of the invitation with which the key has joined.</param>
 /// <param name="Since">When the office admitted the key.</param>
@@ -91,10 +91,10 @@ public sealed record Member(
     public RealIdentity? Identity { get; init; }
 }
 
-/// <summary>Who a member is outside the federation. The office vouches for it. Each text may be empty.</summary>
+/// <summary>A member's real-world identity, as vouched for by the office. Any field may be empty.</summary>
 public sealed record RealIdentity(string FullName, string Institution);
 
-/// <summary>A key that was revoked or replaced. It may be stolen, so the office never admits it again.</summary>
+/// <summary>A key that was revoked or replaced. It may have been stolen, so the office never admits it again.</summary>
 public sealed record Revocation(string Name, string Key, DateTimeOffset At)
 {
     /// <summary>The role that the key had. Null if version 3.0 has revoked it. Such a key counts in no role, because

@@ -6,7 +6,7 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Infrastructure.Membership;
 
-/// <summary>Reads and writes the JSON files of the office and its members. Reading is strict.</summary>
+/// <summary>Reads and writes the JSON files used by the office and its members. Parsing is strict.</summary>
 public static class MembershipJson
 {
     /// <summary>The format of all these files.</summary>

@@ -7,7 +7,7 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Infrastructure.Membership;
 
-/// <summary>An invitation that nobody has used yet.</summary>
+/// <summary>An invitation that has not been used yet.</summary>
 /// <param name="OneTimeKey">Its public key. The office keeps no copy of the private key.</param>
 public sealed record OpenInvitation(string Name, Role Role, string Serial, string OneTimeKey, DateTimeOffset Until)
 {
@@ -19,7 +19,7 @@ public sealed record OpenInvitation(string Name, Role Role, string Serial, strin
     public bool IsDoubtful { get; init; }
 }
 
-/// <summary>What the office knows, and its rules. The type is pure.</summary>
+/// <summary>The certificate authority's state and the rules for changing it. This type has no side effects.</summary>
 /// <param name="List">The content of the next members file. Its version and dates are still those of the last file.
 /// </param>
 /// <param name="Invitations">At most one for each name.</param>

@@ -5,9 +5,9 @@ using FedActors.Protocol.Keys;
 namespace FedActors.Infrastructure.Membership;
 
 /// <summary>
-/// The seed of a researcher's <see cref="HybridKey"/>. Once they have set a passphrase, the file holds preamble, nonce,
-/// tag and encrypted seed. The cipher is AES-256-GCM, and its key is HKDF-SHA-256 of their private signing key. So one
-/// passphrase protects both keys, and a new passphrase changes only one file.
+/// Stores the seed of a researcher's <see cref="HybridKey"/>. Once a passphrase is set, the file holds a preamble,
+/// nonce, tag and the seed encrypted with AES-256-GCM, under a key derived from the researcher's private signing key
+/// with HKDF-SHA-256. One passphrase thus protects both keys, and changing it rewrites only one file.
 /// </summary>
 internal static class RecipientKeyFile
 {

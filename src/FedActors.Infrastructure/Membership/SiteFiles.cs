@@ -2,7 +2,9 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Infrastructure.Membership;
 
-/// <summary>Writes the files that a new hub or hospital needs beside its identity. It overwrites no file.</summary>
+/// <summary>
+/// Creates the files that a new hub or hospital needs in addition to its identity, without overwriting any that exist.
+/// </summary>
 /// <param name="folder">Receives the files.</param>
 public sealed class SiteFiles(string folder)
 {

@@ -1,6 +1,6 @@
 namespace FedActors.Infrastructure.Monitoring;
 
-/// <summary>The result of one check of <c>fedactors doctor</c>.</summary>
+/// <summary>The result of one <c>fedactors doctor</c> check.</summary>
 /// <param name="Check">The name of the check.</param>
 /// <param name="Code">The fault's number; empty if the check passed.</param>
 /// <param name="Fix">What to do; empty if there is nothing to do.</param>

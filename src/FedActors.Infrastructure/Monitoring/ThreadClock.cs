@@ -3,7 +3,9 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Infrastructure.Monitoring;
 
-/// <summary>The processor time of the calling thread. It stands still while a busy machine does other work.</summary>
+/// <summary>
+/// Measures the calling thread's CPU time, which does not advance while a busy machine is doing other work.
+/// </summary>
 public static class ThreadClock
 {
     // CLOCK_THREAD_CPUTIME_ID.

@@ -1,6 +1,8 @@
 namespace FedActors.Infrastructure.Storage;
 
-/// <summary>A temporary file for bytes that do not fit in memory. The bytes are lost when the process ends.</summary>
+/// <summary>
+/// A temporary file for data that does not fit in memory. Its contents are lost when the process exits.
+/// </summary>
 public static class AnonymousTempFile
 {
     /// <summary>Creates an empty file for reading and writing.</summary>

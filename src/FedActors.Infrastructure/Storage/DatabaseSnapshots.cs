@@ -9,9 +9,9 @@ using Akka.Persistence.Snapshot;
 namespace FedActors.Infrastructure.Storage;
 
 /// <summary>
-/// Keeps the newest snapshot of each long-lived actor, in the journal's database. A snapshot only saves time, because
-/// no event is ever deleted. So a snapshot that cannot be read counts as missing, and the actor replays its journal.
-/// The plugin has its own thread, because it waits for the disk.
+/// An Akka snapshot store that keeps each long-lived actor's newest snapshot in the journal database. Events are never
+/// deleted, so snapshots only save time: an unreadable one counts as missing, and the actor replays its journal. The
+/// plugin has its own thread because it blocks on the disk.
 /// </summary>
 public sealed class DatabaseSnapshots(Config config) : SnapshotStore
 {

@@ -4,8 +4,8 @@ using Microsoft.Win32.SafeHandles;
 namespace FedActors.Infrastructure.Storage;
 
 /// <summary>
-/// Flushes a folder, so that the names of its files are durable. Without this, a flushed file can disappear after a
-/// power failure. .NET cannot open a folder, so this class calls the C library.
+/// Flushes a directory so that its file names are durable; otherwise, even a flushed file can disappear after a power
+/// failure. .NET cannot open a directory, so this class calls the C library.
 /// </summary>
 public static class FolderFlush
 {

@@ -1,6 +1,6 @@
 namespace FedActors.Infrastructure.Storage;
 
-/// <summary>Locks a folder for one process. Two processes must not write to the same journal.</summary>
+/// <summary>Locks a folder for one process, so that two processes never write to the same journal.</summary>
 public static class FolderLock
 {
     private const int MaxTries = 5000;

@@ -6,8 +6,8 @@ using Microsoft.Data.Sqlite;
 namespace FedActors.Infrastructure.Storage;
 
 /// <summary>
-/// The version of everything in a node's database: events, blobs and the hashes in them. The database has it in the
-/// table <c>journal_format</c>. A database of another version is refused before anything is written to it.
+/// The format version of everything in a node's database (events, blobs and the hashes in them), stored in the
+/// <c>journal_format</c> table. A database with a different version is refused before anything is written to it.
 /// </summary>
 public static class JournalFormat
 {

@@ -8,8 +8,8 @@ using Google.Protobuf;
 namespace FedActors.Infrastructure.Storage;
 
 /// <summary>
-/// Journal events as Protobuf, as a schema describes them. Each event ends with a seal. The hub and the hospital each
-/// derive a serializer for their own events.
+/// Serializes journal events as Protobuf according to a schema, ending each event with a seal. The hub and the hospital
+/// each derive a serializer for their own events.
 /// </summary>
 public abstract class JournalSerializer(ExtendedActorSystem system, RecordSchema events)
     : SerializerWithStringManifest(system)

@@ -4,8 +4,8 @@ using Akka.Event;
 namespace FedActors.Infrastructure.Storage;
 
 /// <summary>
-/// Stops a node that no longer leads its hub. The database refuses all its writes, even if the node's cluster still
-/// sees it as the leader. If the node kept running, hospitals would stay connected to it instead of the new leader.
+/// Stops a node that no longer leads its hub. The database rejects all of its writes even if its cluster still regards
+/// it as the leader, and if it kept running, hospitals would stay connected to it instead of moving to the new leader.
 /// </summary>
 public static class LeaderFencing
 {

@@ -9,8 +9,8 @@ using Npgsql;
 namespace FedActors.Infrastructure.Storage;
 
 /// <summary>
-/// A node's database on a PostgreSQL server. The connection is tested before any actor starts. So problems are reported
-/// within seconds and by name, while the journal would only report a timeout.
+/// A node's database on a PostgreSQL server. The connection is tested before any actor starts, so that a problem is
+/// reported specifically and within seconds, rather than as a journal timeout.
 /// </summary>
 public sealed class PostgresDatabase : StateDatabase
 {

@@ -6,8 +6,8 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Infrastructure.Storage;
 
 /// <summary>
-/// Makes files and folders that only their owner can read, whatever the process's umask is. A node makes no others.
-/// Windows has no such mode: there, a new file gets the rights of its folder.
+/// Creates files and folders that only their owner can read, regardless of the process's umask. Nodes create no others.
+/// Windows has no such mode, so there a new file inherits its folder's permissions.
 /// </summary>
 public static class PrivateFile
 {

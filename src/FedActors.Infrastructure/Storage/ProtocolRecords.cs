@@ -11,7 +11,9 @@ using static FedActors.Infrastructure.Storage.RecordSchema;
 
 namespace FedActors.Infrastructure.Storage;
 
-/// <summary>The messages of Protocol and the records within them. The wire and the journals share these lines.
+/// <summary>
+/// The schema entries for the Protocol project's messages and their nested records, shared by the wire format and the
+/// journals.
 /// </summary>
 public static class ProtocolRecords
 {

@@ -8,9 +8,9 @@ using Google.Protobuf;
 namespace FedActors.Infrastructure.Storage;
 
 /// <summary>
-/// One record as a Protobuf message. <see cref="RecordSchema"/> says which property has which field number. No field
-/// names a type, and fields with an unknown number are skipped.
-/// <para>Every value but null is written. A record with a missing field or an unknown enum value is refused.</para>
+/// Encodes one record as a Protobuf message, using the field numbers from <see cref="RecordSchema"/>. Fields never name
+/// a type, and unknown field numbers are skipped.
+/// <para>Every value except null is written. A record with a missing field or an unknown enum value is rejected.</para>
 /// </summary>
 public sealed class RecordCodec
 {

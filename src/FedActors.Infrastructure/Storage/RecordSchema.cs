@@ -5,9 +5,9 @@ using System.Runtime.Serialization;
 namespace FedActors.Infrastructure.Storage;
 
 /// <summary>
-/// The records of the wire or of the journal, one line each. A line names the record's properties in the order of their
-/// Protobuf field numbers: 1, 2, ... A line can gain a nullable property or a list at its end: older nodes skip it. Any
-/// other change needs a new <see cref="JournalFormat.Version"/> if a journal stores the record, and a new
+/// The schema for wire or journal records. Each record has one line that lists its properties in Protobuf field order
+/// (1, 2, ...). You can append a nullable property or a list to a line, because older nodes skip it. Any other change
+/// needs a new <see cref="JournalFormat.Version"/> if the record is stored in a journal, and a new
 /// <see cref="Transport.ProtocolVersion.Current"/> if nodes send it.
 /// </summary>
 public sealed class RecordSchema

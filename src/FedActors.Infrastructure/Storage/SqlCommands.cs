@@ -3,7 +3,9 @@ using FedActors.Protocol.Cryptography;
 
 namespace FedActors.Infrastructure.Storage;
 
-/// <summary>SQL with parameters. In SQLite and PostgreSQL, a command joins its connection's open transaction.</summary>
+/// <summary>
+/// Helpers for parameterized SQL. In both SQLite and PostgreSQL, a command joins its connection's open transaction.
+/// </summary>
 public static class SqlCommands
 {
     public static void Execute(

@@ -7,7 +7,7 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Infrastructure.Storage;
 
-/// <summary>The database for a node's journal and blobs. Akka.Persistence.Sql keeps the journal in it.</summary>
+/// <summary>The database that holds a node's blobs and its Akka.Persistence.Sql journal.</summary>
 public abstract class StateDatabase(string connectionString)
 {
     // By default, Akka gives a journal 30 seconds and a snapshot store 20. A busy machine needs longer, and a timeout

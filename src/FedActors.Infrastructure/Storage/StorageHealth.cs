@@ -9,8 +9,8 @@ using Npgsql;
 namespace FedActors.Infrastructure.Storage;
 
 /// <summary>
-/// The current fault of a node's database. It is kept in memory, so that the node can report it while the journal
-/// cannot be read or written.
+/// Tracks the current error, if any, in a node's database. It is held in memory so that the node can report it even
+/// when the journal cannot be read or written.
 /// </summary>
 public sealed class StorageHealth : IExtension
 {

@@ -10,7 +10,8 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Infrastructure.Storage;
 
-/// <summary>Studies, signed jobs and decisions as JSON that an auditor can read. Hashes and signatures are hex digits.
+/// <summary>
+/// Serializes studies, signed jobs and decisions as JSON that an auditor can read, with hashes and signatures in hex.
 /// </summary>
 public static class StudyJson
 {

@@ -10,7 +10,7 @@ using ProtoBytes = Google.Protobuf.ByteString;
 
 namespace FedActors.Infrastructure.Storage;
 
-/// <summary>Writes and reads one type of value after its field's tag.</summary>
+/// <summary>Encodes and decodes one type of value following its Protobuf field tag.</summary>
 /// <param name="Name">The name in the golden schema.</param>
 public sealed record ValueCodec(
     string Name, WireFormat.WireType Kind, Action<CodedOutputStream, object> Write, Func<CodedInputStream, object> Read)

@@ -9,8 +9,8 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Infrastructure.Transport;
 
 /// <summary>
-/// Decides who may connect to this node in the cluster: the nodes of the hub, and the hospitals that the hub lists.
-/// Akka hands it to <see cref="ClusterTransport"/> as part of the actor system's setup. Thread-safe.
+/// Decides who may connect to this cluster node, namely the hub's nodes and the hospitals that the hub lists. Akka
+/// passes it to <see cref="ClusterTransport"/> as part of the actor system's setup. Thread-safe.
 /// </summary>
 public sealed class ClusterAdmission(HubClusterOptions options, MemberIdentity identity, TimeProvider clock) : Setup
 {

@@ -3,7 +3,7 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Infrastructure.Transport;
 
-/// <summary>One end of a connection in the cluster.</summary>
+/// <summary>One end of a cluster connection.</summary>
 /// <param name="Name">The name in the node's certificate. All nodes of the hub share one.</param>
 /// <param name="Role">The role that the members file gives that name: hub or hospital.</param>
 /// <param name="Address">The node's <c>cluster.self</c>, with Akka's protocol and system name.</param>

@@ -1,6 +1,6 @@
 namespace FedActors.Infrastructure.Transport;
 
-/// <summary>What a node does in the hub's cluster.</summary>
+/// <summary>A node's role in the hub's cluster.</summary>
 public static class ClusterRole
 {
     /// <summary>The role of nodes that may lead.</summary>

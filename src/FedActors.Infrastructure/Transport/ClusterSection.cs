@@ -6,7 +6,7 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Infrastructure.Transport;
 
-/// <summary>Reads the section <c>cluster</c> of a hub or a hospital.</summary>
+/// <summary>Reads the <c>cluster</c> section of a hub's or hospital's configuration.</summary>
 public static class ClusterSection
 {
     /// <summary>Null if the node is in no cluster.</summary>

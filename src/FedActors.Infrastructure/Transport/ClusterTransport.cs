@@ -19,9 +19,10 @@ using Google.Protobuf;
 namespace FedActors.Infrastructure.Transport;
 
 /// <summary>
-/// Carries Akka.Remote's frames over TLS, and checks each one before Akka reads it. Akka's own TCP transport does not
-/// tell which certificate a frame came with, so any peer could claim any address. Here, <see cref="ClusterAdmission"/>
-/// decides who may connect, and <see cref="FrameAllowlist"/> what they may send. A refusal ends the connection.
+/// An Akka.Remote transport that carries frames over TLS and checks each one before Akka reads it. Akka's own TCP
+/// transport does not report which certificate a frame came with, so any peer could claim any address. Here,
+/// <see cref="ClusterAdmission"/> decides who may connect and <see cref="FrameAllowlist"/> what they may send, and a
+/// violation closes the connection.
 /// </summary>
 internal sealed class ClusterTransport : Akka.Remote.Transport.Transport
 {

@@ -1,8 +1,8 @@
 namespace FedActors.Infrastructure.Transport;
 
 /// <summary>
-/// Limits open connections. A new connection always gets a place. If there is none, the peer with the most connections
-/// loses its oldest one. So connections that stay open and silent lock nobody out. Thread-safe.
+/// Limits the number of open connections. A new connection is always accepted: if there is no room, the peer with the
+/// most connections loses its oldest, so idle connections cannot lock anyone out. Thread-safe.
 /// </summary>
 /// <param name="each">The most connections of one peer.</param>
 /// <param name="inAll">The most connections of all peers together.</param>

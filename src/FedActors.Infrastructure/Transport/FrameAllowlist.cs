@@ -9,9 +9,9 @@ using ByteString = Google.Protobuf.ByteString;
 namespace FedActors.Infrastructure.Transport;
 
 /// <summary>
-/// The one list of frames that may pass between two nodes of the cluster: who may send which message to which actor.
-/// The check must come before Akka reads a frame, because Akka resolves a manifest as a .NET type before any serializer
-/// can refuse it, and its <c>untrusted-mode</c> lets <c>Kill</c> and most system messages through.
+/// The single allowlist for frames between cluster nodes, specifying who may send which message to which actor. It must
+/// be checked before Akka reads a frame, because Akka resolves a manifest to a .NET type before any serializer can
+/// reject it, and its <c>untrusted-mode</c> lets <c>Kill</c> and most system messages through.
 /// </summary>
 /// <remarks>The field numbers come from Akka.NET's <c>WireFormats.proto</c>, <c>ContainerFormats.proto</c> and
 /// <c>ClusterMessages.proto</c>. Gossip is unsigned, so only its size can be checked, and not its truth.</remarks>

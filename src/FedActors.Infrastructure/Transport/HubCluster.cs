@@ -14,8 +14,8 @@ using Member = Akka.Cluster.Member;
 namespace FedActors.Infrastructure.Transport;
 
 /// <summary>
-/// The Akka cluster of a hub: its nodes, and the hospitals that are members. They talk through
-/// <see cref="ClusterTransport"/>, which authenticates both ends and checks each frame.
+/// A hub's Akka cluster, consisting of its nodes and any hospitals that join as members. They communicate through
+/// <see cref="ClusterTransport"/>, which authenticates both ends and checks every frame.
 /// </summary>
 public static class HubCluster
 {

@@ -4,7 +4,9 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Infrastructure.Transport;
 
-/// <summary>A node's settings for the hub's cluster. One of the nodes that may lead runs the hub.</summary>
+/// <summary>
+/// A node's settings for the hub's cluster. The hub is run by one of the nodes that are eligible to lead.
+/// </summary>
 /// <param name="Nodes">The addresses of the nodes that may lead: one, or at least three.</param>
 /// <param name="Self">This node's address. It is in <paramref name="Nodes"/> if this node may lead.</param>
 /// <param name="Listen">The address to listen on. Empty for the host of <paramref name="Self"/>.</param>

@@ -1,6 +1,6 @@
 namespace FedActors.Infrastructure.Transport;
 
-/// <summary>The HTTP headers of the hub's port for hospitals.</summary>
+/// <summary>The HTTP headers used on the hub's port for hospitals.</summary>
 public static class HubHeaders
 {
     /// <summary>Names the kind of message in a request or response.</summary>

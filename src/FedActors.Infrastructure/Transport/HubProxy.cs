@@ -4,7 +4,8 @@ using FedActors.Infrastructure.Storage;
 
 namespace FedActors.Infrastructure.Transport;
 
-/// <summary>The proxy between a hospital and its hub, and the login. The node file wins over the system's settings.
+/// <summary>
+/// The proxy between a hospital and its hub, with its credentials. The node file takes precedence over system settings.
 /// </summary>
 /// <exception cref="Protocol.Faults.FaultException">FA-7136: the proxy's password cannot be read.</exception>
 public sealed class HubProxy(ProxyOptions options) : IWebProxy, ICredentials

@@ -7,8 +7,7 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Infrastructure.Transport;
 
-/// <summary>Makes HTTP clients for the hub's port: TLS with certificates on both sides, through a proxy if needed.
-/// </summary>
+/// <summary>Creates HTTP clients for the hub's port, using mutual TLS and a proxy if needed.</summary>
 public static class HubTls
 {
     /// <summary>A hospital replaces each connection after this time.</summary>

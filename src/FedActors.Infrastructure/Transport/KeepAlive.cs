@@ -2,7 +2,9 @@ using System.Net.Sockets;
 
 namespace FedActors.Infrastructure.Transport;
 
-/// <summary>Lets the operating system notice that the other machine of a connection has vanished.</summary>
+/// <summary>
+/// Enables keep-alive so that the operating system notices when the other end of a connection has vanished.
+/// </summary>
 public static class KeepAlive
 {
     private const int SecondsBeforeProbes = 10;

@@ -2,8 +2,10 @@ using FedActors.Infrastructure.Hocon;
 
 namespace FedActors.Infrastructure.Transport;
 
-/// <summary>One request or stream, and the node that <see cref="LeaderLocator"/> has chosen for it. Dispose it when the
-/// request ends.</summary>
+/// <summary>
+/// One request or stream, together with the node that <see cref="LeaderLocator"/> chose for it. Dispose it when the
+/// request ends.
+/// </summary>
 public sealed class LeaderCall : IDisposable
 {
     private readonly ITimer? _watch;

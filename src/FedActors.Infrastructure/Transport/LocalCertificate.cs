@@ -4,8 +4,8 @@ using FedActors.Infrastructure.Membership;
 namespace FedActors.Infrastructure.Transport;
 
 /// <summary>
-/// This member's certificate with its private key, for TLS. After the office has renewed it, new connections
-/// use the new one. Thread-safe.
+/// This member's TLS certificate and private key. Once the office has renewed it, new connections use the renewed
+/// certificate. Thread-safe.
 /// </summary>
 public sealed class LocalCertificate(MemberIdentity identity)
 {

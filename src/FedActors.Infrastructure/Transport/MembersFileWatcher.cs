@@ -8,8 +8,8 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Infrastructure.Transport;
 
 /// <summary>
-/// Applies a members file that somebody has imported into the node's identity folder. Reports each newer file, whether
-/// it came from there or over the network. Parent: the node's system. Children: none.
+/// An actor that applies any members file imported into the node's identity folder, and reports each newer file,
+/// whether it was imported or arrived over the network. Parent: the node's system. Children: none.
 /// </summary>
 public sealed class MembersFileWatcher : ReceiveActor, IWithTimers
 {

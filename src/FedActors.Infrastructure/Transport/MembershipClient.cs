@@ -8,8 +8,9 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Infrastructure.Transport;
 
 /// <summary>
-/// Sends requests for the office to the hub, and fetches members files from it. Both are public and signed. So any hub
-/// certificate from the office is good enough here, and a member can learn that the hub has a new key.
+/// Sends membership requests to the hub for the office, and downloads members files from it. Both are public and
+/// signed, so any hub certificate issued by the office is acceptable here, which lets a member learn that the hub has a
+/// new key.
 /// </summary>
 public sealed class MembershipClient : IDisposable
 {

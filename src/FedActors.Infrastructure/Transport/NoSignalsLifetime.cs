@@ -2,8 +2,10 @@ using Microsoft.Extensions.Hosting;
 
 namespace FedActors.Infrastructure.Transport;
 
-/// <summary>The lifetime of a web server inside a node. Signals belong to the node's host: a port must stay open until
-/// the node has handed over its work.</summary>
+/// <summary>
+/// A host lifetime that ignores signals, for web servers embedded in a node. Signals are handled by the node's own
+/// host, because ports must stay open until the node has handed over its work.
+/// </summary>
 public sealed class NoSignalsLifetime : IHostLifetime
 {
     /// <inheritdoc/>

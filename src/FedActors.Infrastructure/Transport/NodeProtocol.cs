@@ -5,8 +5,8 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Infrastructure.Transport;
 
 /// <summary>
-/// A hub node ↔ the monitor of any node in the cluster. The answers are unsigned, and only inform operators and the
-/// choice of a leader.
+/// The readiness messages between a hub node and the monitor on any cluster node. The answers are unsigned, and are
+/// used only to inform operators and the choice of a leader.
 /// <code>
 ///   hub node                               monitor
 ///      │ ── ReadinessRequested ─────────────▶ │

@@ -5,7 +5,7 @@ using FedActors.Infrastructure.Hocon;
 namespace FedActors.Infrastructure.Transport;
 
 /// <summary>
-/// What a hub's node tells a member about itself, as JSON at <c>GET /v1/status</c>. It only decides which nodes the
+/// The status that a hub node reports to members as JSON at <c>GET /v1/status</c>. It determines only which nodes a
 /// member talks to, so it needs no signature beyond TLS.
 /// </summary>
 /// <param name="Term">Grows with each change of the leader. Null if this node does not lead.</param>

@@ -5,8 +5,8 @@ using FedActors.Protocol.Messages;
 namespace FedActors.Infrastructure.Transport;
 
 /// <summary>
-/// The messages that one end sends and repeats until the other end confirms them, also in a new session. The hub also
-/// repeats the last message of each open conversation, because a hospital that restarted has forgotten the question.
+/// Holds outgoing messages and resends them until the other end acknowledges them, even across sessions. The hub also
+/// resends the last message of each open conversation, because a restarted hospital will have forgotten the request.
 /// </summary>
 /// <param name="keepsLast">Whether this is the hub's end.</param>
 /// <param name="limit">The most messages. Beyond this number, the oldest ones are dropped.</param>

@@ -4,8 +4,8 @@ using static Google.Protobuf.WireFormat;
 namespace FedActors.Infrastructure.Transport;
 
 /// <summary>
-/// The fields of a Protobuf message whose generated class is internal to Akka. Akka would merge a field that occurs
-/// twice, and so read something other than what was checked. Reading such a field here throws instead.
+/// Reads the fields of a Protobuf message whose generated class is internal to Akka. It throws on a duplicate field,
+/// which Akka would merge and so read differently from what was checked.
 /// </summary>
 /// <remarks>Every member throws <see cref="InvalidProtocolBufferException"/> or <see cref="InvalidDataException"/> if
 /// the bytes are malformed. A field that is missing has its default value.</remarks>

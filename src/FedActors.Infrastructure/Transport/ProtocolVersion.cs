@@ -4,8 +4,8 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Infrastructure.Transport;
 
 /// <summary>
-/// The version of all messages between nodes. Two nodes compare it before they begin a session, and work together only
-/// if it is equal. This guards against a mistake, not against a dishonest peer.
+/// The version of the messages between nodes. Two nodes compare versions before starting a session, and proceed only if
+/// they match. This guards against mistakes, not against dishonest peers.
 /// </summary>
 public static class ProtocolVersion
 {

@@ -6,8 +6,9 @@ using Akka.Serialization;
 namespace FedActors.Infrastructure.Transport;
 
 /// <summary>
-/// Replaces Akka's fallback serializer, whose JSON can name any type to create. A journal therefore stores and reads
-/// only the events that have a serializer of our own. On the network, <see cref="FrameAllowlist"/> does that job.
+/// Replaces Akka's fallback JSON serializer, which can instantiate any type that its input names, so that a journal
+/// stores and reads only events with one of our own serializers. On the network, <see cref="FrameAllowlist"/> serves
+/// the same purpose.
 /// </summary>
 internal sealed class RefusingJson(ExtendedActorSystem system) : Serializer(system)
 {

@@ -6,8 +6,8 @@ using static FedActors.Infrastructure.Transport.SessionProtocol;
 namespace FedActors.Infrastructure.Transport;
 
 /// <summary>
-/// One end of a session. Splits outgoing messages into numbered, signed pieces. Checks incoming pieces and joins them.
-/// Drops every piece that the other end did not sign.
+/// One end of a session. It splits outgoing messages into numbered, signed pieces, and verifies and reassembles
+/// incoming ones, dropping any piece that the other end did not sign.
 /// </summary>
 /// <param name="isHospital">Whether this end started the session, as a hospital does.</param>
 /// <param name="cap">The size limit in bytes for a message from the other end.</param>
@@ -70,7 +70,7 @@ public sealed class SessionEndpoint(
     }
 }
 
-/// <summary>The result of receiving a piece.</summary>
+/// <summary>The outcome of receiving one piece of a session message.</summary>
 public abstract record SessionStep
 {
     private SessionStep() { }

@@ -5,8 +5,8 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Infrastructure.Transport;
 
 /// <summary>
-/// Counts how often a hospital has lost its session in quick succession. Two nodes with the same key take the session
-/// from each other again and again.
+/// Counts how often a hospital has lost its session in quick succession, which happens when two nodes with the same key
+/// keep taking the session from each other.
 /// </summary>
 public sealed class SessionLossCounter
 {

@@ -7,9 +7,9 @@ using FedActors.Protocol.Randomness;
 namespace FedActors.Infrastructure.Transport;
 
 /// <summary>
-/// A hospital's HubConnection ↔ the hub's hospital gateway. Every other message between the two travels in an envelope
-/// of this protocol. The hospital asks each question, as an HTTPS request or as a message to the hub's cluster. So the
-/// hub never connects to a hospital.
+/// The session messages between a hospital's HubConnection and the hub's hospital gateway, whose envelopes carry all
+/// other messages between the two. The hospital initiates every exchange, as an HTTPS request or a message to the hub's
+/// cluster, so the hub never connects to a hospital.
 /// <code>
 ///   hub connection                           gateway
 ///      │ ── SessionHello ────────────────────▶ │
@@ -21,8 +21,8 @@ namespace FedActors.Infrastructure.Transport;
 ///      │ ◀────────────────────────── Mail ──── │   signed messages, repeated until the next question confirms them
 ///      │ ◀──────── Broken or NotLeading ────── │   in reply to any question
 /// </code>
-/// TLS proves that a peer belongs to the federation. The signature proves who sent a message, on any connection. Two
-/// nodes of a hub use the same envelopes, and confirm them with <see cref="Heartbeat"/>.
+/// TLS proves that a peer belongs to the federation, while the signature proves who sent a message, on any connection.
+/// Hub nodes use the same envelopes between themselves, and acknowledge them with <see cref="Heartbeat"/>.
 /// </summary>
 public static class SessionProtocol
 {

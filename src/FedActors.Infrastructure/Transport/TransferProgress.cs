@@ -3,8 +3,8 @@ using System.Globalization;
 namespace FedActors.Infrastructure.Transport;
 
 /// <summary>
-/// Tells people how far the transfer of a large file is: at its start, every five seconds, and at its end. It says
-/// nothing about a small file. Not thread-safe.
+/// Reports the progress of a large file transfer at the start, every five seconds and at the end. Small files are not
+/// reported. Not thread-safe.
 /// </summary>
 /// <param name="activity">The start of each line, such as "Downloading the model".</param>
 /// <param name="say">Receives each line.</param>

@@ -4,7 +4,7 @@ using static FedActors.Infrastructure.Transport.SessionProtocol;
 
 namespace FedActors.Infrastructure.Transport;
 
-/// <summary>Every record that may cross between two nodes.</summary>
+/// <summary>The schema of every record that may be sent between nodes.</summary>
 public static class WireSchema
 {
     public static RecordSchema Records { get; } = new(

@@ -10,10 +10,11 @@ using Google.Protobuf;
 namespace FedActors.Infrastructure.Transport;
 
 /// <summary>
-/// Serializes the messages between a federation's nodes as Protobuf. Handles only the records in
-/// <see cref="WireSchema"/>. Refuses a message that does not fit a frame: Akka would drop it with a log line at the
-/// sender, and the receiver would wait. <see cref="FrameAllowlist"/> lets only the session protocol's messages through.
-/// All others travel in signed envelopes, so a peer can only talk to the actor at the end of its session.
+/// Serializes messages between a federation's nodes as Protobuf, and handles only the records in
+/// <see cref="WireSchema"/>. It rejects a message that does not fit in a frame, which Akka would otherwise drop with a
+/// log entry at the sender, leaving the receiver waiting. <see cref="FrameAllowlist"/> admits only session protocol
+/// messages. All others travel in signed envelopes, so a peer can talk only to the actor at the other end of its
+/// session.
 /// </summary>
 public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {

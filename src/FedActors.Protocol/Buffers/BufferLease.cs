@@ -1,9 +1,9 @@
 namespace FedActors.Protocol.Buffers;
 
 /// <summary>
-/// Lets the transport read bytes whose owner will use their memory again. A hospital opens the next sum in the memory
-/// of its last upload. The hub can delay that upload as long as it likes, and must not get the open sum instead. So
-/// each read announces itself, and none begins after the loan has ended. Thread-safe.
+/// Lends the transport a buffer that its owner will reuse. A hospital decrypts the next sum into the memory of its last
+/// upload, and a hub that delays that upload must not receive the decrypted sum instead. Every read therefore registers
+/// itself, and none can start after the lease has ended. Thread-safe.
 /// </summary>
 public sealed class BufferLease
 {

@@ -1,8 +1,10 @@
 namespace FedActors.Protocol.Buffers;
 
-/// <summary>The collector notices large garbage late, and a node's machine may have little more memory than its model
-/// needs. A collection is expensive, because the next large array must get new pages. So a round that only reuses its
-/// job's buffers causes none.</summary>
+/// <summary>
+/// Forces a garbage collection to free large arrays, because the runtime reclaims them late and a node may have little
+/// more memory than its model needs. Collecting is expensive, since the next large array then needs fresh pages, so a
+/// round that only reuses its job's buffers never triggers it.
+/// </summary>
 public static class LargeObjectCollector
 {
     /// <summary>Shorter arrays are left to the collector.</summary>

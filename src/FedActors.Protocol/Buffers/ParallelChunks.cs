@@ -1,6 +1,6 @@
 namespace FedActors.Protocol.Buffers;
 
-/// <summary>Spreads the work on a long vector over all cores.</summary>
+/// <summary>Splits work on a long vector into chunks and runs them on all cores.</summary>
 internal static class ParallelChunks
 {
     /// <summary>The length of each tile but the last, in bytes.</summary>

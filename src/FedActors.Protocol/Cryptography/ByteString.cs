@@ -1,8 +1,8 @@
 namespace FedActors.Protocol.Cryptography;
 
 /// <summary>
-/// Immutable bytes in a network message or a journal. Two values with the same bytes are equal. The text form shows
-/// only the length, never the content. The default value is empty.
+/// An immutable byte sequence with value equality, for network messages and journals. Its text form shows only the
+/// length, never the content. The default value is empty.
 /// </summary>
 public readonly struct ByteString : IEquatable<ByteString>
 {

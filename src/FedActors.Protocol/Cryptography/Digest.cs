@@ -3,8 +3,9 @@ using System.Security.Cryptography;
 
 namespace FedActors.Protocol.Cryptography;
 
-/// <summary>A SHA-256 hash. It identifies a model, a plan or a blob by its bytes. The text form has 64 lower-case hex
-/// digits.</summary>
+/// <summary>
+/// A SHA-256 hash that identifies a model, plan or blob by its content. Its text form is 64 lower-case hex digits.
+/// </summary>
 public readonly record struct Digest
 {
     public const int Size = 32;

@@ -17,7 +17,7 @@ namespace FedActors.Protocol.Cryptography;
 //            Counter mode can begin at any block, so each core masks its own tiles.
 //  Proof:    MaskStream.md
 
-/// <summary>Adds and removes masks.</summary>
+/// <summary>Adds pseudorandom masks to a vector for secure aggregation, or removes them.</summary>
 public static class MaskStream
 {
     /// <summary>Bytes in a key.</summary>

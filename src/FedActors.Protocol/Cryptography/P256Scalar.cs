@@ -3,7 +3,7 @@ using FedActors.Protocol.Randomness;
 
 namespace FedActors.Protocol.Cryptography;
 
-/// <summary>Draws P-256 private keys from a random source. A test can repeat them with a seeded source.</summary>
+/// <summary>Generates P-256 private keys from a random source, so that tests can reproduce them from a seed.</summary>
 internal static class P256Scalar
 {
     public const int Size = 32;

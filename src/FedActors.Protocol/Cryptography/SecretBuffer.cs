@@ -10,7 +10,7 @@ namespace FedActors.Protocol.Cryptography;
 //            protect swap files and core dumps (a hospital node disables both).
 
 /// <summary>
-/// Pinned bytes that are zeroed on disposal. The class has no text or serialized form.
+/// Holds secret bytes in pinned memory and zeroes them on disposal. It deliberately has no text or serialized form.
 /// </summary>
 public sealed class SecretBuffer : IDisposable
 {

@@ -8,9 +8,10 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Exchanges;
 
-/// <summary>The client's masking step of secure aggregation: one hospital's keys for one attempt at a round. It holds
-/// a seed for the pairwise mask with each other hospital. The keys mask one vector, and are then erased. Not
-/// thread-safe.</summary>
+/// <summary>
+/// The client's masking step in secure aggregation. It holds one hospital's keys for one attempt at a round, including
+/// a pairwise mask seed for every other hospital. The keys mask a single vector and are then erased. Not thread-safe.
+/// </summary>
 public sealed class AttemptKeys : IDisposable
 {
     private readonly Dictionary<HospitalId, SecretKey> _seeds = [];

@@ -19,10 +19,10 @@ using static FedActors.Protocol.Messages.RoundProtocol;
 namespace FedActors.Protocol.Exchanges;
 
 /// <summary>
-/// The client's side of secure aggregation with dropout recovery. The constructor deals the secret shares. The three
-/// <c>Answer</c> methods are the later phases: upload the masked vector, sign the list of survivors, and release
-/// shares. A repeated request gets the same answer. Each method throws <see cref="FaultException"/> if it refuses a
-/// request. The attempt is then over: dispose it. Not thread-safe.
+/// The client side of secure aggregation with dropout recovery. The constructor deals the secret shares, and the three
+/// <c>Answer</c> methods handle the later phases: uploading the masked vector, signing the survivor list and releasing
+/// shares. A repeated request receives the same answer. A method that refuses a request throws
+/// <see cref="FaultException"/>, after which the attempt is over and must be disposed. Not thread-safe.
 /// </summary>
 public sealed class GuardedAttempt : IDisposable
 {

@@ -14,8 +14,10 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Exchanges;
 
-/// <summary>One hospital's part of the <see cref="KeyProtocol"/>. An object serves one <see cref="Announcement"/>, and
-/// at most one list of members. Not thread-safe.</summary>
+/// <summary>
+/// One hospital's side of the <see cref="KeyProtocol"/>. Each instance handles one <see cref="Announcement"/> and at
+/// most one member list. Not thread-safe.
+/// </summary>
 public sealed class KeyExchange : IDisposable
 {
     private readonly HybridKey _key;

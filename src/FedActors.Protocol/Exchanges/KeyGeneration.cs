@@ -13,7 +13,9 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Exchanges;
 
-/// <summary>What a hospital has agreed with the other members of a key generation. Not thread-safe.</summary>
+/// <summary>
+/// The key material that a hospital has agreed with the other members in one key exchange. Not thread-safe.
+/// </summary>
 public sealed class KeyGeneration : IDisposable
 {
     /// <summary>An offer may skip this many serials. Each costs a hash for each member.</summary>

@@ -15,8 +15,10 @@ using static FedActors.Protocol.Messages.RoundProtocol;
 
 namespace FedActors.Protocol.Exchanges;
 
-/// <summary>The last step of secure aggregation with dropout recovery. The hub reconstructs one secret of each hospital
-/// from the survivors' Shamir shares, and removes the masks that have not cancelled in the sum.</summary>
+/// <summary>
+/// The final step of secure aggregation with dropout recovery. The hub reconstructs one secret per hospital from the
+/// survivors' Shamir shares, and removes the masks that did not cancel in the sum.
+/// </summary>
 /// <param name="Invited">The invited hospitals, sorted. A holder's share has its position in this list.</param>
 /// <param name="Dealers">The hospitals that have dealt shares, sorted.</param>
 /// <param name="Survivors">The hospitals whose vectors are in the sum, sorted.</param>

@@ -4,9 +4,11 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Exchanges;
 
-/// <summary>The hub's accumulator in secure aggregation: the modular sum of masked vectors, and of their tags. Addition
-/// is exact, so the order does not matter. If the words of the vectors are in a <see cref="RunningSum"/> already, only
-/// their tags are added here. Not thread-safe.</summary>
+/// <summary>
+/// The hub's accumulator in secure aggregation: the modular sum of masked vectors and their tags. Addition is exact, so
+/// order does not matter. If the vectors' words are already in a <see cref="RunningSum"/>, only their tags are added
+/// here. Not thread-safe.
+/// </summary>
 public sealed class VectorSum(int wordBits, int bytes)
 {
     private byte[]? _words;

@@ -4,8 +4,8 @@ using System.Text.Json.Serialization;
 namespace FedActors.Protocol.Faults;
 
 /// <summary>
-/// One error that a person can fix: its number, what happened, where, and what to do. The texts can contain files,
-/// lines, keys, hospitals and the rejected value. They never contain an update, a secret key or a patient's row.
+/// An error that a user can fix: its number, what happened, where, and what to do next. The text may mention files,
+/// lines, keys, hospitals and the rejected value, but never a model update, a secret key or a patient's row.
 /// </summary>
 /// <param name="Number">The number of the error's section in <c>docs/reference/errors.md</c>.</param>
 /// <param name="What">What happened, in one or two sentences.</param>
@@ -28,7 +28,9 @@ public sealed record Fault(FaultNumber Number, string What, string Where, string
         Where.Length == 0 ? $"{Code}: {What} {Fix}" : $"{Code}: {What} ({Where}) {Fix}";
 }
 
-/// <summary>Stops an operation because of errors that the user can fix. Contains all errors that were found.</summary>
+/// <summary>
+/// Aborts an operation because of errors that the user can fix, and carries all the errors that were found.
+/// </summary>
 public class FaultException : FedActorsException
 {
     /// <param name="faults">At least one.</param>
@@ -47,7 +49,7 @@ public class FaultException : FedActorsException
     public ExitCode ExitCode => Faults[0].ExitCode;
 }
 
-/// <summary>Exit codes of both programs. Never change them: scripts depend on them.</summary>
+/// <summary>The exit codes of both programs. Scripts depend on them, so they must never change.</summary>
 public enum ExitCode
 {
     Done = 0,
@@ -59,6 +61,8 @@ public enum ExitCode
     VerificationFailed = 6,
 }
 
-/// <summary>A script or a network has failed at a hospital, which leaves the round. The fault goes to the hub, so it
-/// holds nothing of a patient.</summary>
+/// <summary>
+/// Thrown when a script or network fails at a hospital, which then leaves the round. The error is sent to the hub, so
+/// it contains no patient data.
+/// </summary>
 public sealed class HospitalFailedException(Fault fault) : FaultException(fault);

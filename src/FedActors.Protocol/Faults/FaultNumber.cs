@@ -1,10 +1,10 @@
 namespace FedActors.Protocol.Faults;
 
 /// <summary>
-/// One kind of fault: its number, and the exit code of a program that it ends. Both travel together, so no receiver
-/// has to guess. The code that finds a fault declares it as a static field, in a class whose name ends with Faults. The
-/// field's <c>summary</c> says what happened and its <c>remedy</c> what to do. <c>docs/reference/errors.md</c> is
-/// generated from them.
+/// Identifies a kind of error by its number and the exit code that it causes. The two travel together, so that no
+/// receiver has to guess. Declare each one as a static field near the code that detects the error, in a class whose
+/// name ends with Faults. The field's <c>summary</c> says what happened and its <c>remedy</c> what to do, and
+/// <c>docs/reference/errors.md</c> is generated from both.
 /// </summary>
 /// <param name="Value">Numbers can be added but never changed. 1xxx job file and command line, 2xxx data, 3xxx storage,
 /// 4xxx rounds, 5xxx secure aggregation, 6xxx privacy, 7xxx nodes and network, 8xxx rehearsals and studies, 9xxx faults

@@ -15,7 +15,7 @@ namespace FedActors.Protocol.Identity;
 //            f64: IEEE 754 bits. Text: UTF-8.
 //  Lists:    a u32 count, then the fields of the items.
 
-/// <summary>Writes one structure in canonical encoding, to hash or to store.</summary>
+/// <summary>Writes a structure in the canonical encoding, for hashing or storage.</summary>
 public sealed class CanonicalWriter : IDisposable
 {
     private const int FewFields = 4096;                                         // bytes; enough for most structures

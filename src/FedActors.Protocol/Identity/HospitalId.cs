@@ -5,8 +5,8 @@ using FedActors.Protocol.Cryptography;
 namespace FedActors.Protocol.Identity;
 
 /// <summary>
-/// A hospital's name: 1 to 200 characters on one line. A simulation takes the name from the patients' table, as it is
-/// written there. The members of a federation have <see cref="IsPlain">plain</see> names.
+/// A hospital's name: 1 to 200 characters on one line. Simulations take names verbatim from the patient table, whereas
+/// federation members have <see cref="IsPlain">plain</see> names.
 /// </summary>
 public readonly record struct HospitalId : IComparable<HospitalId>
 {

@@ -1,6 +1,6 @@
 namespace FedActors.Protocol.Identity;
 
-/// <summary>What a member of a federation is. Journals hold its numbers.</summary>
+/// <summary>A federation member's role. The numeric values are stored in journals.</summary>
 public enum Role
 {
     Hub = 1,

@@ -5,8 +5,8 @@ using FedActors.Protocol.Randomness;
 namespace FedActors.Protocol.Identity;
 
 /// <summary>
-/// The signing key of a hospital or of the coordinator: ECDSA P-256 with SHA-256. The private key stays in the
-/// platform's key object. This class never returns it. The class is thread-safe.
+/// A hospital's or the coordinator's signing key: ECDSA P-256 with SHA-256. The private key stays inside the platform's
+/// key object and is never exposed. Thread-safe.
 /// </summary>
 public sealed class SigningKey : IDisposable
 {

@@ -5,10 +5,7 @@ using FedActors.Protocol.Cryptography;
 
 namespace FedActors.Protocol.Identity;
 
-/// <summary>
-/// The ECDSA P-256 public key of a hospital or of the coordinator. Two values with the same key are equal. The class is
-/// thread-safe.
-/// </summary>
+/// <summary>A hospital's or the coordinator's ECDSA P-256 public key, with value equality. Thread-safe.</summary>
 public sealed class SigningPublicKey : IEquatable<SigningPublicKey>
 {
     // The platform's key objects are not thread-safe, and creating one takes as long as two verifications. So unused

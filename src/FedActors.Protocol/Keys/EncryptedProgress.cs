@@ -6,7 +6,9 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Protocol.Keys;
 
-/// <summary>What one hospital tells the researchers of a running job. The hub stores it, and cannot read it.</summary>
+/// <summary>
+/// A hospital's progress report to the researchers of a running job. The hub stores it but cannot read it.
+/// </summary>
 /// <param name="Round">The newest round that the progress report describes; 0 if it explains a refusal.</param>
 /// <param name="Boxes">The progress report's key, for each reader.</param>
 /// <param name="Content">Encrypted: the hospital's signature, and then the text.</param>
@@ -36,8 +38,10 @@ public sealed record EncryptedProgress(
         new CanonicalWriter("FA/letter/v1").Digest(job).Hospital(hospital).Int32(round).Bytes(text).ToDigest();
 }
 
-/// <summary>Writes a hospital's progress reports about one job to a fixed set of readers. All progress reports have the
-/// same key, so only the first one costs a key agreement.</summary>
+/// <summary>
+/// Encrypts a hospital's progress reports on one job for a fixed set of readers. All reports share one key, so only the
+/// first needs a key agreement.
+/// </summary>
 public sealed class ProgressEncryptor : IDisposable
 {
     private readonly Digest _job;

@@ -11,7 +11,7 @@ using FedActors.Protocol.Randomness;
 
 namespace FedActors.Protocol.Keys;
 
-/// <summary>The private half of a hybrid key. Not thread-safe.</summary>
+/// <summary>The private half of a hybrid P-256 and ML-KEM key pair. Not thread-safe.</summary>
 public sealed class HybridKey : IDisposable
 {
     /// <summary>The P-256 scalar, and then the seed of ML-KEM.</summary>
@@ -89,7 +89,9 @@ public sealed class HybridKey : IDisposable
     }
 }
 
-/// <summary>The public half of a <see cref="HybridKey"/>. A peer's bytes are checked when they are used.</summary>
+/// <summary>
+/// The public half of a <see cref="HybridKey"/>. Bytes received from a peer are validated when they are used.
+/// </summary>
 /// <param name="Curve">A point of P-256: X || Y, 64 bytes.</param>
 /// <param name="Lattice">An ML-KEM-768 encapsulation key: 1,184 bytes.</param>
 public sealed record HybridPublicKey(ByteString Curve, ByteString Lattice)

@@ -14,7 +14,9 @@ using Org.BouncyCastle.Security;
 
 namespace FedActors.Protocol.Keys;
 
-/// <summary>The only code that uses BouncyCastle. A private key is its seed.</summary>
+/// <summary>
+/// Wraps ML-KEM key encapsulation, and is the only code that uses BouncyCastle. A private key is stored as its seed.
+/// </summary>
 internal static class MlKem
 {
     /// <summary>The bytes of d and z of FIPS 203.</summary>

@@ -3,7 +3,8 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Protocol.Keys;
 
 /// <summary>
-/// A person whom the federation's office has admitted. The private keys stay on the person's machine.
+/// A user admitted by the federation's office (its certificate authority). Their private keys stay on their own
+/// machine.
 /// </summary>
 /// <param name="Name">A plain name. No other member has it.</param>
 public sealed record Person(string Name, Role Role, SigningPublicKey Key)

@@ -3,8 +3,10 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Protocol.Keys;
 
-/// <summary>The key to which hospitals encrypt progress and results for one person. The person signs it, and the
-/// members file carries it. So neither the office nor the hub can swap it.</summary>
+/// <summary>
+/// The public key to which hospitals encrypt progress reports and results for one user. The user signs it and the
+/// members file distributes it, so neither the office nor the hub can substitute another.
+/// </summary>
 public sealed record RecipientKey(HybridPublicKey Key, Signature Signature)
 {
     private const int MaxTextLength = 2000;

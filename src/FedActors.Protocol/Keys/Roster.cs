@@ -5,8 +5,8 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Protocol.Keys;
 
 /// <summary>
-/// The members of a federation: the coordinator's key and one key for each hospital. Every signature in the protocol is
-/// checked with these keys. A secure sum needs all its parties to agree on their keys, but not on other members.
+/// The federation's public keys, one for the coordinator and one per hospital, against which every signature in the
+/// protocol is verified. The parties to a secure sum must agree on each other's keys, but not on other members.
 /// </summary>
 public sealed class Roster
 {

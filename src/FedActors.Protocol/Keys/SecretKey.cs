@@ -5,7 +5,7 @@ using FedActors.Protocol.Randomness;
 
 namespace FedActors.Protocol.Keys;
 
-/// <summary>A symmetric key of 32 bytes. It is wiped on disposal, and has no text or serialized form.</summary>
+/// <summary>A 32-byte symmetric key that is wiped on disposal and has no text or serialized form.</summary>
 public sealed class SecretKey : IDisposable
 {
     public const int Size = 32;

@@ -5,8 +5,9 @@ using FedActors.Protocol.Randomness;
 
 namespace FedActors.Protocol.Keys;
 
-/// <summary>A key, encrypted to one person. Anybody can make such a wrapped key, so its content needs a
-/// signature.</summary>
+/// <summary>
+/// A key encrypted for one user. Anyone can create a wrapped key, so the content that it protects needs a signature.
+/// </summary>
 /// <param name="Reader">The <see cref="SigningPublicKey.Hash"/> of the person's signing key.</param>
 /// <param name="Point">The sender's P-256 key, which serves only this wrapped key.</param>
 /// <param name="Ciphertext">The ML-KEM ciphertext.</param>

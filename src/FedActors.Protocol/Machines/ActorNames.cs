@@ -1,6 +1,6 @@
 namespace FedActors.Protocol.Machines;
 
-/// <summary>How the names of the four main actors begin, in actor paths.</summary>
+/// <summary>The name prefixes of the four main actors, as they appear in actor paths.</summary>
 public static class ActorNames
 {
     public const string Coordinator = "coordinator";

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace FedActors.Protocol.Machines;
 
 /// <summary>
-/// The answer of a pure state to a command: the events to journal (possibly none), or a refusal. A refusal changes
+/// A pure state's response to a command: either the events to journal (possibly none), or a refusal, which changes
 /// nothing.
 /// </summary>
 public abstract record Decision<TEvent>

@@ -3,7 +3,9 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Protocol.Machines;
 
-/// <summary>Something that a host does for its machine. All hosts know the effects here. A machine may add its own.
+/// <summary>
+/// A side effect that a state machine asks its host to perform. Every host supports the effects declared here, and a
+/// state machine may add its own.
 /// </summary>
 public abstract record Effect
 {
@@ -29,7 +31,7 @@ public abstract record Effect
     public sealed record Log(Severity Severity, string Template, ImmutableArray<object?> Values) : Effect;
 }
 
-/// <summary>The level of a line in the log.</summary>
+/// <summary>The severity level of a log entry.</summary>
 public enum Severity
 {
     Info,

@@ -1,7 +1,9 @@
 namespace FedActors.Protocol.Machines;
 
-/// <summary>The sender or receiver of a message. A host adds its own kind of peer for senders that have no name here.
-/// A machine can only compare those and reply to them.</summary>
+/// <summary>
+/// A state machine's handle for the sender or receiver of a message. Hosts add their own kind of peer for senders that
+/// are not named here, which a state machine can only compare and reply to.
+/// </summary>
 public abstract record Peer
 {
     /// <summary>Messages to this peer are dropped.</summary>

@@ -3,7 +3,7 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Protocol.Machines;
 
-/// <summary>Collects the events and effects of one input.</summary>
+/// <summary>Collects the events and effects that a state machine produces for one input.</summary>
 public sealed class ReactionBuilder
 {
     private readonly List<object> _events = [];

@@ -3,7 +3,7 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Protocol.Machines;
 
-/// <summary>The inputs that a host itself gives its machine.</summary>
+/// <summary>Inputs that come from a state machine's host rather than from a peer.</summary>
 public static class Signal
 {
     /// <summary>The machine has followed its whole journal. This is its first input.</summary>

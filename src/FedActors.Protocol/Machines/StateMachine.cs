@@ -3,9 +3,9 @@ using System.Collections.Immutable;
 namespace FedActors.Protocol.Machines;
 
 /// <summary>
-/// The decisions of one actor. A machine has no clock, thread, disk or network: equal inputs give equal reactions. Its
-/// host writes the events of a reaction, and only then carries out the effects. The host is an actor on a node, and
-/// the fault simulator in the tests. Not thread-safe.
+/// The pure decision logic of one actor. A state machine has no clock, thread, disk or network, so the same inputs
+/// always produce the same reactions. Its host persists a reaction's events before performing the effects. On a node
+/// the host is an actor, and in tests it is the fault simulator. Not thread-safe.
 /// </summary>
 /// <remarks>A machine applies its events before they are written. So a host that cannot write them must throw the
 /// machine away, and recover a new one from the journal.</remarks>
@@ -51,7 +51,7 @@ public abstract class StateMachine : IDisposable
     protected abstract void React(object input, Peer sender);
 }
 
-/// <summary>What a host must do after an input.</summary>
+/// <summary>A state machine's response to one input: what its host must persist and do.</summary>
 /// <param name="Events">Written first, all or none.</param>
 /// <param name="Effects">Carried out in this order, once the events are durable.</param>
 public readonly record struct Reaction(ImmutableArray<object> Events, ImmutableArray<Effect> Effects);

@@ -4,7 +4,9 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Messages;
 
-/// <summary>All that the hub knows of a committed round. Nothing here follows from the sum's value.</summary>
+/// <summary>
+/// Everything that the hub knows about a committed round. None of it is derived from the sum's value.
+/// </summary>
 /// <param name="Included">The hospitals in the sum, sorted.</param>
 /// <param name="Dropped">The round's other participants, with the reasons.</param>
 public sealed record CommittedSum(RoundId Id, ImmutableArray<HospitalId> Included, ImmutableArray<Dropout> Dropped)

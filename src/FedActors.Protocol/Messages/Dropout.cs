@@ -4,7 +4,9 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Protocol.Messages;
 
-/// <summary>A hospital that is not in a round's sum, with the phase and the reason.</summary>
+/// <summary>
+/// A hospital that is missing from a round's sum, with the phase in which it dropped out and the reason.
+/// </summary>
 public sealed record Dropout(HospitalId Hospital, RoundPhase Phase, DropReason Reason, string Detail)
 {
     /// <inheritdoc cref="RoundProtocol.Declined.Number"/>

@@ -2,7 +2,7 @@ using FedActors.Protocol.Payloads;
 
 namespace FedActors.Protocol.Messages;
 
-/// <summary>A message that may have one large <see cref="Payload"/>.</summary>
+/// <summary>A message that may carry one large <see cref="Payload"/>.</summary>
 public interface ICarriesPayload : IRoundMessage
 {
     Payload GetPayload();

@@ -3,7 +3,9 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Messages;
 
-/// <summary>A message about one attempt at a round. The attempt after the last round collects the result.</summary>
+/// <summary>
+/// A message that belongs to one attempt at a round. An extra attempt after the last round collects the result.
+/// </summary>
 public interface IRoundMessage : IWireMessage
 {
     RoundId Id { get; }

@@ -7,14 +7,14 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Protocol.Messages;
 
 /// <summary>
-/// Coordinator ↔ HospitalAgent. The hospitals of a job agree on keys, which serve many rounds. See
-/// SecureAggregation.md.
+/// The key exchange messages between Coordinator and HospitalAgent, by which a job's hospitals agree on keys that last
+/// for many rounds. See SecureAggregation.md.
 /// <code>
 ///   coordinator                          hospital
-///      │ ── AnnouncementRequested ─────────────────▶ │
-///      │ ◀───────────────────────── Hello ─ │   or Declined
+///      │ ── AnnouncementRequested ───────▶ │
+///      │ ◀───────────── AnnouncementSent ─ │   or Declined
 ///      │ ── Members ─────────────────────▶ │
-///      │ ◀────────────────────────── Keys ─ │   or Declined
+///      │ ◀───────────────────────── Keys ─ │   or Declined
 ///      │ ── AllKeys ─────────────────────▶ │   the first offer follows at once
 /// </code>
 /// </summary>

@@ -9,18 +9,19 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Protocol.Messages;
 
 /// <summary>
-/// Coordinator ↔ HospitalAgent, after the last round. The hub relays a result that it cannot read.
+/// The messages between Coordinator and HospitalAgent after the last round, in which the hub relays a result that it
+/// cannot read.
 /// <code>
 ///   coordinator                          hospitals
-///      │ ── ResultRequested ────────────────▶ │   to one hospital
-///      │ ◀──────────────── ResultProposed ─ │   under a new key R
+///      │ ── ResultRequested ─────────────▶ │   to one hospital
+///      │ ◀─────────────── ResultProposed ─ │   under a new key R
 ///      │ ── ResultOffered ───────────────▶ │   to all: compute the result, compare, record, sign
-///      │ ◀──────────────── ResultAnswered ─ │
-///      │ ── ReleaseRequested ───────────────▶ │   to all that agree; later again, for a person's new key
-///      │ ◀────────────────────── Released ─ │   R for each researcher
+///      │ ◀─────────────── ResultAnswered ─ │
+///      │ ── ReleaseRequested ────────────▶ │   to all that agree; later again, for a person's new key
+///      │ ◀───────────────────── Released ─ │   R for each researcher
 ///      │ ── JobClosed ───────────────────▶ │   after the hub has journaled all this
 /// </code>
-/// A hospital may answer each question with <see cref="RoundProtocol.Declined"/>, and may ask for sums first.
+/// A hospital may answer any request with <see cref="RoundProtocol.Declined"/>, or ask for missing sums first.
 /// </summary>
 public static class ResultProtocol
 {

@@ -1,6 +1,6 @@
 namespace FedActors.Protocol.Messages;
 
-/// <summary>The phase of an attempt. Journals and records hold its numbers.</summary>
+/// <summary>The phase of an attempt at a round. The numeric values are stored in journals and records.</summary>
 public enum RoundPhase
 {
     NotOpened = 0,
@@ -30,7 +30,7 @@ public enum RoundPhase
     Aborted = 9,
 }
 
-/// <summary>Groups of phases.</summary>
+/// <summary>Named groups of round phases.</summary>
 public static class RoundPhases
 {
     public static bool IsOver(this RoundPhase phase) => phase is RoundPhase.Closed or RoundPhase.Aborted;

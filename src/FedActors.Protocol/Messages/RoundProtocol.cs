@@ -14,24 +14,24 @@ namespace FedActors.Protocol.Messages;
 /// <code>
 ///   supervisor                           hospital
 ///      │ ── Offered, with the last sum ──▶ │   decrypts and applies the sum, computes and masks its update
-///      │ ◀──────────────────────── Upload ─ │
+///      │ ◀─────────────────────── Upload ─ │
 /// </code>
 /// A guarded attempt survives dropouts:
 /// <code>
 ///      │ ── Offered, with the last sum ──▶ │
-///      │ ◀────────────────────────── Deal ─ │   secret shares
+///      │ ◀───────────────────────── Deal ─ │   secret shares
 ///      │ ── Inbox ───────────────────────▶ │
-///      │ ◀──────────────────────── Upload ─ │
+///      │ ◀─────────────────────── Upload ─ │
 ///      │ ── Survivors ───────────────────▶ │
-///      │ ◀─────────────────── Consistency ─ │
+///      │ ◀────────────────── Consistency ─ │
 ///      │ ── UnmaskRequest ───────────────▶ │
-///      │ ◀──────────────── UnmaskResponse ─ │   secret shares
+///      │ ◀─────────────── UnmaskResponse ─ │   secret shares
 /// </code>
 /// A hospital may answer any question with <see cref="Declined"/>. If it lacks something, it asks first:
 /// <code>
 ///   coordinator                          hospital
-///      │ ◀──── SumsRequested or StartRequested ─ │   through the supervisor
-///      │ ── Sums or StartSent ───────────▶ │
+///      │ ◀─── SumsRequested or StartRequested ─ │   through the supervisor
+///      │ ── Sums or StartSent ────────────────▶ │
 /// </code>
 /// Hospitals reply to the sender of each request. So a restarted hub only has to ask again.
 /// </summary>
@@ -228,7 +228,7 @@ public enum OfferStage
     Confirmed = 3,
 }
 
-/// <summary>Why a hospital is not in a round's sum. Journals hold its numbers.</summary>
+/// <summary>Why a hospital is missing from a round's sum. The numeric values are stored in journals.</summary>
 public enum DropReason
 {
     /// <summary>The hospital sent nothing before the deadline.</summary>

@@ -9,19 +9,20 @@ using FedActors.Protocol.Text;
 namespace FedActors.Protocol.Messages;
 
 /// <summary>
-/// JobScheduler ↔ HospitalAgent. The hub relays what people have signed, and asks what the hospital has decided.
+/// The approval messages between JobScheduler and HospitalAgent. The hub relays signed studies and jobs, and asks what
+/// the hospital has decided.
 /// <code>
 ///   scheduler                                hospital
-///      │ ── AnswersRequested ─────────────────▶ │   while a job waits, and when a person asks
-///      │ ◀────────────────────── Answered ── │
+///      │ ── AnswersRequested ──────────────▶ │   while a job waits, and when a person asks
+///      │ ◀─────────────────────── Answered ─ │
 ///      │ ── StudyRelayed, JobRelayed ──────▶ │   if the answer was Unknown
-///      │ ◀────────────────────── Answered ── │   only if the hospital does not keep it
-///      │ ── DatasetsRequested ────────────────▶ │
-///      │ ◀──────────────── DatasetsListed ── │
+///      │ ◀─────────────────────── Answered ─ │   only if the hospital does not keep it
+///      │ ── DatasetsRequested ─────────────▶ │
+///      │ ◀───────────────── DatasetsListed ─ │
 /// </code>
-/// The answers help the hub to plan. A hospital checks each offer against its own records, so a hub gains nothing by
-/// inventing an answer. A hospital signs its answer about a study, because the hub passes it on to researchers. No
-/// answer depends on patients.
+/// The answers only help the hub to schedule: a hospital checks every offer against its own records, so the hub gains
+/// nothing by inventing one. Answers about a study are signed, because the hub forwards them to researchers. No answer
+/// depends on patient data.
 /// </summary>
 public static class StudyProtocol
 {

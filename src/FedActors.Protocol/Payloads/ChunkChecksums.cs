@@ -12,7 +12,7 @@ using FedActors.Protocol.Cryptography;
 
 namespace FedActors.Protocol.Payloads;
 
-/// <summary>Lets the hub check and use a chunk of a file before the rest has arrived.</summary>
+/// <summary>Per-chunk checksums that let the hub verify and use part of a file before the rest has arrived.</summary>
 public static class ChunkChecksums
 {
     /// <summary>The length of each chunk but the last.</summary>

@@ -4,11 +4,11 @@ using FedActors.Protocol.Cryptography;
 namespace FedActors.Protocol.Payloads;
 
 /// <summary>
-/// The bytes of a vector, a model or a result. A small payload travels within its message. A large one travels as a
-/// file: the transport takes it out of the message, and puts it back before it delivers the message. The hub's journal
-/// holds only the hash of a large one.
-/// <para>The kind of a payload says where its bytes are on this node. The kind is not serialized: each payload is read
-/// back as <see cref="Plain"/>.</para>
+/// The bytes of a vector, model or result. A small payload travels inside its message. A large one travels as a file,
+/// which the transport detaches from the message and reattaches before delivery, and the hub's journal stores only its
+/// hash.
+/// <para>A payload's kind indicates where its bytes are on this node. The kind is not serialized, so every payload is
+/// deserialized as <see cref="Plain"/>.</para>
 /// </summary>
 /// <param name="Bytes">Empty if the bytes are not in memory.</param>
 /// <param name="FileHash">The SHA-256 of a large payload, once it has been computed. For an upload, it is the SHA-256

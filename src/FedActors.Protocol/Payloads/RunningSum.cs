@@ -5,10 +5,10 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Protocol.Payloads;
 
 /// <summary>
-/// The words of a direct attempt's sum at the hub. Uploads are added piece by piece, as they arrive, and no upload
-/// waits for another. The sum counts each hospital's bytes, so it takes no piece twice, and it is handed out only if it
-/// holds whole uploads. It lives in memory: the hub acknowledges nothing of a direct attempt before its commit.
-/// Thread-safe.
+/// The hub's running total for an attempt without dropout recovery. Uploads are added chunk by chunk as they arrive,
+/// without waiting for each other. By counting each hospital's bytes, the sum never adds a chunk twice, and is handed
+/// out only if it contains complete uploads. It can live in memory because the hub acknowledges nothing in such an
+/// attempt before the commit. Thread-safe.
 /// </summary>
 /// <param name="spare">The memory of an earlier sum, with the same length; null for new memory.</param>
 public sealed class RunningSum(int wordBits, int length, byte[]? spare = null)

@@ -7,7 +7,7 @@
 
 namespace FedActors.Protocol.Randomness;
 
-/// <summary>A seeded, repeatable stream of numbers. Not secure and not thread-safe.</summary>
+/// <summary>A seeded, reproducible pseudorandom generator. Neither cryptographically secure nor thread-safe.</summary>
 public sealed class SplitMix64(ulong seed)
 {
     private ulong _state = seed;

@@ -9,7 +9,7 @@ namespace FedActors.Protocol.SecureSum;
 //  Time:     no branch and no table index depends on an element. Products are integer products of numbers with holes
 //            (Pornin, BearSSL "ghash_ctmul64").
 
-/// <summary>Arithmetic of GF(2^128). Addition and subtraction are XOR.</summary>
+/// <summary>Arithmetic in GF(2^128), where addition and subtraction are both XOR.</summary>
 internal static class BinaryField128
 {
     /// <summary>Bytes of an element.</summary>

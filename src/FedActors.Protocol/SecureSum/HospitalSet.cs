@@ -3,7 +3,9 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Protocol.SecureSum;
 
-/// <summary>Sets of hospitals, sorted by id and without duplicates, as the protocol hashes them.</summary>
+/// <summary>
+/// Helpers for hospital sets in the canonical form that the protocol hashes: sorted by id, without duplicates.
+/// </summary>
 public static class HospitalSet
 {
     /// <summary>Whether the ids are strictly ascending: sorted and without duplicates.</summary>

@@ -5,9 +5,11 @@ using FedActors.Protocol.Keys;
 
 namespace FedActors.Protocol.SecureSum;
 
-/// <summary>The keys of all key generations of one job. A hospital needs the older ones to catch up, but a former
-/// member knows them too. So each key has a last round, which never rises. See SecureAggregation.md, "Key generation".
-/// Not thread-safe.</summary>
+/// <summary>
+/// One job's keys from all its key generations. A hospital needs the older keys to catch up, but former members know
+/// them too, so each key has a last valid round that never increases. See SecureAggregation.md, "Key generation". Not
+/// thread-safe.
+/// </summary>
 public sealed class JobKeys : IDisposable
 {
     /// <summary>The most keys of a job. A hub must not fill a hospital's disk by beginning key generations.</summary>

@@ -6,7 +6,9 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Protocol.SecureSum;
 
-/// <summary>A hospital's new keys for one key generation, and what the others must know about it.</summary>
+/// <summary>
+/// A hospital's fresh public keys for one key generation, with the facts about it that the other members need.
+/// </summary>
 /// <param name="Job">As <see cref="SignedJob.Hash"/>.</param>
 /// <param name="LastRound">The last round of the job that the hospital has answered or folded; 0 if there is none.
 /// </param>
@@ -41,8 +43,10 @@ public sealed record KeyAnnouncement(
     }
 }
 
-/// <summary>What one member of a key generation sends to another. Each envelope has its own signature, so a hospital
-/// needs only the envelopes that are meant for it.</summary>
+/// <summary>
+/// The key material that one member of a key generation sends to another. Each envelope is signed separately, so a
+/// hospital needs only those addressed to it.
+/// </summary>
 /// <param name="Ciphertext">The ML-KEM ciphertext.</param>
 /// <param name="Box">All job keys that the sender has, encrypted.</param>
 /// <param name="KeyId">From the first member: the id of the key generation's job key. Otherwise default.</param>

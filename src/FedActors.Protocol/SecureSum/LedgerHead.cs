@@ -4,8 +4,10 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Protocol.SecureSum;
 
-/// <summary>The state of a ledger: its last record and the total that was granted. Hospitals send it with every
-/// release, and witnesses keep it.</summary>
+/// <summary>
+/// A privacy ledger's current position: its last record and the total budget granted. Hospitals send it with every
+/// release, and witnesses store it.
+/// </summary>
 /// <param name="Sequence">Number of the last record, from 0.</param>
 /// <param name="Hash">SHA-256 of the last record. It also covers all earlier records, because they are chained.</param>
 /// <param name="Spent">Total of all jobs that were ever granted.</param>
@@ -16,7 +18,7 @@ public readonly record struct LedgerHead(long Sequence, Digest Hash, PrivacyBudg
         $"{Sequence}:{Hash}:{NumberText.Of(Spent.Epsilon)}:{NumberText.Of(Spent.Delta)}";
 }
 
-/// <summary>The head of a hospital's ledger, signed by the hospital.</summary>
+/// <summary>A privacy ledger head, signed by the hospital that owns the ledger.</summary>
 public sealed record SignedLedgerHead(HospitalId Hospital, string Scope, LedgerHead Head, Signature Signature)
 {
     /// <summary>The most characters in a scope.</summary>

@@ -5,8 +5,8 @@ using FedActors.Protocol.Keys;
 namespace FedActors.Protocol.SecureSum;
 
 /// <summary>
-/// Remembers the newest signed ledger head of each hospital. The hub and the hospitals each keep a witness. They send a
-/// hospital its own newest head, so that it can detect an old copy of its ledger. Older heads are ignored. Immutable.
+/// Remembers each hospital's newest signed privacy ledger head, ignoring older ones. The hub and every hospital keep a
+/// witness, and send each hospital its own newest head so that it can detect a rolled-back ledger. Immutable.
 /// </summary>
 public sealed class LedgerWitness
 {

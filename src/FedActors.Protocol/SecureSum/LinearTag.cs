@@ -18,8 +18,10 @@ using FedActors.Protocol.Keys;
 
 namespace FedActors.Protocol.SecureSum;
 
-/// <summary>An additively homomorphic MAC, with which a hospital verifies that the hub has not changed a sum. It also
-/// clamps the words of a vector, so that a sum cannot overflow.</summary>
+/// <summary>
+/// An additively homomorphic MAC with which a hospital verifies that the hub has not altered a sum. It also clamps a
+/// vector's words so that sums cannot overflow.
+/// </summary>
 internal static class LinearTag
 {
     private const int WordsAtOnce = 1024;

@@ -5,9 +5,10 @@ using FedActors.Protocol.Keys;
 
 namespace FedActors.Protocol.SecureSum;
 
-/// <summary>The masks of secure aggregation that are added to one vector, or subtracted from it. Each mask is the
-/// pseudorandom stream that a key expands to. This object collects and owns the keys, and applies all masks in one
-/// pass.</summary>
+/// <summary>
+/// The secure aggregation masks to add to or subtract from one vector, each a pseudorandom stream expanded from a key.
+/// This object collects and owns the keys, and applies all the masks in one pass.
+/// </summary>
 internal sealed class Masks : IDisposable
 {
     private readonly List<SecretKey> _keys = [];

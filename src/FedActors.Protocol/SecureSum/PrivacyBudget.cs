@@ -2,7 +2,7 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Protocol.SecureSum;
 
-/// <summary>An epsilon and a delta. They can be spent, requested or allowed.</summary>
+/// <summary>An (epsilon, delta) pair, representing privacy loss that has been spent, requested or allowed.</summary>
 public readonly record struct PrivacyBudget(double Epsilon, double Delta)
 {
     /// <summary>The numbers for people, with four digits.</summary>

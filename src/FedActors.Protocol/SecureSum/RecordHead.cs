@@ -4,7 +4,7 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Protocol.SecureSum;
 
-/// <summary>Where a hash chain ends. The default value is the end of an empty chain.</summary>
+/// <summary>The current end of a hash chain. The default value represents an empty chain.</summary>
 /// <param name="Link">That of the last entry. Each entry has a salt, so a link confirms no guess.</param>
 public readonly record struct ChainHead(long Entries, Digest Link)
 {
@@ -16,8 +16,10 @@ public readonly record struct ChainHead(long Entries, Digest Link)
         Entries <= 0 || Entries <= links.Count && links[(int)Entries - 1] == Link;
 }
 
-/// <summary>The ends of a hospital's study log and release record, signed by the hospital. Witnesses keep it, so
-/// that the hospital can detect an old copy of its disk. See docs/deploy/backup.md.</summary>
+/// <summary>
+/// The signed heads of a hospital's study log and release record. Witnesses store them so that the hospital can detect
+/// when its disk has been rolled back. See docs/deploy/backup.md.
+/// </summary>
 /// <param name="Run">Random, and new for each start of the node. Within one run, a later head covers an earlier one.
 /// </param>
 /// <param name="Generation">Grows with each restore. So the heads after a restore rank above the lost ones.</param>

@@ -5,10 +5,9 @@ using FedActors.Protocol.Keys;
 namespace FedActors.Protocol.SecureSum;
 
 /// <summary>
-/// Stores the <see cref="RecordHead"/>s of the hospitals, so that a rollback of their logs can be detected. The hub and
-/// each hospital keep a witness. A run is one start of a node. After a rollback, a log can grow longer than the log
-/// that was lost. So a head replaces only a head of the same run, and the witness keeps the highest heads of a few
-/// runs. Immutable.
+/// Stores the hospitals' <see cref="RecordHead"/>s so that a rollback of their logs can be detected. The hub and every
+/// hospital keep a witness. After a rollback, a log can outgrow the one that was lost, so a head replaces only a head
+/// from the same run (one start of the node), and the witness keeps the highest heads of a few runs. Immutable.
 /// </summary>
 public sealed class RecordWitness
 {

@@ -5,7 +5,10 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Protocol.SecureSum;
 
-/// <summary>The hub's choices for one attempt. An offer holds no state, no hash of one, and no question.</summary>
+/// <summary>
+/// The hub's invitation to one attempt at a round. It contains only the hub's own choices, and no job state, state hash
+/// or query.
+/// </summary>
 /// <param name="KeyId">The id of the key generation's job key.</param>
 /// <param name="Serial">From 1. It grows with every attempt of the key generation.</param>
 /// <param name="IsGuarded">Whether the hospitals deal secret shares, so that the attempt survives dropouts.</param>

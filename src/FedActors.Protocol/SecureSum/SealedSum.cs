@@ -44,9 +44,9 @@ public sealed record Contribution(HospitalId Hospital, ByteString Nonce, SignedL
     public const int NonceSize = 16;
 }
 
-/// <summary>The encrypted result of one round's secure aggregation, as the hub stores and sends it. The masks have
-/// cancelled or been removed. The one-time pads remain, and only a hospital can remove them: see
-/// <see cref="SumCipher"/>.
+/// <summary>
+/// The encrypted result of one round's secure aggregation, as the hub stores and sends it. The masks have cancelled or
+/// been removed, but the one-time pads remain, and only a hospital can remove them with <see cref="SumCipher"/>.
 /// </summary>
 /// <param name="Contributions">One for each hospital in the sum, sorted.</param>
 public sealed record SealedSum(RoundOffer Offer, ImmutableArray<Contribution> Contributions, SealedVector Vector)

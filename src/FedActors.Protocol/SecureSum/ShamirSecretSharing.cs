@@ -13,7 +13,7 @@ namespace FedActors.Protocol.SecureSum;
 //  Errors:   a wrong share gives a wrong secret. The caller checks a commitment, and `ShareDecoder` corrects shares.
 //  Proof:    ShamirSecretSharing.md
 
-/// <summary>Splits secrets. <see cref="ShareCombiner"/> recovers them.</summary>
+/// <summary>Splits a secret into Shamir shares, from which <see cref="ShareCombiner"/> recovers it.</summary>
 public static class ShamirSecretSharing
 {
     /// <summary>The length of a secret and of a share in bytes.</summary>
@@ -63,7 +63,7 @@ public static class ShamirSecretSharing
 }
 
 /// <summary>
-/// Combines the shares of one set of holders. The Lagrange coefficients are computed once for any number of secrets.
+/// Reconstructs secrets from the Shamir shares of one set of holders, computing the Lagrange coefficients only once.
 /// </summary>
 internal sealed class ShareCombiner
 {

@@ -9,7 +9,7 @@ namespace FedActors.Protocol.SecureSum;
 //  Cost:     O(m^2) products; used only after a commitment did not match.
 //  Errors:   with more wrong shares there is no answer, or a wrong one, which the commitment reveals.
 
-/// <summary>Recovers a secret even if some shares are wrong.</summary>
+/// <summary>Recovers a secret from Shamir shares even if some of them are wrong.</summary>
 internal static class ShareDecoder
 {
     /// <summary>The most wrong shares that the decoder can correct.</summary>

@@ -4,7 +4,7 @@ using FedActors.Protocol.Randomness;
 
 namespace FedActors.Protocol.SecureSum;
 
-/// <summary>A hospital as a party of the protocol.</summary>
+/// <summary>A hospital's identity in the protocol: its name, signing key, trusted roster and random source.</summary>
 /// <param name="Key">Its signing key.</param>
 /// <param name="Roster">The members that it trusts now.</param>
 /// <param name="Random">The source of keys, seeds and shares.</param>

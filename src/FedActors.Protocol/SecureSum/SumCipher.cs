@@ -12,9 +12,10 @@ using FedActors.Protocol.Keys;
 
 namespace FedActors.Protocol.SecureSum;
 
-/// <summary>Hides the sum of a secure aggregation from the hub. It derives the tag and the pad that encrypt ("seal") a
-/// hospital's vector, and it decrypts and verifies ("opens") the sum. It is bound to one hospital's view of one
-/// attempt.</summary>
+/// <summary>
+/// Hides a secure aggregation's sum from the hub. It derives the tag and pad that encrypt ("seal") a hospital's vector,
+/// and decrypts and verifies ("opens") the sum. Each instance is bound to one hospital's view of one attempt.
+/// </summary>
 public sealed class SumCipher
 {
     private readonly SecretKey _jobKey;

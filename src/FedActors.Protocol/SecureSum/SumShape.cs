@@ -2,7 +2,9 @@ using FedActors.Protocol.Cryptography;
 
 namespace FedActors.Protocol.SecureSum;
 
-/// <summary>What the protocol needs of a round. Each hospital derives it from its own state. It is never sent.
+/// <summary>
+/// The parameters that secure aggregation needs for a round. Each hospital derives them from its own state, and they
+/// are never sent.
 /// </summary>
 /// <param name="WordBits">w: 32 or 64.</param>
 /// <param name="Words">d: the words in a vector.</param>

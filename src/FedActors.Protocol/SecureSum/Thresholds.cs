@@ -9,7 +9,7 @@ namespace FedActors.Protocol.SecureSum;
 //            max(3, n_c + 2, q, policy).
 //  Proof:    Thresholds.md
 
-/// <summary>The thresholds of a round. Every hospital computes them itself.</summary>
+/// <summary>A round's secure aggregation thresholds, which every hospital computes for itself.</summary>
 /// <param name="Hospitals">Invited hospitals: n.</param>
 /// <param name="Corrupt">Hospitals that may collude with the hub: n_c.</param>
 /// <param name="Quorum">Needed signatures on the survivor set, and needed shares to recover a secret: q = t.</param>

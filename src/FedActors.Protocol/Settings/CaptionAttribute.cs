@@ -1,6 +1,6 @@
 namespace FedActors.Protocol.Settings;
 
-/// <summary>How an analysis reads the text of a setting. The approval page reads it in the same way.</summary>
+/// <summary>How an analysis parses a setting's text. The approval page parses it in the same way.</summary>
 public enum SettingText
 {
     /// <summary>The text is not parsed.</summary>
@@ -16,8 +16,10 @@ public enum SettingText
     Formula = 3,
 }
 
-/// <summary>The words for a setting, or for one of its choices, on the approval page. A data officer knows no key of a
-/// job file. Without a caption, the page uses the words of the property's name.</summary>
+/// <summary>
+/// Sets the label that the approval page shows for a setting or one of its choices, since data officers do not know job
+/// file keys. Without a caption, the label is derived from the property name.
+/// </summary>
 /// <param name="words">They must be clear without the setting's section.</param>
 [AttributeUsage(
     AttributeTargets.Parameter | AttributeTargets.Property | AttributeTargets.Field | AttributeTargets.Class,

@@ -3,8 +3,8 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Protocol.Settings;
 
 /// <summary>
-/// Reads one section of a file of settings, and collects its faults. A faulty value reads as a default, so that reading
-/// can continue. A key without <c>otherwise</c> is required.
+/// Reads one section of a settings file and collects its errors. An invalid value is read as a default so that reading
+/// can continue, and a key without <c>otherwise</c> is required.
 /// </summary>
 public interface ISectionReader
 {

@@ -1,8 +1,8 @@
 namespace FedActors.Protocol.Settings;
 
 /// <summary>
-/// Marks a property of a record of settings as a key in the job file. This is the only description of the setting. The
-/// reader of job files uses it, and <c>dotnet cake --target=Reference</c> writes it into <c>reference.conf</c>.
+/// Marks a property of a settings record as a job file key. This is the setting's only definition: the job file reader
+/// uses it, and <c>dotnet cake --target=Reference</c> writes it to <c>reference.conf</c>.
 /// </summary>
 /// <param name="meaning">The documentation for people who write job files.</param>
 [AttributeUsage(AttributeTargets.Parameter | AttributeTargets.Property | AttributeTargets.Class)]

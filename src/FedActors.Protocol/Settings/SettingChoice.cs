@@ -4,8 +4,10 @@ using System.Text.Json.Serialization;
 
 namespace FedActors.Protocol.Settings;
 
-/// <summary>A section in which one key names a record, such as <c>algorithm = fedavg</c>. That record has the other
-/// keys of the section. The abstract base declares the choice with <see cref="JsonPolymorphicAttribute"/>.</summary>
+/// <summary>
+/// A polymorphic settings section in which one key, such as <c>algorithm = fedavg</c>, selects the record that holds
+/// the remaining keys. The abstract base declares the choices with <see cref="JsonPolymorphicAttribute"/>.
+/// </summary>
 /// <param name="Key">The key that names the record.</param>
 /// <param name="Meaning">The documentation of that key.</param>
 public sealed record SettingChoice(string Key, string Meaning, ImmutableArray<SettingChoice.Option> Options)

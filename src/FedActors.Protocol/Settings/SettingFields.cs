@@ -4,8 +4,10 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Protocol.Settings;
 
-/// <summary>Lists the properties of a record of settings. The constructor's properties come first, then the others in
-/// the order of their declaration, the inherited ones first.</summary>
+/// <summary>
+/// Lists a settings record's properties: constructor parameters first, then the rest in declaration order, starting
+/// with inherited ones.
+/// </summary>
 public static class SettingFields
 {
     public static ImmutableArray<SettingField> Of(Type record)

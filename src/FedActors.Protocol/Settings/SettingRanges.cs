@@ -2,8 +2,9 @@ using System.Collections.Immutable;
 
 namespace FedActors.Protocol.Settings;
 
-/// <summary>Checks a record of settings against its <see cref="SettingAttribute"/>s. A node does this before it uses a
-/// job: the job's author may have changed their client, and a negative number would pass a policy's upper limit.
+/// <summary>
+/// Validates a settings record against its <see cref="SettingAttribute"/>s. Nodes do this before using a job, because
+/// its author may have modified their client, and a negative number would slip under a policy's upper limit.
 /// </summary>
 public static class SettingRanges
 {

@@ -2,7 +2,8 @@ using FedActors.Protocol.Cryptography;
 
 namespace FedActors.Protocol.Studies;
 
-/// <summary>A file that travels with a job. The signed job only names it. The hub relays its bytes, and can read them.
+/// <summary>
+/// A file attached to a job. The signed job only refers to it, and the hub relays its bytes and can read them.
 /// </summary>
 /// <param name="Name">A relative path with '/' between its parts.</param>
 /// <param name="Bytes">The file's size.</param>

@@ -9,7 +9,9 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Protocol.Studies;
 
-/// <summary>A job file as the client has read it, with all defaults filled in. No node reads the file itself.</summary>
+/// <summary>
+/// A job file as compiled by the client, with all defaults filled in. Nodes never read the job file itself.
+/// </summary>
 /// <param name="Settings">JSON that only the job's analysis understands. The hub relays it.</param>
 public sealed record CompiledJob(JobTerms Terms, string Settings)
 {
@@ -91,8 +93,10 @@ public sealed record CompiledJob(JobTerms Terms, string Settings)
     private sealed record Digests(Digest Terms, Digest Settings, Digest Run);
 }
 
-/// <summary>What is known only when a job begins. Each hospital takes the earlier model from its own results. The
-/// hub adds the public numbers of patients.</summary>
+/// <summary>
+/// The inputs that become known only when a job starts: the earlier model, which each hospital takes from its own
+/// results, and the public patient counts, which the hub totals.
+/// </summary>
 /// <param name="Weights">SHA-256 of the weights of the earlier job; null unless the job starts from one.</param>
 /// <param name="Inherited">What the analysis has taken from the earlier result; empty unless the job starts from one.
 /// </param>

@@ -7,7 +7,7 @@ namespace FedActors.Protocol.Studies;
 
 public enum ColumnType { Number = 1, Category = 2, Boolean = 3, File = 4 }
 
-/// <summary>One entry of a dictionary. A consortium agrees on it once, and it is public.</summary>
+/// <summary>One column in a data dictionary. The consortium agrees on it once, and it is public.</summary>
 public record DeclaredColumn(string Name, ColumnType Type)
 {
     /// <summary>For a number: jobs may cut the column at multiples of this. Null: they cannot cut it.</summary>

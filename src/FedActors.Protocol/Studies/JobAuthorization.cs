@@ -4,8 +4,7 @@ using FedActors.Protocol.Cryptography;
 namespace FedActors.Protocol.Studies;
 
 /// <summary>
-/// A hospital's authorization to run a job: a named person has signed the job, within a study that the hospital has
-/// approved.
+/// Evidence that a hospital may run a job: a named user has signed it, within a study that the hospital has approved.
 /// </summary>
 /// <param name="Study">The version that the job names.</param>
 /// <param name="Snapshot">The SHA-256 of the study's rows. It never leaves the hospital.</param>

@@ -4,7 +4,9 @@ using FedActors.Protocol.Keys;
 
 namespace FedActors.Protocol.Studies;
 
-/// <summary>A <see cref="SignedJob"/> without the text of its settings. It is enough to check the signature.</summary>
+/// <summary>
+/// A <see cref="SignedJob"/> without its settings text, which is still enough to verify the signature.
+/// </summary>
 /// <param name="Study">As <see cref="SignedJob.Study"/>.</param>
 /// <param name="Plan">The <see cref="CompiledJob.Hash"/>, which covers the settings.</param>
 public sealed record JobHeader(

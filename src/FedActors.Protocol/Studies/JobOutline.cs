@@ -3,8 +3,10 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Protocol.Studies;
 
-/// <summary>What the hub must know of a job's analysis to schedule it, and to describe it to operators. The client
-/// derives it from the job alone, and signs it. Each hospital derives it again, and compares.</summary>
+/// <summary>
+/// What the hub needs to know about a job's analysis to schedule it and describe it to operators. The client derives it
+/// from the job alone and signs it, and each hospital derives it again to compare.
+/// </summary>
 /// <param name="Method">The method in a few words.</param>
 /// <param name="Privacy">The privacy mode as job files write it.</param>
 public sealed record JobOutline(string Method, string Privacy)

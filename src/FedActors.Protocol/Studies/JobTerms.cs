@@ -5,8 +5,10 @@ using FedActors.Protocol.Settings;
 
 namespace FedActors.Protocol.Studies;
 
-/// <summary>All that the hub needs to schedule a job. The researcher signs the terms. They name the job's settings by
-/// their hash.</summary>
+/// <summary>
+/// Everything that the hub needs to schedule a job. The researcher signs the terms, which refer to the job's settings
+/// by hash.
+/// </summary>
 /// <param name="Name">The name in the job file.</param>
 public sealed record JobTerms(
     [Setting("Name of the job: letters, digits, '-', '_' or '.'. Required. It names the output folder and the entries "

@@ -4,7 +4,8 @@ using System.Text.Json.Serialization;
 namespace FedActors.Protocol.Studies;
 
 /// <summary>
-/// Writes a value as a JSON string. Null, or a text that <paramref name="read"/> refuses, is malformed JSON.
+/// Serializes a value as a JSON string. Null, or any text that <paramref name="read"/> rejects, is treated as malformed
+/// JSON.
 /// </summary>
 public sealed class JsonText<T>(Func<T, string> write, Func<string, T> read) : JsonConverter<T>
 {

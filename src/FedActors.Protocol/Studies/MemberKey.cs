@@ -5,7 +5,8 @@ using FedActors.Protocol.Keys;
 
 namespace FedActors.Protocol.Studies;
 
-/// <summary>The key of a person or a hospital. A study names its members, but an approval holds for their keys.
+/// <summary>
+/// A user's or hospital's public key. A study lists its members by name, but an approval applies to their keys.
 /// </summary>
 /// <param name="Key">As <see cref="SigningPublicKey.Hash"/>.</param>
 public sealed record MemberKey(string Name, Digest Key)

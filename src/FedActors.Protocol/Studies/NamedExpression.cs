@@ -2,7 +2,8 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Protocol.Studies;
 
-/// <summary>A variable or a population: an expression with a name. Within a study, a name keeps its definition.
+/// <summary>
+/// A named expression that defines a variable or a population. Within a study, a name's definition never changes.
 /// </summary>
 /// <param name="Is">In the language of formulas. For a population: a condition.</param>
 public sealed record NamedExpression(string Name, string Is)

@@ -5,8 +5,10 @@ using FedActors.Protocol.Keys;
 
 namespace FedActors.Protocol.Studies;
 
-/// <summary>A dataset of a hospital, with its dictionary. Reports print its labels, and no hospital checks the labels
-/// of a job. So the hospital signs the dictionary, or else the hub could swap two labels.</summary>
+/// <summary>
+/// A hospital's dataset and its data dictionary. Reports print the dictionary's labels, and no hospital checks the
+/// labels in a job, so the hospital signs the dictionary to stop the hub from swapping them.
+/// </summary>
 public sealed record OfferedDataset(string Name, ImmutableArray<DeclaredColumn> Columns)
 {
     /// <summary>Default until the hospital has signed.</summary>

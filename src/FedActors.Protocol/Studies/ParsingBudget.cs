@@ -12,7 +12,10 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Protocol.Studies;
 
-/// <summary>Keeps one reading within a <see cref="ParsingLimit"/>. Each method throws FA-8134 beyond it.</summary>
+/// <summary>
+/// Tracks the cost of parsing one request against a <see cref="ParsingLimit"/>. Every method throws FA-8134 once the
+/// limit is exceeded.
+/// </summary>
 public sealed class ParsingBudget(ParsingLimit limit)
 {
     private const string NeedsMemory = "Reading it needs too much memory.";

@@ -1,6 +1,6 @@
 namespace FedActors.Protocol.Studies;
 
-/// <summary>What it may cost to read one study with all its planned jobs, or one further job.</summary>
+/// <summary>The maximum cost of parsing one study with all its planned jobs, or one additional job.</summary>
 /// <param name="Bytes">All allocations count, also those that are free again. So they measure most work, and are nearly
 /// equal on all machines.</param>
 /// <param name="Time">Processor time. It ends work that allocates little.</param>

@@ -4,8 +4,8 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Studies;
 
-/// <summary>How many hospitals the sum of a round needs. The job's participation rules and its shared noise both have a
-/// say.
+/// <summary>
+/// How many hospitals a round's sum needs, as determined by both the job's participation rules and its shared noise.
 /// </summary>
 /// <param name="Noise">Null unless the hospitals share the noise.</param>
 public sealed record Quorum(ParticipationRules Participation, SharedNoise? Noise)
@@ -52,7 +52,9 @@ public sealed record Quorum(ParticipationRules Participation, SharedNoise? Noise
         this with { Participation = Participation with { Fraction = 1, MinimumSampleShare = 0 } };
 }
 
-/// <summary>What noise that the hospitals share demands of a sum.</summary>
+/// <summary>
+/// The requirements that distributed noise places on a sum: the minimum number of survivors and the assumed colluders.
+/// </summary>
 /// <param name="Survivors">The least number of hospitals in a sum.</param>
 /// <param name="SurvivorShare">The least share of the participants in a sum, 0 to 1.</param>
 /// <param name="Colluders">The hospitals that may reveal their noise.</param>

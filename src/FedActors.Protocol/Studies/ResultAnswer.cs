@@ -5,7 +5,7 @@ using FedActors.Protocol.Keys;
 
 namespace FedActors.Protocol.Studies;
 
-/// <summary>What a hospital says about a result. Signatures cover its numbers.</summary>
+/// <summary>A hospital's verdict on a result. The numeric values are covered by signatures.</summary>
 public enum ResultVerdict
 {
     /// <summary>The hospital signs nothing.</summary>

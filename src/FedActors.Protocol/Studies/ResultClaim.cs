@@ -3,7 +3,8 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Protocol.Studies;
 
-/// <summary>Names one result of one job. Hospitals sign what they know about it: see <see cref="ResultAnswer"/>.
+/// <summary>
+/// Identifies one result of one job. Hospitals sign their response to it as a <see cref="ResultAnswer"/>.
 /// </summary>
 /// <param name="Result">The SHA-256 of the bytes of <c>result.json</c>.</param>
 /// <param name="Model">The SHA-256 of the model's parameters; default for a job without a model.</param>

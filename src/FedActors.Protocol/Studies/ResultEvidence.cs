@@ -6,7 +6,9 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Protocol.Studies;
 
-/// <summary>Everything that proves, without a hub, who asked for a result and which hospitals computed it.</summary>
+/// <summary>
+/// The evidence needed to prove, without a hub, who requested a result and which hospitals computed it.
+/// </summary>
 /// <param name="Answers">One for each hospital of the result, sorted.</param>
 /// <param name="Members">The researcher's own members file at the export. Later revocations do not change it.</param>
 public sealed record ResultEvidence(

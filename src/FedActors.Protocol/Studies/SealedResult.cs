@@ -7,8 +7,10 @@ using FedActors.Protocol.Randomness;
 
 namespace FedActors.Protocol.Studies;
 
-/// <summary>A job's outcome under a random key R. Hospitals get R from the job key, and researchers from a
-/// <see cref="WrappedKey"/>.</summary>
+/// <summary>
+/// A job's outcome, encrypted under a random key R. Hospitals obtain R through the job key, and researchers from a
+/// <see cref="WrappedKey"/>.
+/// </summary>
 /// <param name="WrappedKey">R, encrypted under a key that follows from the key generation's job key, and from the sums
 /// that the result belongs to. So the hub cannot make a hospital dispute the true result of another round.</param>
 /// <param name="HasFailed">Whether a sum has ended the job. The reason is within the content.</param>
@@ -44,7 +46,10 @@ public sealed record SealedResult(ByteString WrappedKey, bool HasFailed, Payload
         jobKey.Derive(new CanonicalWriter("FA/result-key/v2").Digest(history));
 }
 
-/// <summary>One kind of message under a key. Each kind derives its own key, so no part can pass for another.</summary>
+/// <summary>
+/// The kinds of message encrypted under one key. Each kind derives its own subkey, so none can be passed off as
+/// another.
+/// </summary>
 public sealed class ResultPart
 {
     private readonly string _label;
@@ -78,7 +83,10 @@ public sealed class ResultPart
     }
 }
 
-/// <summary>A hospital's <see cref="ResultAnswer"/> under R. The hub learns only whether the hospital agrees.</summary>
+/// <summary>
+/// A hospital's <see cref="ResultAnswer"/>, encrypted under the result key R. The hub learns only whether the hospital
+/// agrees.
+/// </summary>
 /// <param name="Result">As <see cref="SealedResult.ComputeHash"/>.</param>
 public sealed record SealedVerdict(HospitalId Hospital, Digest Result, bool Agrees, ByteString Answer)
 {
@@ -106,7 +114,7 @@ public sealed record SealedVerdict(HospitalId Hospital, Digest Result, bool Agre
         .Digest(job).Hospital(Hospital).Digest(Result).Flag(Agrees).Bytes(Answer).ToDigest();
 }
 
-/// <summary>All that the hub keeps of a job's end.</summary>
+/// <summary>Everything that the hub stores about a finished job's result.</summary>
 /// <param name="Hospitals">Those that are in at least one sum, sorted.</param>
 /// <param name="Verdicts">From those of them that have answered, sorted.</param>
 /// <param name="Boxes">R, from each hospital that agrees, for each researcher.</param>

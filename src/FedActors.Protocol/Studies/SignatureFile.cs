@@ -7,7 +7,7 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Protocol.Studies;
 
-/// <summary>The file <c>signatures.json</c> beside an exported result.</summary>
+/// <summary>The <c>signatures.json</c> file that accompanies an exported result.</summary>
 public sealed record SignatureFile(ResultEvidence Evidence)
 {
     public const string Name = "signatures.json";

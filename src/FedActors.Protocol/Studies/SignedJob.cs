@@ -7,7 +7,7 @@ using FedActors.Protocol.Keys;
 
 namespace FedActors.Protocol.Studies;
 
-/// <summary>A job as a researcher has submitted it.</summary>
+/// <summary>A job as signed and submitted by a researcher.</summary>
 /// <param name="Study">The <see cref="SignedStudy.Hash"/> of the study's version at the job's first submission.</param>
 /// <param name="NeedsAll">Whether every sum must hold all hospitals of the study. All hospitals must follow the same
 /// rule. Otherwise some could repeat a sum without the others, and the difference would be the others' vectors.</param>

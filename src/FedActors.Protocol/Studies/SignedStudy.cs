@@ -6,7 +6,7 @@ using FedActors.Protocol.Keys;
 
 namespace FedActors.Protocol.Studies;
 
-/// <summary>A study as a researcher has proposed it. The hub relays it, and cannot change it.</summary>
+/// <summary>A study as signed and proposed by a researcher. The hub relays it but cannot alter it.</summary>
 /// <param name="Federation">As <see cref="Roster.Federation"/>.</param>
 /// <param name="Author">The person who signed.</param>
 /// <param name="Signature">Of <see cref="Hash"/>.</param>

@@ -4,7 +4,7 @@ using FedActors.Protocol.Keys;
 
 namespace FedActors.Protocol.Studies;
 
-/// <summary>The public name of one hospital's data in a study. It tells nothing about patients.</summary>
+/// <summary>The public name of one hospital's data snapshot in a study. It reveals nothing about patients.</summary>
 /// <param name="Number">From 1. It grows only when the patients or their values change.</param>
 /// <param name="Taken">In UTC.</param>
 public sealed record SnapshotName(int Number, DateOnly Taken)
@@ -17,8 +17,10 @@ public sealed record SnapshotName(int Number, DateOnly Taken)
     public override string ToString() => Invariant($"snapshot {Number} of {Taken:yyyy-MM-dd}");
 }
 
-/// <summary>A hospital's word that a study has this snapshot. It shows the other hospitals that a planned job may run
-/// once more.</summary>
+/// <summary>
+/// A hospital's signed statement that a study uses this snapshot, which shows the other hospitals that a planned job
+/// may run again.
+/// </summary>
 public sealed record SignedSnapshot(HospitalId Hospital, SnapshotName Name)
 {
     public Signature Signature { get; init; }

@@ -6,7 +6,7 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Protocol.Studies;
 
-/// <summary>What a data officer approves: who may ask what, of which patients, and until when.</summary>
+/// <summary>What a data officer approves: who may run which analyses, on which patients, and until when.</summary>
 /// <param name="Name">Letters, digits, '-' and '_'. All versions of a study have the same name.</param>
 /// <param name="Ethics">The reference of the ethics vote, as the researcher gives it.</param>
 /// <param name="Ends">The last day on which anything may leave a hospital, in UTC.</param>
@@ -112,12 +112,16 @@ public sealed record StudyPlan(
         IsRetracted ? "Its researchers have retracted the study." : Invariant($"The study ended on {Ends:yyyy-MM-dd}.");
 }
 
-/// <summary>What the researcher states about the law. Nobody checks it. Each text may be empty.</summary>
+/// <summary>
+/// The researcher's legal statements about a study. They are not verified, and any of them may be empty.
+/// </summary>
 /// <param name="Controller">Who is responsible for the processing.</param>
 /// <param name="Permit">The reference of an authority's permit, or of an agreement.</param>
 public sealed record LegalFacts(string Controller, string Basis, string Permit, string Contact);
 
-/// <summary>The jobs without differential privacy that may run although no officer has seen them. They need the access
-/// level trusted.</summary>
+/// <summary>
+/// The jobs without differential privacy that may run without an officer's review. They require the trusted access
+/// level.
+/// </summary>
 /// <param name="Jobs">For all versions of the study together.</param>
 public sealed record ExploratoryJobs(ImmutableArray<string> Analyses, int Jobs);

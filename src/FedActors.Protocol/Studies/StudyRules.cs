@@ -4,7 +4,9 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Protocol.Studies;
 
-/// <summary>The checks of a study that need no analysis. The hub and each hospital make them.</summary>
+/// <summary>
+/// Validates the parts of a study that do not depend on any analysis. Both the hub and each hospital run these checks.
+/// </summary>
 public static class StudyRules
 {
     /// <summary>The most characters in all texts of a study together. One message carries them.</summary>

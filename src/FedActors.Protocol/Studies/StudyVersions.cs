@@ -3,7 +3,9 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Protocol.Studies;
 
-/// <summary>The rules for amendments. The hub and each hospital apply them to the versions that they know.</summary>
+/// <summary>
+/// The rules for amending a study, which the hub and each hospital apply to the versions that they know.
+/// </summary>
 public static class StudyVersions
 {
     /// <summary>The most versions of one study. A retraction can always follow.</summary>

@@ -1,8 +1,6 @@
 namespace FedActors.Protocol.Studies;
 
-/// <summary>
-/// Where a study or a job stands at one hospital. Messages hold its numbers.
-/// </summary>
+/// <summary>The approval status of a study or job at one hospital. The numeric values are sent in messages.</summary>
 public enum Verdict
 {
     /// <summary>The hospital has not received it.</summary>

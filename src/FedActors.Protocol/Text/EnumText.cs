@@ -2,7 +2,9 @@ using System.Text.Json;
 
 namespace FedActors.Protocol.Text;
 
-/// <summary>Writes enum names as files and messages do: <c>TrimmedMean</c> becomes <c>trimmed-mean</c>.</summary>
+/// <summary>
+/// Formats enum names as they appear in files and messages: <c>TrimmedMean</c> becomes <c>trimmed-mean</c>.
+/// </summary>
 public static class EnumText
 {
     public static string Of(Enum value) => Of(value.ToString());

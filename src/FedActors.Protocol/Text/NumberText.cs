@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace FedActors.Protocol.Text;
 
-/// <summary>Formats numbers for people: 0.05, 88 or 1e-5, never 1E-05.</summary>
+/// <summary>Formats numbers for display: 0.05, 88 or 1e-5, never 1E-05.</summary>
 public static class NumberText
 {
     /// <summary>

@@ -1,6 +1,6 @@
 namespace FedActors.Protocol.Text;
 
-/// <summary>Suggests a name for a misspelled one.</summary>
+/// <summary>Suggests the intended name for a misspelled one.</summary>
 public static class SpellingSuggestion
 {
     // Names can come from an untrusted text, and comparing long names takes long. So their length and number are

@@ -1,6 +1,6 @@
 namespace FedActors.Protocol.Text;
 
-/// <summary>Writes a list into a message, such as "berlin, paris and 12 more".</summary>
+/// <summary>Formats a list for a message, shortening it as in "berlin, paris and 12 more".</summary>
 public static class TruncatedList
 {
     /// <summary>The first entries, and how many more there are.</summary>

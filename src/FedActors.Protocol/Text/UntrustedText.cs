@@ -2,7 +2,7 @@ using System.Text;
 
 namespace FedActors.Protocol.Text;
 
-/// <summary>Text that another machine has chosen, on its way to a log, a journal or a console.</summary>
+/// <summary>Sanitizes text from another machine before it reaches a log, journal or console.</summary>
 public static class UntrustedText
 {
     /// <summary>The most characters that are kept.</summary>

@@ -4,9 +4,10 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Core.Privacy.Accounting;
 
 /// <summary>
-/// Describes a differentially private release. A ledger stores these events, and an accountant calculates epsilon from
-/// them. A better accountant can later calculate it again. New kinds of events may be added, but existing ones never
-/// change. The guarantee compares data sets that differ by one unit: all records of one patient are added or removed.
+/// Describes a differentially private release. A ledger stores these events and an accountant computes epsilon from
+/// them, so a better accountant can recompute it later. New kinds of event may be added, but existing ones never
+/// change. The guarantee compares datasets that differ by one unit, meaning that all of one patient's records are added
+/// or removed.
 /// </summary>
 public abstract record DpEvent
 {

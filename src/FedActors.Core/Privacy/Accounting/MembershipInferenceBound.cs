@@ -8,7 +8,9 @@
 
 namespace FedActors.Core.Privacy.Accounting;
 
-/// <summary>Explains epsilon and delta as the success rate of an attacker, for people who do not know these numbers.
+/// <summary>
+/// Translates epsilon and delta into a membership inference attacker's success rate, for readers who are unfamiliar
+/// with them.
 /// </summary>
 public static class MembershipInferenceBound
 {

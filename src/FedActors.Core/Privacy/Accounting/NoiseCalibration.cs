@@ -15,7 +15,7 @@ using FedActors.Protocol.Text;
 namespace FedActors.Core.Privacy.Accounting;
 
 /// <summary>
-/// Finds the noise of <see cref="DpEvent.SampledGaussian"/> for a privacy target. Events that the accountant
+/// Calibrates the noise of <see cref="DpEvent.SampledGaussian"/> to a privacy target. Events that the accountant
 /// already contains count against the target.
 /// </summary>
 internal static class NoiseCalibration

@@ -13,8 +13,10 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Core.Privacy.Accounting;
 
-/// <summary>The rule that adds up the jobs of a group of patients. It is chosen before the first job and never changes.
-/// Choosing the best order afterwards is not proven to be safe.</summary>
+/// <summary>
+/// The rule for composing all jobs on one patient population. It is chosen before the first job and never changes,
+/// because choosing the best Renyi order afterwards is not proven to be safe.
+/// </summary>
 /// <param name="RenyiOrder">2 to 4096, or null for basic composition. An order gives a smaller total for many
 /// jobs.</param>
 /// <param name="Delta">Converts the sum of divergences to epsilon; in (0, 1). Basic composition ignores it.</param>

@@ -4,8 +4,10 @@ using FedActors.Protocol.Text;
 
 namespace FedActors.Core.Privacy.Accounting;
 
-/// <summary>The ranges that the accountants support, and the errors for numbers outside them. The errors name the
-/// command-line options.</summary>
+/// <summary>
+/// The parameter ranges that the accountants support, and the errors for values outside them, which refer to the
+/// command-line options.
+/// </summary>
 public static class PrivacyRange
 {
     /// <summary>Smallest sampling rate. The square of a smaller one would be lost in rounding errors.</summary>

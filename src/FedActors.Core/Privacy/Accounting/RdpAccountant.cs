@@ -20,8 +20,10 @@ namespace FedActors.Core.Privacy.Accounting;
 /// <param name="Order">The Renyi order that gave this epsilon.</param>
 public readonly record struct PrivacySpent(double Epsilon, double Order);
 
-/// <summary>Immutable: <see cref="Compose"/> returns a new accountant. If parameters depend on earlier results, use a
-/// privacy filter instead.</summary>
+/// <summary>
+/// A Renyi differential privacy accountant. It is immutable, so <see cref="Compose"/> returns a new instance. If
+/// parameters depend on earlier results, use a privacy filter instead.
+/// </summary>
 public sealed class RdpAccountant
 {
     private readonly double[] _divergence;

@@ -13,7 +13,9 @@ using FedActors.Core.Numerics;
 
 namespace FedActors.Core.Privacy.Accounting;
 
-/// <summary>ln E[r^s] for one sampling rate and one noise multiplier.</summary>
+/// <summary>
+/// Computes the log moments ln E[r^s] of the sampled Gaussian for one sampling rate and noise multiplier.
+/// </summary>
 internal sealed class SampledGaussianMoments
 {
     /// <summary>The largest relative error of the logarithm of a moment: 2^-40.</summary>

@@ -10,8 +10,10 @@
 
 namespace FedActors.Core.Privacy.Clipping;
 
-/// <summary>A sum of per-patient vectors, such as gradients, each clipped to the same L2 norm. It is the input of the
-/// Gaussian mechanism, and is not yet differentially private.</summary>
+/// <summary>
+/// A sum of per-patient vectors, such as gradients, each clipped to the same L2 norm. It is the input to the Gaussian
+/// mechanism, and is not yet differentially private.
+/// </summary>
 public sealed class ClippedSum
 {
     private readonly double[] _values;

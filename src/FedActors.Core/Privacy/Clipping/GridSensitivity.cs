@@ -1,6 +1,8 @@
 namespace FedActors.Core.Privacy.Clipping;
 
-/// <summary>How much one unit can change a sum after rounding to the integer grid, in grid units.</summary>
+/// <summary>
+/// Computes a sum's sensitivity in grid units: how much one unit can change it after rounding to the integer grid.
+/// </summary>
 internal static class GridSensitivity
 {
     /// <summary>

@@ -1,6 +1,6 @@
 namespace FedActors.Core.Privacy.Clipping;
 
-/// <summary>What a sum does with a patient's vector. It computes the vector in each case.</summary>
+/// <summary>How a sum treats a patient's vector. The vector is computed in every case.</summary>
 public enum PatientStatus
 {
     /// <summary>The job's filter keeps none of their rows. They add nothing.</summary>
@@ -13,13 +13,16 @@ public enum PatientStatus
     Used,
 }
 
-/// <summary>The first coordinates of a patient's vector, which are <paramref name="Scale"/> times
-/// <paramref name="Values"/>. A network's gradient can have millions of them, so it is lent instead of copied.
+/// <summary>
+/// The leading coordinates of a patient's vector, given as <paramref name="Scale"/> times <paramref name="Values"/>. A
+/// network's gradient can have millions of them, so they are borrowed rather than copied.
 /// </summary>
 public readonly record struct BorrowedCoordinates(ReadOnlyMemory<float> Values, double Scale);
 
-/// <summary>A question with differential privacy, as a function from one patient to their vector. Only
-/// <see cref="ClippedSum"/> adds these vectors, so their arithmetic needs no proof.</summary>
+/// <summary>
+/// A differentially private query, expressed as a function from one patient to their vector. Only
+/// <see cref="ClippedSum"/> adds these vectors, so the privacy proof does not depend on how they are computed.
+/// </summary>
 public interface IPatientVectors
 {
     /// <summary>The number of patients. Only the sampling uses it.</summary>

@@ -1,6 +1,8 @@
 namespace FedActors.Core.Privacy.Clipping;
 
-/// <summary>A failure that concerns more than one patient. <see cref="ClippedSum"/> lets it pass, and the hospital
-/// sends nothing.</summary>
+/// <summary>
+/// A failure that affects more than one patient. <see cref="ClippedSum"/> lets it propagate, and the hospital sends
+/// nothing.
+/// </summary>
 /// <param name="message">For the data officer. It contains no value of a patient.</param>
 public sealed class IncidentException(string message) : Exception(message);

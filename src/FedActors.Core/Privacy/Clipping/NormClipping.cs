@@ -12,7 +12,7 @@ using FedActors.Core.Numerics;
 
 namespace FedActors.Core.Privacy.Clipping;
 
-/// <summary>Limits what one unit can add to a sum, for any data.</summary>
+/// <summary>Clips a vector's L2 norm, bounding what one unit can contribute to a sum whatever its data.</summary>
 internal static class NormClipping
 {
     private const double MinNormal = 2.2250738585072014e-308;

@@ -1,7 +1,9 @@
 namespace FedActors.Core.Privacy.Clipping;
 
-/// <summary>The patients that a noisy sum reads. Within a job, each patient is in exactly one set. So a sum over
-/// one set costs the other one nothing (parallel composition). See PrivacyLedger.md.</summary>
+/// <summary>
+/// The sets of patients that a noisy sum reads. Within a job, each patient belongs to exactly one set, so a sum over
+/// one set costs the other nothing (parallel composition). See PrivacyLedger.md.
+/// </summary>
 [Flags]
 public enum PatientSets
 {
@@ -15,7 +17,7 @@ public enum PatientSets
     All = Training | HeldOut,
 }
 
-/// <summary>The parts of a job's budget that each set of patients has spent.</summary>
+/// <summary>How many parts of a job's privacy budget each patient set has spent.</summary>
 public readonly record struct BudgetBySet(long Training, long HeldOut)
 {
     /// <summary>The largest amount that any of these sets has spent.</summary>

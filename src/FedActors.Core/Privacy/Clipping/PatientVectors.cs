@@ -3,7 +3,7 @@ namespace FedActors.Core.Privacy.Clipping;
 /// <inheritdoc cref="IPatientVectors.WriteAsync"/>
 internal delegate void PatientWriter(int patient, Span<double> vector);
 
-/// <summary>Vectors that this process computes itself.</summary>
+/// <summary>Per-patient vectors that are computed in this process by a delegate.</summary>
 /// <param name="count">The number of patients.</param>
 internal sealed class PatientVectors(int count, PatientWriter write) : IPatientVectors
 {

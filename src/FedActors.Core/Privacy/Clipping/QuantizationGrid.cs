@@ -20,7 +20,7 @@ using FedActors.Protocol.Randomness;
 
 namespace FedActors.Core.Privacy.Clipping;
 
-/// <summary>The parameters for releasing noisy sums. Immutable and thread-safe.</summary>
+/// <summary>The integer grid and noise parameters for releasing noisy sums. Immutable and thread-safe.</summary>
 public sealed class QuantizationGrid
 {
     /// <summary>Smallest allowed share of the noise, in grid units. From this size on, a sum of shares protects as well

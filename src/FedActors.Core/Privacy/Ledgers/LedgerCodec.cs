@@ -18,7 +18,7 @@ namespace FedActors.Core.Privacy.Ledgers;
 //  Why:      a million records can be read and checked in seconds. The length shows whether a record was cut off or
 //            changed.
 
-/// <summary>Writes and reads the records of a ledger.</summary>
+/// <summary>Serializes and deserializes privacy ledger records.</summary>
 public static class LedgerCodec
 {
     /// <summary>The version in a file's first line. Raise it if records change their shape or their meaning.</summary>

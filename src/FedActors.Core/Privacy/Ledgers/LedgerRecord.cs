@@ -5,8 +5,9 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Core.Privacy.Ledgers;
 
-/// <summary>An event in a ledger. Events are in the past tense and have their own time. They are only ever added, never
-/// removed.</summary>
+/// <summary>
+/// A timestamped event in a privacy ledger, named in the past tense. Events are only ever added, never removed.
+/// </summary>
 public abstract record LedgerEvent(DateTimeOffset At)
 {
     /// <summary>The first record. A group of patients has one ledger, even if its files, jobs or software
@@ -44,7 +45,7 @@ public abstract record LedgerEvent(DateTimeOffset At)
         : LedgerEvent(At);
 }
 
-/// <summary>An event with its position in the chain.</summary>
+/// <summary>A privacy ledger event with its position in the hash chain.</summary>
 public sealed record LedgerRecord
 {
     internal LedgerRecord(long sequence, Digest previous, LedgerEvent @event, Digest hash) =>

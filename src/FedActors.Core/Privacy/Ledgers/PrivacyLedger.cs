@@ -19,7 +19,7 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Core.Privacy.Ledgers;
 
-/// <summary>The releases that one job may make.</summary>
+/// <summary>The releases that the privacy ledger has reserved for one job.</summary>
 /// <param name="Sequence">Sequence number of its <see cref="LedgerEvent.Granted"/>.</param>
 /// <param name="Spent">The releases that each set of patients has been charged so far.</param>
 /// <param name="Round">The last charged round, or 0 before the first charge.</param>
@@ -43,7 +43,7 @@ public sealed record LedgerGrant(
     public long CountRemainingReleases(PatientSets sets) => IsClosed ? 0 : Terms.Releases - Spent.GetMax(sets);
 }
 
-/// <summary>A request of a hospital to answer one round.</summary>
+/// <summary>A hospital's request to charge its privacy ledger for one round.</summary>
 /// <param name="Terms">The terms of the whole job. They are the same for each round.</param>
 public sealed record ChargeRequest(string Job, Digest PlanHash, int Round, int Attempt, PrivacyTerms Terms)
 {
@@ -57,8 +57,10 @@ public sealed record ChargeRequest(string Job, Digest PlanHash, int Round, int A
     public bool RunsOnce { get; init; }
 }
 
-/// <summary>A ledger's answer. It either accepts, and its records must be stored before the release, or refuses and
-/// changes nothing.</summary>
+/// <summary>
+/// A privacy ledger's response: either an acceptance, whose records must be stored before the release, or a refusal,
+/// which changes nothing.
+/// </summary>
 public abstract record LedgerDecision
 {
     private LedgerDecision() { }
@@ -71,8 +73,10 @@ public abstract record LedgerDecision
     public sealed record Denied(PrivacyRefusal Reason) : LedgerDecision;
 }
 
-/// <summary>A ledger that stores the records of each decision before it answers. All jobs of a hospital
-/// share it, and it decides about one charge at a time.</summary>
+/// <summary>
+/// A privacy ledger that persists each decision before responding. It is shared by all of a hospital's jobs, and
+/// handles one charge at a time.
+/// </summary>
 public interface IStoredLedger : IDisposable
 {
     /// <summary>The ledger as it is stored.</summary>

@@ -5,8 +5,8 @@ using FedActors.Protocol.SecureSum;
 namespace FedActors.Core.Privacy.Ledgers;
 
 /// <summary>
-/// A privacy reason why a hospital does not take part. It uses only public numbers: the plan, the policy and the
-/// ledger's sums. A refusal must never depend on a patient, because it would reveal something about that patient.
+/// A hospital's privacy-related reason for declining to take part. It uses only public numbers (the plan, the policy
+/// and the ledger totals), because a refusal that depended on a patient would reveal something about them.
 /// </summary>
 public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fix)
 {

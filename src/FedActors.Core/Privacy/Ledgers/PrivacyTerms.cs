@@ -6,8 +6,8 @@ using FedActors.Protocol.SecureSum;
 namespace FedActors.Core.Privacy.Ledgers;
 
 /// <summary>
-/// All releases that a job may make about one patient, and their total privacy loss. They are fixed before the first
-/// release, because the calculation for one job requires it. Equal terms have equal values.
+/// All the releases that a job may make about one patient, and their total privacy loss. Per-job accounting requires
+/// them to be fixed before the first release. Has value equality.
 /// </summary>
 public sealed record PrivacyTerms
 {

@@ -13,8 +13,9 @@ using FedActors.Protocol.Randomness;
 
 namespace FedActors.Core.Privacy.Sampling;
 
-/// <summary>Expands 32 bytes from the operating system to all random bytes that the noise needs. Not
-/// thread-safe.</summary>
+/// <summary>
+/// Expands a 32-byte key from the operating system into all the random bytes needed for noise. Not thread-safe.
+/// </summary>
 internal sealed class AesRandomSource : IRandomSource, IDisposable
 {
     /// <summary>Bytes in a part.</summary>

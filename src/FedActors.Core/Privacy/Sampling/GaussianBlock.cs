@@ -16,7 +16,9 @@ using System.Runtime.Intrinsics.X86;
 
 namespace FedActors.Core.Privacy.Sampling;
 
-/// <summary>Calculates value = ±(x 2^scaleBits + y) in each lane.</summary>
+/// <summary>
+/// Assembles a block of discrete Gaussian samples, computing value = ±(x 2^scaleBits + y) in each lane.
+/// </summary>
 internal static class GaussianBlock
 {
     public const int Size = 64;

@@ -12,7 +12,8 @@ using FedActors.Core.Numerics;
 
 namespace FedActors.Core.Privacy.Sampling;
 
-/// <summary>Draws whole numbers of at least 0. Uses integer arithmetic only. The running time depends on the drawn
+/// <summary>
+/// Samples non-negative integers by inversion, using only integer arithmetic. The running time depends on the drawn
 /// value.
 /// </summary>
 internal sealed class InversionTable

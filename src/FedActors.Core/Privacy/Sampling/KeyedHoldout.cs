@@ -16,7 +16,7 @@ namespace FedActors.Core.Privacy.Sampling;
 //  Key:      secret at a hospital, so that no other party knows the test patients. Public in a simulation.
 //  Size:     the number of patients in a part varies around n/parts by about its square root.
 
-/// <summary>Decides for each patient separately whether the patient is a test patient.</summary>
+/// <summary>Uses a secret key to decide, independently for each patient, whether they belong to the test set.</summary>
 /// <param name="key">Always use the same key for the same patients. Another key selects other patients.</param>
 /// <param name="parts">The number of parts, at least 2. The default holds out a fifth of the patients.</param>
 /// <param name="heldOut">The part that is held out, from 0.</param>

@@ -5,8 +5,8 @@ using FedActors.Protocol.Randomness;
 namespace FedActors.Core.Privacy.Sampling;
 
 /// <summary>
-/// The random numbers for all steps of one charge: exact discrete Gaussians, and random words for the choice of
-/// patients. The key comes from the operating system's generator and is wiped at the end. Not thread-safe.
+/// Supplies the randomness for all steps under one ledger charge: exact discrete Gaussians, and random words for
+/// sampling patients. Its key comes from the operating system's generator and is wiped at the end. Not thread-safe.
 /// </summary>
 public sealed class NoiseStream : IDisposable
 {

@@ -15,7 +15,10 @@ using FedActors.Protocol.Randomness;
 
 namespace FedActors.Core.Privacy.Sampling;
 
-/// <summary>Selects the units for a step. A unit is a patient, not a row. Immutable and thread-safe.</summary>
+/// <summary>
+/// Selects the units for a step by Poisson sampling, where a unit is a patient rather than a row. Immutable and
+/// thread-safe.
+/// </summary>
 public sealed class PoissonSampling
 {
     /// <summary>Largest number of units that one word of the table skips.</summary>

@@ -4,7 +4,9 @@ using FedActors.Protocol.Randomness;
 
 namespace FedActors.Core.Privacy.Sampling;
 
-/// <summary>Random 64-bit words, read in blocks. They are wiped after use, because they reveal the noise.</summary>
+/// <summary>
+/// Buffers random 64-bit words in blocks, and wipes them after use because they would reveal the noise.
+/// </summary>
 internal sealed class RandomWordBuffer : IDisposable
 {
     /// <summary>Largest number of words in one unit of <see cref="Take"/>.</summary>
