@@ -9,7 +9,7 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Tests;
 
-/// <summary>The example of docs/concepts/architecture.md.</summary>
+/// <summary>The example of src/README.md.</summary>
 public sealed class ShareAboveTests
 {
     private static readonly AnalysisCatalog Catalog = AnalysisCatalog.BuiltIn.With(new ShareAboveKind());

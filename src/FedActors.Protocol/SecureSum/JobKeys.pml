@@ -1,4 +1,4 @@
-/* Which job key may seal the sum of which round? A Spin model of SecureAggregation.md, "Generation".
+/* Which job key may seal the sum of which round? A Spin model of SecureAggregation.md, "Key generation".
 
    The hub begins any number of generations, and chooses their members. It may make a hospital forget its state or its key
    file. A dishonest hospital joins some generations, and is then revoked. The hub can forge sums under those generations' keys.
