@@ -108,7 +108,6 @@ public sealed class OwnTablesTests
     [TestCase("if(range % 13 = 0, 9, range % 2)", "far from the rest")]
     [TestCase(
         "if(range % 2 = 0, 'M', if(hospital = 'h1', 'W', 'F'))", "At h1, 'x' has a value that no other hospital has")]
-    [TestCase("if(range < 4, 'IV', if(range % 2 = 0, 'I', 'II'))", "'IV' of 'x'. So these patients are left out")]
     public void A_column_that_would_mislead_the_model_is_named_before_round_1(string column, string says) =>
         Assert.That(SimulatedJob.Load(MadeUp($"range % 5 = 0 AS died, range % 7 AS age, {column} AS x"), default).Notes,
             Has.Some.Contain(says));
@@ -174,6 +173,16 @@ public sealed class OwnTablesTests
 
     [TestCase("if(range % 5 = 0, 'x', NULL) AS box", "If empty means no")]
     [TestCase("if(range % 5 = 0, 1, NULL) AS box", "If empty means no")]
+    [TestCase("if(range < 4, 'IV', if(range % 2 = 0, 'I', 'II')) AS x", "'IV' of 'x'")]
+    public async Task An_input_that_the_job_changes_gets_a_warning_with_advice(string column, string says)
+    {
+        var options = MadeUp($"hash(range) % 2 = 0 AS died, range % 47 AS age, {column}");
+
+        var outcome = await Simulated.RunAsync(options with { Compares = false }, default);
+
+        Assert.That(outcome.Result.Warnings.Select(warning => warning.Text), Has.Some.Contains(says));
+    }
+
     [TestCase(
         "(1950 + range % 9) || if(range % 7 = 0, '', '-0' || (1 + range % 2) || '-15') AS born", "'born' holds dates")]
     [TestCase("make_time(range % 5, range % 60, 0) AS surgery", "'surgery' holds times")]

@@ -87,9 +87,10 @@ class DiceTests(SimulationCase):
             classes = result.tables["performance"]
             self.assertEqual(classes["class"].tolist(), ["", "1", "2+7", "4", "7"])
             assert_allclose(classes["dice.mean"], [found / 3, 0, found, 0, np.nan], atol=1e-6)
-            assert_allclose(result.metrics["dice"], found / 3)
+            assert_allclose(result.json["metrics"]["dice"], found / 3)
             self.assertRegex(" ".join(result.warnings), "FA-4096: [^.]* no Dice for class 7")
         self.assertRegex(" ".join(fit.warnings), "FA-4096: Too few validation patients have class 7")
+        assert_allclose(fit.metrics["dice"], found / 4)
         assert_allclose(fit.tables["comparison"][["dice", "dice.2+7"]], [[found / 4, found]] * 6)
         self.assert_overlays(fit)
 
