@@ -10,9 +10,9 @@
         loss = train(model, task.data)
         fa.send(from_torch(model.state_dict()), patients=812, loss=loss)
 
-Without a node, the same script does one round on its own. docs/research/scripts.md of FedActors is the guide.
+Without a node, the script runs a single round locally. See docs/research/scripts.md in the FedActors guide.
 
-A researcher works as with statsmodels. docs/research/python-and-r.md is the guide::
+For analyses, the API resembles statsmodels (see docs/research/python-and-r.md)::
 
     study = fa.simulation(frame, hospital="centre")      # or, in a federation: fa.study("heparin")
     study.glm("died ~ arm + age", family="binomial").summary()
@@ -92,7 +92,7 @@ _Batch = TypeVar("_Batch")
 
 
 def init(weights: Mapping[str, Any]) -> None:
-    """Begins. Call it once, before the loop.
+    """Initialises the script. Call it once, before the training loop.
 
     :param weights: The model's start weights: name -> NumPy array or PyTorch tensor. In a federation, the job's start
         weights replace the values; names, shapes and types stay. Integer tensors never leave the hospital.
@@ -105,12 +105,12 @@ def init(weights: Mapping[str, Any]) -> None:
 
 
 def is_running() -> bool:
-    """Waits for the next task. Returns False if there is none any more."""
+    """Waits for the next task. Returns False when no tasks remain."""
     return _begun().is_running()
 
 
 def receive() -> Task:
-    """Returns the next task. Waits for it if necessary.
+    """Returns the next task, waiting for it if necessary.
 
     It seeds the global generators of Python, NumPy and PyTorch with ``task.seed``.
 
@@ -128,15 +128,16 @@ def send(
     metrics: Mapping[str, Any] | None = None,
     pictures: Mapping[str, bytes] | None = None,
 ) -> None:
-    """Gives the task's result to the node. Predictions and metrics count only in round 0, which only tests.
+    """Sends the task's result to the node. Predictions and metrics are used only in round 0, the evaluation round.
 
     :param weights: The trained weights, with the names and shapes that ``init`` had.
-    :param patients: On how many patients the script trained.
+    :param patients: The number of patients the script trained on.
     :param loss: The mean training loss.
     :param predictions: In round 0, what the *received* model predicts for each row with ``held_out`` = 1: the
         probability of yes, a number in the target's unit, or one probability for each of ``task.classes``. NaN
-        takes the row's patient out of the test.
-    :param outcomes: The truth for the same rows: 0 or 1, a number, the index of the class, or 0 or 1 for each label.
+        excludes the patient from the evaluation.
+    :param outcomes: The true outcomes for the same rows: 0 or 1, a number, the index of the class, or 0 or 1 for each
+        label.
     :param metrics: Name -> one value for each held-out patient, for the *received* model. NaN leaves a patient out.
         Only the metrics that the job declares leave the hospital.
     :param pictures: Caption -> the content of a PNG file. They are ignored unless ``task.wants_pictures``.
@@ -146,7 +147,7 @@ def send(
 
 
 def progress(done: int, total: int | None = None) -> None:
-    """Tells the hospital's node how many steps of this task are done. The federation's hub does not learn it."""
+    """Tells the hospital's node how many steps of this task are done. The hub does not see this."""
     if _program is not None:
         _program.progress(done, total)
 

@@ -1,4 +1,4 @@
-"""The results of jobs, with the names of statsmodels. The program has computed every number."""
+"""Job results, with attribute names that follow statsmodels. All values are computed by the program."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _WARNING_IN_REPORT = re.compile(r'<p class="note"><strong>FA-\d{4}:</strong>.*?<
 
 
 class JobWarning(UserWarning):
-    """A warning of a result. Read it before you publish a figure."""
+    """A warning about a result. Read it before you publish the numbers."""
 
     @property
     def code(self) -> str:
@@ -61,7 +61,7 @@ def _need_rows(name: str) -> property:
 
 
 class Model:
-    """A model in a folder of this machine."""
+    """A model stored in a local folder."""
 
     folder: Path
     json: dict[str, Any]
@@ -82,8 +82,9 @@ class Model:
     ) -> Any:
         """Applies the model on this machine. A row with a missing value gets NaN from a regression.
 
-        A model of classes gives the most probable class. For a model of your own script, this call runs that script.
-        The answer is a Series. For a mask, each row has an array of probabilities with one channel for each class,
+        A classifier returns the most probable class. If your own script trained the model, this call runs it.
+        The return value is a Series. For a mask, each row has an array of probabilities with one channel for each
+        class,
         followed by the size and axes of the row's first image. The rows are stacked if they have the same size, and
         are otherwise returned as a list.
 
@@ -148,7 +149,7 @@ class AdaptedModel(Model):
 
 
 class Result(Model):
-    """A finished job. A hidden or undefined number is NaN, and None in ``json``. Coefficients have the names of R."""
+    """A finished job. A hidden or undefined number is NaN, and None in ``json``. Coefficients are named as in R."""
 
     def __init__(
         self,
@@ -183,7 +184,7 @@ class Result(Model):
 
     @property
     def methods(self) -> str:
-        """A paragraph that says what was computed."""
+        """A methods paragraph describing the analysis."""
         return " ".join(self.json["methods"])
 
     @property
@@ -213,12 +214,14 @@ class Result(Model):
 
     @property
     def aic(self) -> float:
-        """As in R, the variance of a linear model counts as a parameter. So statsmodels' is lower by 2 there."""
+        """The AIC. As in R, a linear model's variance counts as a parameter, so its AIC is 2 higher than in
+        statsmodels.
+        """
         return self._read_fit("aic")
 
     @property
     def bic(self) -> float:
-        """From the log-likelihood, with the parameters of ``aic``. A Cox model counts its events."""
+        """The BIC, with parameters counted as in ``aic``. For a Cox model, the sample size is the number of events."""
         return self._read_fit("bic")
 
     bic_llf = bic
@@ -303,7 +306,7 @@ class Result(Model):
         return self._run({key: value for key, value in {**kept, **keys}.items() if value is not None})
 
     def conf_int(self, alpha: float = 0.05) -> pd.DataFrame:
-        """The 95 % intervals, in the columns 0 and 1. With differential privacy, they include it."""
+        """Returns 95% confidence intervals in columns 0 and 1. They account for any differential privacy noise."""
         if abs(alpha - 0.05) > 1e-12:
             raise ValueError("A result has only 95 % intervals, so alpha must be 0.05.")
         return self._list_terms()[["low", "high"]].set_axis([0, 1], axis="columns")
@@ -341,7 +344,7 @@ class Result(Model):
 
         :param frame: The hospital's patients, with their outcomes.
         :param participant: Whether they helped to train the model. This skips a comparison that would favour it.
-        :param patient: The column that says which rows are one person. Default: ``patient``, or else each row is one.
+        :param patient: The patient ID column. Default: ``patient`` if present, otherwise each row is one patient.
         :param files: As in ``predict``.
         :param out: The folder for the adapted model. Default: a new one beside this result.
         :raises JobError: the model cannot be adapted, or there are too few patients.
@@ -353,14 +356,14 @@ class Result(Model):
         return AdaptedModel(call("notebook", "adapt", request=request), self._shared)
 
     def summary(self) -> Summary:
-        """The tables as a paper prints them. In Jupyter, it also has the figures and the methods."""
+        """Returns the tables formatted for publication. Jupyter also shows the figures and the methods paragraph."""
         lines = [self._answer["text"], *self._recall_warnings()]
         return Summary("\n\n".join(lines), self._repr_html_())
 
     def verify(self, fingerprint: str) -> dict[str, Any]:
-        """Checks the hospitals' signatures of all files in the folder, and returns who has asked and signed.
+        """Verifies the hospitals' signatures on all files in the folder, and returns the requester and the signers.
 
-        :param fingerprint: The federation's, from its office.
+        :param fingerprint: The federation's fingerprint, which you obtain from its office.
         :raises JobError: a file was changed, or a hospital does not confirm the result.
         """
         return dict(call("result", "verify", str(self.folder), "--fingerprint", fingerprint))

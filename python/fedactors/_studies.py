@@ -118,7 +118,7 @@ class Analyses(ABC):
         privacy: Section | None = None,
         **keys: Any,
     ) -> Result:
-        """Describes the patients, as the first table of a paper does.
+        """Summarises patient characteristics, as in a paper's Table 1.
 
         :param inputs: The columns to describe. Default: all of them.
         :param by: A column whose groups are described separately.
@@ -222,11 +222,11 @@ class Analyses(ABC):
         )
 
     def run(self, job: Settings) -> Result:
-        """Runs any job. Its name follows from its content, so the same call costs nothing a second time."""
+        """Runs any job. The job is named after its content, so repeating a call costs nothing."""
         return self._run(_keep(_networks.store(job, self._describe, self._folder)))
 
     def terms(self, inputs: _networks.Inputs) -> list[str]:
-        """Names the columns of the tensor that a network gets for those inputs that are no images."""
+        """Returns the column names of the tensor that a network receives for its non-image inputs."""
         return list(self._describe(_networks.select(None, inputs))["terms"])
 
     @abstractmethod
@@ -281,8 +281,9 @@ class Simulation(Analyses):
 
 
 class Study(Analyses):
-    """A study in a federation. A job waits for the data officers, and says for whom. Ctrl+C leaves it running, and
-    the same call picks it up. ``fa.study`` and ``fa.propose`` create it."""
+    """A study in a federation. A job that needs approval shows which data officers it is waiting for. Ctrl+C leaves the
+    job running, and repeating the call reconnects to it. ``fa.study`` and ``fa.propose`` create it.
+    """
 
     def __init__(self, name: str, identity: PathLike | None, out: PathLike) -> None:
         self.name = name
@@ -328,14 +329,14 @@ def simulation(
     compare: bool = True,
     out: PathLike = "out",
 ) -> Simulation:
-    """Deals a DataFrame out to simulated hospitals, which apply the disclosure rules of real ones.
+    """Splits a DataFrame across simulated hospitals, which apply the same disclosure rules as real ones.
 
     :param frame: A categorical column keeps its order. Its first value is the reference. An ordinal outcome and a
         status with several causes need an order: ``pd.Categorical(column, values, ordered=True)``.
     :param hospital: The column that names each row's hospital.
-    :param patient: The column that says which rows are one person. Default: ``patient``, or else each row is one.
-    :param files: The folder in which a column of files names its paths. Default: the current folder.
-    :param dictionary: A dict amends the draft from the frame: ``{"bmi": {"step": 0.1}}``. A file replaces it.
+    :param patient: The patient ID column. Default: ``patient`` if present, otherwise each row is one patient.
+    :param files: The base folder for paths in file columns. Default: the current folder.
+    :param dictionary: A dict amends the inferred dictionary: ``{"bmi": {"step": 0.1}}``. A file replaces it.
     :param variables: As in a study: ``{"old": {"is": "age >= 80", "label": "80 years or older"}}``.
     :param populations: As in a study: ``{"women": {"where": "sex == 'F'"}}``.
     :param compare: False trains only the federated model, without the single-hospital, adapted and pooled ones.
@@ -347,7 +348,7 @@ def simulation(
 
 
 def study(name: str, identity: PathLike | None = None, *, out: PathLike = "out") -> Study:
-    """Names a study that you have proposed, or in which you are a researcher.
+    """Opens a study that you have proposed, or in which you are a researcher.
 
     :param identity: Your folder from ``fedactors join``. Default: the variable ``FEDACTORS_IDENTITY``.
     :param out: Each result gets a folder below this one.
@@ -356,10 +357,10 @@ def study(name: str, identity: PathLike | None = None, *, out: PathLike = "out")
 
 
 def propose(plan: Settings, identity: PathLike | None = None, *, out: PathLike = "out") -> Study:
-    """Signs a study, and sends it to the data officers. The same plan again changes nothing.
+    """Signs a study and sends it to the data officers. Proposing the same plan again has no effect.
 
     :param plan: The keys of hocon/study.conf. ``people`` defaults to you. ``jobs`` is a list of jobs, or a dict that
-        names them. The result of a simulation stands for its job, also where another job takes its model. A job
+        names them. A simulation result can stand in for its job, even where another job uses its model. A job
         with a network is a dict with the arguments of ``train``.
     """
     return _send_plan(plan, None, identity, out)
@@ -379,7 +380,7 @@ def write_study(
     """Writes a plan as files for the command line, and returns the path of ``study.conf``.
 
     :param dictionary: Default: that of the hospitals. With your own, no hub is needed, and the plan names its people.
-    :raises JobError: the plan has faults, or the folder has such a file with another content.
+    :raises JobError: the plan has errors, or a file already exists with different content.
     """
     return _write_plan(plan, {"folder": locate(folder)}, dictionary, identity)
 
@@ -443,7 +444,7 @@ def dictionary(dataset: str, identity: PathLike | None = None) -> dict[str, dict
 
 
 def mock(dictionary: Settings, patients: int = 1000, hospitals: int | Sequence[str] = 5) -> pd.DataFrame:
-    """Makes up patients who follow a dictionary. Their columns have nothing to do with each other.
+    """Generates synthetic patients from a dictionary. The columns are independent of each other.
 
     :param hospitals: Their number, or their names.
     """

@@ -14,7 +14,7 @@ from ._layout import Layout, to_array
 
 
 def from_torch(state: Mapping[str, Any]) -> dict[str, np.ndarray]:
-    """Returns a ``state_dict`` as arrays. Those of a model on the CPU change with the model."""
+    """Returns a ``state_dict`` as arrays. For a model on the CPU, they share its memory."""
     return {name: to_array(tensor) for name, tensor in state.items()}
 
 
@@ -45,7 +45,7 @@ def dice_loss(output: Any, target: Any, smooth: float = 1.0) -> Any:
     """Returns 1 minus the soft Dice of logits and a mask, as the mean over the rows and classes of a batch.
 
     :param output: Has the rows, the classes, and then two or three sizes. With only three dimensions, it has one class.
-    :param smooth: Is added to overlap and size, so that an empty mask also has a gradient.
+    :param smooth: Added to the overlap and size, so that an empty mask still has a gradient.
     """
     first_size = 2 if output.dim() > 3 else 1
     predicted, target = output.sigmoid().flatten(first_size), target.reshape(output.shape).flatten(first_size)
@@ -106,7 +106,7 @@ def random_affine(degrees: float = 10, translate: float = 0.05, scale: float = 0
 
 
 def replace_batch_norm(model: Any) -> Any:
-    """Puts GroupNorm in the place of each BatchNorm, and returns the changed model. A frozen layer stays frozen."""
+    """Replaces each BatchNorm with GroupNorm and returns the modified model. Frozen layers stay frozen."""
     with optional_imports():
         from torch import nn
 

@@ -26,27 +26,29 @@ fa_verify(x, fingerprint)
 fa_unlock(passphrase, identity = NULL)
 }
 \arguments{
-  \item{identity}{Your folder from \command{fedactors join}. Default: the variable \env{FEDACTORS_IDENTITY}.}
-  \item{passphrase}{Of your key. Without \code{fa_unlock}, the first call asks for it, at a terminal or in RStudio.}
+  \item{identity}{The identity folder created by \command{fedactors join}. Defaults to \env{FEDACTORS_IDENTITY}.}
+  \item{passphrase}{The passphrase for your key. Without \code{fa_unlock}, the first call asks for it, at a terminal or
+  in RStudio.}
   \item{dataset}{The name of a dataset.}
   \item{dictionary}{A list as from \code{fa_dictionary}, or a file. If \code{fa_write_study} and \code{fa_dossier}
-    get one, they need no hub, and the plan must name its \code{people}.}
-  \item{folder}{Gets \file{study.conf}, the dictionary, and a file for each job.}
+    are given one, they work without a hub, but the plan must list its \code{people}.}
+  \item{folder}{The destination for \file{study.conf}, the dictionary, and a file for each job.}
   \item{file}{The new HTML page with the facts for a data protection impact assessment.}
-  \item{patients, hospitals}{How many to make up. \code{hospitals} can also be their names.}
+  \item{patients, hospitals}{The number of synthetic patients and hospitals. \code{hospitals} can also be their names.}
   \item{plan}{A list with all keys of the study, or a file. \code{people} defaults to you. \code{jobs} is a list, whose
-    names become those of the jobs. The result of a simulation stands for its job, also where another job
-    takes its model. So a planned \code{fa_validate(fit)} tests the study's own model, and needs \code{fit} in the plan.}
-  \item{out}{Each result gets a folder below this one.}
+    names become those of the jobs. A simulation result can stand in for its job, even where another job uses its model.
+    A planned \code{fa_validate(fit)} therefore evaluates the study's own model, and requires \code{fit} to be in the
+    plan.}
+  \item{out}{The output folder, with a subfolder for each result.}
   \item{reason}{Why the study changes. The data officers read it.}
   \item{study}{From \code{\link{fa_study}} or \code{fa_propose}.}
   \item{x}{A result or a report.}
-  \item{fingerprint}{The federation's, from its office.}
+  \item{fingerprint}{The federation's fingerprint, which you obtain from its office.}
 }
 \value{
 \code{fa_datasets}, \code{fa_mock} and \code{fa_approvals} give data frames. \code{fa_propose} and \code{fa_amend} give
 the study. \code{fa_write_study} and \code{fa_dossier} give the path of their file. \code{fa_report} runs all planned
 jobs, and gives their \code{results} and an HTML \code{page} that links to their reports. A job
-that fails gives a warning, and its error is in \code{failures}. \code{fa_verify} gives an error unless all hospitals have signed the files of each result. Nobody signs
-the page and the document, which repeat the results.
+that fails gives a warning, and its error is in \code{failures}. \code{fa_verify} gives an error unless all hospitals
+have signed the files of each result. The page and the document only repeat the results, and are not signed.
 }

@@ -22,7 +22,7 @@
 A result works with \code{print}, \code{summary}, \code{coef}, \code{vcov}, \code{confint}, \code{nobs}, \code{predict},
 \code{plot}, \code{as.data.frame}, \code{update} and \code{broom::tidy}. A regression also works with \code{logLik},
 \code{AIC}, \code{BIC}, \code{deviance} and \code{broom::glance}. A hidden or undefined number is \code{NA}.
-What needs the patients' rows, such as \code{residuals} or \code{fitted}, gives an error that says so.
+Methods that need patient-level data, such as \code{residuals} or \code{fitted}, raise an error.
 }
 \usage{
 \method{confint}{fa_result}(object, parm, level = 0.95, ...)
@@ -50,8 +50,9 @@ What needs the patients' rows, such as \code{residuals} or \code{fitted}, gives 
     \code{NULL} removes a key. A list for \code{privacy} changes only the settings that it contains.}
 }
 \details{
-Intervals are Wald intervals, as from \code{confint.default}. Those of a linear model use the t distribution. With differential privacy,
-they include it. A missing coefficient has \code{NA} in \code{vcov}. As in R, \code{nobs} counts the rows of a regression,
+Intervals are Wald intervals, as from \code{confint.default}. Those of a linear model use the t distribution. Intervals
+account for any differential privacy noise. A missing coefficient has \code{NA} in \code{vcov}. As in R, \code{nobs}
+counts the rows of a regression,
 and the events of a Cox model. These events are rounded unless the study has exact counts, but \code{BIC} is exact.
 For any other result, it counts patients. \code{update} runs a new job, which is not
 planned. The prediction of a Cox model is not centred, as with \code{reference = "zero"} in package
@@ -62,8 +63,8 @@ A result is a list with these parts:
 \item{tables}{Each table and curve as a data frame. A simulated training also has \code{comparison}: each hospital alone,
   federated and pooled.}
 \item{model_card}{For a training: the path of the page that describes its model.}
-\item{methods}{A paragraph that says what was computed.}
-\item{metrics}{The figures of a validation or a training, such as \code{auroc}.}
+\item{methods}{A methods paragraph describing the analysis.}
+\item{metrics}{Validation or training metrics, such as \code{auroc}.}
 \item{warnings}{Each with its \code{FA-} number.}
 \item{folder}{Holds \file{report.html}, the tables, the figures and the hospitals' signatures.}
 \item{json}{The content of \file{result.json}.}
