@@ -8,18 +8,19 @@ import numpy as np
 
 @dataclass(frozen=True)
 class Task:
-    """One round of training at this hospital, or one test of a model."""
+    """One round of training at this hospital, or one evaluation of a model."""
 
     weights: dict[str, np.ndarray]
     """The model to start from, with the names, shapes and types that the script gave to ``init``."""
 
     data: Path
-    """A folder with this task's patients: ``patients.csv``, and the files and folders that its columns name. Read the
-    table anew for each task: a task that trains has the validation patients as its held-out rows, and never the
-    test patients."""
+    """A folder with this task's patients: ``patients.csv``, and the files and folders that its columns name. Reload the
+    table for every task, because the held-out rows of a training task are the validation patients, never the test
+    patients.
+    """
 
     round: int
-    """Rounds count from 1. In round 0, the script only tests the model, and sends the weights back unchanged."""
+    """Rounds count from 1. In round 0, the script only evaluates the model and sends the weights back unchanged."""
 
     seed: int
     """Seeds the script's random numbers, so that a repeated task gives the same result. Below 2**32."""
@@ -43,7 +44,7 @@ class Task:
 
 @dataclass(frozen=True)
 class Result:
-    """What a script made of a task."""
+    """A script's output for one task."""
 
     weights: dict[str, np.ndarray]
     patients: int

@@ -1,6 +1,6 @@
 """Reads and writes weights as safetensors files.
 
-A file is: the length of the header in 8 bytes, the header (JSON: name -> dtype, shape, data_offsets), the numbers.
+A file holds an 8-byte header length, a JSON header (name -> dtype, shape, data_offsets) and the tensor data.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ _TYPES = {"F64": "<f8", "F32": "<f4", "F16": "<f2", "BF16": "<u2"}
 def read(path: str | os.PathLike[str], mapped: bool = True) -> dict[str, np.ndarray]:
     """Returns the tensors of a file by name: float64 as float64, all smaller types as float32.
 
-    You may change the arrays. The file stays the same.
+    Modifying the arrays does not change the file.
 
     :param mapped: True: the system loads only what is used, and the file must not be shortened meanwhile (deleting it
         is harmless on a local disk). False: all of it is read now.
@@ -67,7 +67,7 @@ def write(path: str | os.PathLike[str], tensors: Mapping[str, np.ndarray], dtype
 
 @contextmanager
 def replaced(path: Path) -> Iterator[BinaryIO]:
-    """Opens a file to write. It gets its name at the end, so that nobody reads half of it."""
+    """Opens a file for atomic writing: it receives its final name only once it is complete."""
     part = path.with_name(path.name + ".part")
     with open(part, "wb") as file:
         yield file

@@ -18,7 +18,7 @@ public abstract record FederatedJob
     }
 
     /// <summary>Reads a job file. Its content is validated when the job runs.</summary>
-    /// <param name="path">The file. Paths in it are relative to its own folder.</param>
+    /// <param name="path">The job file. Paths in it are relative to its folder.</param>
     /// <exception cref="FedActorsException">The file cannot be read.</exception>
     public static FederatedJob Load(string path) => new HoconJob(JobSource.Read(path));
 

@@ -69,7 +69,7 @@ public sealed class FederatedResult
 
     /// <summary>Writes the same files as the command line, including <c>result.json</c>, <c>report.html</c>, any
     /// signatures, and <c>model.onnx</c> for a built-in model.</summary>
-    /// <param name="folder">It is created if necessary. An earlier result in it is replaced.</param>
+    /// <param name="folder">Created if necessary. Any earlier result in it is replaced.</param>
     /// <exception cref="FedActorsException">A file cannot be written, or would replace one that does not belong to a
     /// result.</exception>
     public void Save(string folder)

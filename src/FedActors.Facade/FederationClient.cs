@@ -37,7 +37,7 @@ public sealed partial class FederationClient : IDisposable
     internal AnalysisCatalog Analyses { get; }
 
     /// <summary>Connects to the federation's hub.</summary>
-    /// <param name="identityFolder">The researcher's folder, which <c>fedactors join</c> has created.</param>
+    /// <param name="identityFolder">The researcher's folder, created by <c>fedactors join</c>.</param>
     /// <param name="options">Null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the attempt.</param>
     /// <exception cref="FedActorsException">The identity cannot be used, or the hub cannot be reached.</exception>
@@ -69,7 +69,7 @@ public sealed partial class FederationClient : IDisposable
     }
 
     /// <summary>Proposes the next version of a study, which needs new approvals.</summary>
-    /// <param name="proposal">The whole study as it should be, under its existing name.</param>
+    /// <param name="proposal">The complete revised study, under its existing name.</param>
     /// <param name="reason">Why the study changes, for the data officers.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
     /// <exception cref="FedActorsException">The study is unknown, unchanged or invalid.</exception>

@@ -14,7 +14,7 @@ namespace FedActors;
 ///     Epsilon = 3,
 /// };
 /// </code></example>
-/// <param name="Target">The column to predict. For a Cox model, it says whether the event happened.</param>
+/// <param name="Target">The column to predict. For a Cox model, this is the event indicator.</param>
 public sealed record TrainingJob(string Target) : FederatedJob
 {
     /// <summary>The job's name within its study. By default, the name is derived from the job's content.</summary>

@@ -58,14 +58,14 @@ def export(
     augment: Callable | None = None,
     trains: bool = True,
 ) -> bytes:
-    """Returns a network's file. Equal definitions give equal bytes, and the module is left as it was.
+    """Serialises a network without modifying the module. Identical definitions produce identical bytes.
 
-    :param model: Gets one tensor for each image, and then one with the terms.
+    :param model: Receives one tensor per image, followed by one with the terms.
     :param outcome: ``binary``, ``class``, ``real`` or ``mask``.
-    :param loss: Gets output and target. Default: the cross-entropy, plus Dice for a mask, or the squared error.
-    :param augment: Gets the images and the mask in training, and returns all of them.
+    :param loss: Receives the output and target. Default: the cross-entropy, plus Dice for a mask, or the squared error.
+    :param augment: Receives the images and mask during training, and returns all of them.
     :param trains: If false, the file only predicts, and all its weights are frozen.
-    :raises ExportError: the network cannot travel as data, or would compute something else at a hospital.
+    :raises ExportError: the network cannot be exported as data, or would compute different results at a hospital.
     """
     _check_module(model)
     if trains:

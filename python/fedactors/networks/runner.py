@@ -1,6 +1,6 @@
-"""Computes a network for a node: python -m fedactors.networks.runner FILE
+"""Runs a network on behalf of a node: python -m fedactors.networks.runner FILE
 
-The file is hostile, and the node is trusted. Runner.md proves that no row can change another one.
+The node is trusted, but the file is not. Runner.md proves that no row can change another one.
 A row has float32 numbers: the images or their features, the terms, and in training the target.
 """
 
@@ -63,12 +63,12 @@ class Runner:
         self.weights = torch.zeros(_count(network.trained), device=device)
 
     def count_useful_threads(self) -> int:
-        """Follows from the shapes alone."""
+        """Returns the number of useful threads, which depends only on the shapes."""
         whole = self._network.whole
         return max(1, self.block * whole.work // len(whole.nodes) // _THREAD_WORK)
 
     def try_made_up_rows(self, is_private: bool, trains: bool) -> None:
-        """Runs each kernel that the job needs. One that fails for its shapes then fails before the charge."""
+        """Runs every kernel the job needs, so that shape errors surface before any privacy budget is charged."""
         for index, image in enumerate(self._network.images):
             if self.encoded[index]:
                 self.encode(index, self.weights.new_zeros(image.size))
