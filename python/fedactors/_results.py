@@ -83,10 +83,9 @@ class Model:
         """Applies the model on this machine. A row with a missing value gets NaN from a regression.
 
         A classifier returns the most probable class. If your own script trained the model, this call runs it.
-        The return value is a Series. For a mask, each row has an array of probabilities with one channel for each
-        class,
-        followed by the size and axes of the row's first image. The rows are stacked if they have the same size, and
-        are otherwise returned as a list.
+        The return value is a Series. For a mask, each row is an array of probabilities with one channel per class,
+        followed by the size and axes of the row's first image. Rows of the same size are stacked; otherwise they are
+        returned as a list.
 
         :param frame: The new patients. Default: those of the simulation.
         :param which: ``mean`` is the risk, the count or the number. For a Cox model, it is the hazard relative to a
@@ -214,9 +213,7 @@ class Result(Model):
 
     @property
     def aic(self) -> float:
-        """The AIC. As in R, a linear model's variance counts as a parameter, so its AIC is 2 higher than in
-        statsmodels.
-        """
+        """The AIC. As in R, a linear model's variance counts as a parameter, which adds 2 compared with statsmodels."""
         return self._read_fit("aic")
 
     @property

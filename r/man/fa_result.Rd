@@ -50,10 +50,10 @@ Methods that need patient-level data, such as \code{residuals} or \code{fitted},
     \code{NULL} removes a key. A list for \code{privacy} changes only the settings that it contains.}
 }
 \details{
-Intervals are Wald intervals, as from \code{confint.default}. Those of a linear model use the t distribution. Intervals
-account for any differential privacy noise. A missing coefficient has \code{NA} in \code{vcov}. As in R, \code{nobs}
-counts the rows of a regression,
-and the events of a Cox model. These events are rounded unless the study has exact counts, but \code{BIC} is exact.
+Confidence intervals are Wald intervals, as from \code{confint.default}, and use the t distribution for a linear model.
+They account for any differential privacy noise. A missing coefficient has \code{NA} in \code{vcov}. As in R,
+\code{nobs} counts rows for a regression and events for a Cox model. These events are rounded unless the study has exact
+counts, but \code{BIC} is exact.
 For any other result, it counts patients. \code{update} runs a new job, which is not
 planned. The prediction of a Cox model is not centred, as with \code{reference = "zero"} in package
 \pkg{survival}.
