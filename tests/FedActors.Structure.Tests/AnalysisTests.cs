@@ -41,8 +41,8 @@ public sealed class AnalysisTests
     {
         string[] known =
         [
-            "TrainingPlan", "ModelPlan", "ModelKind", "TrainKind", "TrainSettings", "TrainingAlgorithm", "DpAuto",
-            "EvaluationPlan", "SurvivalKind", "RegressionSettings",
+            "TrainingPlan", "ModelPlan", "ModelKind", "TrainKind", "TrainSettings", "TrainingAlgorithm",
+            "DpAutoSettings", "EvaluationPlan", "SurvivalKind", "RegressionSettings",
         ];
 
         Assert.That(ListTypes().Select(type => type.Name), Is.SupersetOf(known));
@@ -63,8 +63,8 @@ public sealed class AnalysisTests
         Assert.That(FindUses(Plant(expression)), Is.Not.Empty);
     }
 
-    [TestCase("run.Model is ITableModel { Facts.Script: not null }")]
-    [TestCase("trained.Facts.Classes")]
+    [TestCase("run.Model is ITableModel { Metadata.Script: not null }")]
+    [TestCase("trained.Metadata.Classes")]
     [TestCase("result.Analysis + \"describe\"")]
     public void A_question_about_content_is_allowed(string expression)
     {
