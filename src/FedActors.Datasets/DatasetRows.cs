@@ -24,7 +24,7 @@ public sealed record DatasetRows(Table Table, PatientSource Source, DataDictiona
         var table = PatientSqlQuery.Read(source, PatientRoles.IsName);
         if (table.Find(PatientRoles.Hospital) is not null)
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
-                "The query has a column 'hospital'. Only a simulation needs it, because all patients of a node "
+                "The query has a column 'hospital', which only a simulation needs, because all of a node's patients "
                     + "belong to one hospital.",
                 source.Where, "Leave the column out: SELECT * EXCLUDE (hospital)."));
         return new DatasetRows(new DictionaryCheck(table, source).Apply(dictionary), source, dictionary);
@@ -40,8 +40,9 @@ public sealed record DatasetRows(Table Table, PatientSource Source, DataDictiona
         if (optedOut.Count == 0)
             return this;
         var ids = Table.Find(PatientSource.PatientColumn) ?? throw new FaultException(new Fault(
-            DataFaults.OptOutsUnusable, "Patients have opted out, but the query does not say whose each row is.",
-            Source.Where, "Let the query return the column patient, with the ids of the list."));
+            DataFaults.OptOutsUnusable, "Patients have opted out, but the query does not say which patient each row "
+                + "belongs to.",
+            Source.Where, "Make the query return the column patient, with the same ids as the opt-out list."));
         var rows = Enumerable.Range(0, Table.Rows).Where(row => !optedOut.Contains(ids.Text(row)?.Trim() ?? ""))
             .ToArray();
         if (rows.Length == Table.Rows)
@@ -69,7 +70,7 @@ public sealed record DatasetRows(Table Table, PatientSource Source, DataDictiona
         notes.AddRange(HospitalChecks.ListSharedIds(whole, whole.Table)
             .Select(column => HospitalChecks.DescribeSharedId(column, isFrame: false)));
         if (whole.Table.Columns.Except(table.Columns).Select(column => column.Name).ToList() is [_, ..] hidden)
-            notes.Add($"No job can reach these columns, because they are not declared: {TruncatedList.Of(hidden)}.");
+            notes.Add($"No job can read these columns, because they are not declared: {TruncatedList.Of(hidden)}.");
         return notes;
     }
 

@@ -119,7 +119,7 @@ public sealed class Snapshot
     internal static Snapshot Read(BinaryReader reader)
     {
         if (reader.ReadString() != Format)
-            throw new InvalidDataException("The snapshot has another format.");
+            throw new InvalidDataException("The snapshot is in a different format.");
         var header = JsonSerializer.Deserialize<Header>(reader.ReadString())!;
         var patientHashes = ReadArray<ulong>(reader);
         var validationHashes = ReadArray<byte>(reader);

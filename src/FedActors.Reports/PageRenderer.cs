@@ -68,7 +68,7 @@ public static class PageRenderer
         var rendering = renderer.Dispatcher.InvokeAsync(async () =>
             (await renderer.RenderComponentAsync<TPage>(parameters)).ToHtmlString());
         // Signs stay on their number's line.
-        return rendering.GetAwaiter().GetResult().Replace(" %", "\u00a0%").Replace("&lt; ", "&lt;\u00a0");
+        return rendering.GetAwaiter().GetResult().Replace("&lt; ", "&lt;\u00a0");
     }
 
     // The default encoder would write letters such as ε as numbers.

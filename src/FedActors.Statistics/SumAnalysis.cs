@@ -167,7 +167,7 @@ public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings>, ISumAnal
             if (MultiWordEncoding.Read(sum.Totals.AsSpan()) is { } totals)
                 return [.. totals];
             throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "analysis",
-                "A hospital's sum is not finite, or is too large.", "Let the query write only finite numbers.");
+                "A hospital's sum is not finite, or is too large.", "Make the query write only finite numbers.");
         }
 
         private static async ValueTask<double[]> AddVectorsAsync(

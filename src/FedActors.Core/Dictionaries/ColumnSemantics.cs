@@ -42,6 +42,6 @@ public sealed record ColumnSemantics(
     private static FaultException Refuse(DeclaredColumn declared, string trained) => new(new Fault(
         JobFaults.DeclarationDiffers,
         UntrustedText.Sanitize(
-            $"The job gives '{declared.Name}' another meaning than the model, which needs {trained}."),
+            $"The job defines '{declared.Name}' differently from the model, which needs {trained}."),
         "job.model.from", "Declare the column as the model's job did. If needed, convert it in the queries."));
 }

@@ -33,7 +33,7 @@ public sealed class DataDictionary
     /// <summary>FA-2078, for a job that reads the column <c>hospital</c> and lacks its values.</summary>
     /// <param name="where">The key that names the column.</param>
     public static FaultException RefuseUnknownHospitals(string where) => new(new Fault(JobFaults.HospitalsUnknown,
-        "The job reads the column hospital, but nothing says which hospitals there are.", where,
+        "The job reads the column hospital, but the list of hospitals is unknown.", where,
         "Run or test the job within its study, or simulate it on a table with the column hospital."));
 
     /// <summary>The dictionary with the category <c>hospital</c>. Its values have the order of R's factor: by number
@@ -80,7 +80,7 @@ public sealed class DataDictionary
         var hint = nearest is null ? "" : $"Did you mean '{nearest}'? ";
         throw new FaultException(new Fault(JobFaults.ColumnNotDeclared,
             $"The dictionary declares no column '{UntrustedText.Sanitize(column)}'.", where,
-            $"{hint}A job reaches only declared columns. Correct the name, or declare the column."));
+            $"{hint}A job can read only declared columns. Correct the name, or declare the column."));
     }
 
     /// <summary>The entries of these columns, with one entry for each column that a pattern covers.</summary>

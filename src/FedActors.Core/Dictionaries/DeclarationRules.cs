@@ -37,7 +37,7 @@ public static class DeclarationRules
             yield return new Fault(InputFaults.ValueOutOfRange, "minimum is not below maximum.", "minimum", Fix);
         if (column.Step is < 1 / MaxMagnitude or > MaxMagnitude)
             yield return new Fault(
-                InputFaults.ValueOutOfRange, "step is out of range.", "step", "Give a step above 0.");
+                InputFaults.ValueOutOfRange, "step is out of range.", "step", "Specify a step above 0.");
     }
 
     private static IEnumerable<Fault> CheckCategory(DeclaredColumn column)
@@ -47,7 +47,7 @@ public static class DeclarationRules
                 InputFaults.MissingKey, "A category needs its values.", "values", "Write values = [F, M].");
         if (column.Values.Except(column.Missing).Count() < column.Values.Length)
             yield return new Fault(InputFaults.DuplicateName, "A value appears twice in values and missing.", "values",
-                "Name each value once.");
+                "List each value once.");
     }
 
     private static IEnumerable<Fault> CheckOtherKeys(DeclaredColumn column)

@@ -174,7 +174,7 @@ public sealed class StepNoise(NoiseBudget budget, int length, int weightCap)
         List<Fault> faults = [.. Privacy.FindFaults(), .. Privacy.FindFaults(hospitals)];
         if (Privacy.IsDistributed && (SumsPerRound != 1 || RingBits is null))
             faults.Add(new Fault(PrivacyFaults.ModeNeedsOtherSettings,
-                $"Shared noise is proven for one gradient sum a round, not for {SumsPerRound} local steps.",
+                $"Shared noise is proven for one gradient sum per round, not for {SumsPerRound} local steps.",
                 "mode", "Set job.training.local-steps = 1, or mode = patient-local."));
 
         // Noise and grid can be computed only if there are no other faults.

@@ -35,7 +35,7 @@ public sealed record JobOutcome(byte[]? Result, Fault? Fault, Digest Model, Immu
     public string? FindDifference(JobOutcome other)
     {
         if (Fault != other.Fault || IsFinal != other.IsFinal || Result is null != other.Result is null)
-            return "The job ends in another way at this hospital.";
+            return "The job ended differently at this hospital.";
         if (Result is not null && ResultComparison.FindDifference(Result, other.Result) is { } path)
             return $"The first difference is at {path}.";
         return Model == other.Model ? null : "The model differs.";

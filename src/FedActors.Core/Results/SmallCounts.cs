@@ -11,7 +11,7 @@ public sealed record SmallCounts(int Minimum)
     public const int EnoughForRobustErrors = 10;
 
     /// <summary>Ends each warning and each refusal that a small group causes.</summary>
-    public const string Remedies = "Join levels in the formula, or ask for minimum-count = 1 in the study.";
+    public const string Remedies = "Merge levels in the formula, or ask for minimum-count = 1 in the study.";
 
     /// <summary>The largest count below 1.5 times the minimum.</summary>
     public int LargestHidden => (3 * Minimum - 1) / 2;

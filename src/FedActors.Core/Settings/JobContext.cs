@@ -60,10 +60,11 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
             });
         // The approval page would show these numbers to an officer.
         if (context.Privacy is { Mode: PrivacyMode.Off } and ({ Epsilon: not null } or { NoiseMultiplier: not null }))
-            throw Refuse("job.privacy", "The job names an epsilon or a noise, but adds none.", "Set privacy.mode.");
+            throw Refuse("job.privacy", "The job specifies an epsilon or a noise multiplier, but adds no noise.", "Set "
+                + "privacy.mode.");
         if (!context.AsksForStart())
             throw new FaultException(new Fault(JobFaults.OfferNotSigned,
-                "The hub has added something that the job does not ask for.", "job", "Tell the federation's office."));
+                "The hub added something that the job does not ask for.", "job", "Tell the federation's office."));
         return context;
     }
 

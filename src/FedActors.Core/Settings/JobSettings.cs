@@ -27,7 +27,8 @@ public sealed record JobSettings
     public string Dataset { get; init; } = "";
 
     [Setting("Selects patients. Compare declared columns with declared values, or with multiples of their steps. Join "
-        + "comparisons with &, | and !, as in R. Left out: all patients.", Example = "\"age >= 80 & sex == 'F'\"")]
+        + "comparisons with &, | and !, as in R. If omitted, all patients are selected.", Example = "\"age >= 80 & sex "
+        + "== 'F'\"")]
     [Caption(CaptionAttribute.Elsewhere)]
     public string Where { get; init; } = "";
 
@@ -36,7 +37,7 @@ public sealed record JobSettings
     [Caption(CaptionAttribute.Elsewhere)]
     public NamedExpression? Population { get; init; }
 
-    [Setting("Terms of a formula with a name. Each serves wherever a column does, and can use those before it. A "
+    [Setting("Named formula terms. Each can be used wherever a column can, and can use those before it. A "
         + "number can also have a unit and a step. The job can use the variables of its study without repeating them.",
         Example = "{ old { is = \"age >= 80\", label = \"80 years or older\" } }")]
     [Caption(CaptionAttribute.Elsewhere)]
@@ -44,7 +45,7 @@ public sealed record JobSettings
 
     [Setting("Training patients at all hospitals together; in a job without differential privacy, their records. "
         + "The hospitals agree to share this number. It scales the l2 penalty of a local step. "
-        + "0: not given; a secure sum counts them. "
+        + "0: not specified; a secure sum counts them. "
         + "With differential privacy, a hub adds the nominal-patients of the hospitals' policies.", Maximum = 1L << 40)]
     [Caption("Stated patient count")]
     public long Patients { get; init; }
@@ -81,14 +82,14 @@ public sealed record SecureAggregationPlan
 {
     [Setting("Bits of the integers in a sum: auto, 32 or 64. Exact sums always have 64. For scripts, auto is 64 if 32 "
         + "bits would round an update by more than 1.2e-7, as with more than 16 hospitals. For dp-auto and for shared "
-        + "noise, auto is 64 if 32 bits would add 3% of noise or more. Else auto is 32, unless that leaves too "
+        + "noise, auto is 64 if 32 bits would add 3% of noise or more. Otherwise, auto is 32, unless that leaves too "
         + "little room for the hospitals and their weight-cap.",
         Default = "auto", Only = new[] { 32, 64 }, Word = "auto")]
     [Caption("Bits per summed value")]
     public int RingBits { get; init; }
 
     [Setting("Largest absolute value of an update's coordinate. A hospital shortens an update that is beyond it: one "
-        + "factor for the whole update, so that its direction stays. The round's record says how many hospitals "
+        + "factor for the whole update, so that its direction is preserved. The round's record says how many hospitals "
         + "did so, and names the tensors. The loss and running statistics have their own range of 1e9.",
         Default = "8.0", Minimum = 1e-6, Maximum = 1e6)]
     [Caption("Update range")]

@@ -37,7 +37,7 @@ public enum PrivacyMode
 /// </summary>
 public sealed record PrivacyPlan(
     [Setting("Who adds the noise that protects patients. off: nobody. patient-local: each hospital adds all the noise "
-        + "itself. patient-distributed: each adds a share, and the secure sum holds all of it (one local step a "
+        + "itself. patient-distributed: each adds a share, and the secure sum holds all of it (one local step per "
         + "round). auto: patient-distributed if the job has an epsilon, and off otherwise.",
         Default = "off", IsAutomatic = true)]
     [Caption("Differential privacy")]
@@ -47,7 +47,7 @@ public sealed record PrivacyPlan(
         Example = "2", Minimum = double.MinValue)]
     [Caption("Epsilon")]
     double? Epsilon = null,
-    [Setting("Standard deviation of the noise divided by the clip. Give either this or epsilon.",
+    [Setting("Standard deviation of the noise divided by the clip. Specify either this or epsilon.",
         Example = "1.1", Minimum = double.MinValue)]
     [Caption("Noise multiplier")]
     double? NoiseMultiplier = null,
@@ -65,7 +65,7 @@ public sealed record PrivacyPlan(
     [Caption("Sampling rate")]
     double SamplingRate = 1,
     [Setting("Reserve in the privacy budget for failed attempts, as a share of the planned sums: 0 to 10. Above 0, it "
-        + "is at least the dearest sum. The noise is calculated for all of it.", Maximum = 10)]
+        + "is at least the most expensive sum. The noise is calculated for all of it.", Maximum = 10)]
     [Caption("Budget reserve for retries")]
     double Spare = 0.1,
     [Setting("Shared noise: minimum number of hospitals in a sum. auto: participation.minimum, and at least 3.",
@@ -77,13 +77,13 @@ public sealed record PrivacyPlan(
     [Caption("Colluders tolerated")]
     int AssumedColluders = 1,
     [Setting("Column that identifies the patient of a row. Hospitals whose data use another column decline the job. "
-        + "The column of a query is always called patient. Left out: each hospital decides. Without the column, "
+        + "The column of a query is always called patient. If omitted, each hospital decides. Without the column, "
         + "each row is a patient.", Example = "patient")]
     [Caption("Patient ID column")]
     string? PatientId = null,
     [Setting("Shared noise: smallest share of the invited hospitals in a sum, 0 to 1. The number is rounded up. The "
         + "larger of the two limits applies. auto: 0 if participation.minimum is a number. Otherwise 0.8 for a "
-        + "training, and 1 for any other job.", IsAutomatic = true, Maximum = 1)]
+        + "training job, and 1 for any other job.", IsAutomatic = true, Maximum = 1)]
     [Caption("Minimum share adding noise")]
     double MinimumSurvivorShare = 0)
 {
@@ -91,14 +91,15 @@ public sealed record PrivacyPlan(
     [Caption("Automatic clipping norm")]
     public bool DerivesClip { get; init; }
 
-    [Setting("Share of epsilon's budget that the held-out patients spend on the test of the final model. They never "
-        + "train, so the test takes nothing from the training. 0: no test. auto: 1 for a training that gives epsilon, "
+    [Setting("Share of epsilon's budget that the held-out patients spend on evaluating the final model. They are never "
+        + "used for training, so this takes nothing from the training budget. 0: no evaluation. auto: 1 for a training "
+        + "job that sets epsilon, "
         + "else 0.", IsAutomatic = true, Maximum = 1)]
     [Caption("Evaluation budget share")]
     public double EvaluationShare { get; init; }
 
-    [Setting("describe, regression, survival and validate: the most rows that a patient may have. She counts once, "
-        + "with the mean of her rows. A patient with more adds nothing, and counts as dropped.",
+    [Setting("describe, regression, survival and validate: the most rows that a patient may have. Each patient counts "
+        + "once, with the mean of their rows. A patient with more contributes nothing and counts as dropped.",
         Minimum = 1, Maximum = 1_000_000)]
     [Caption("Maximum rows per patient")]
     public int RowsPerPatient { get; init; } = 1;
@@ -151,7 +152,7 @@ public sealed record PrivacyPlan(
             yield return new Fault(PrivacyFaults.ModeNeedsOtherSettings,
                 $"The noise is shared by at least {MinimumSurvivors} survivors, "
                     + $"but a round invites only {participants} hospitals.",
-                "minimum-survivors", $"Set it to {participants} or fewer, or job.participation.fraction higher.");
+                "minimum-survivors", $"Set it to {participants} or fewer, or raise job.participation.fraction.");
     }
 
     /// <summary>Why delta is too large for so many patients; null if it is not, or if their number is 0.</summary>
@@ -162,21 +163,21 @@ public sealed record PrivacyPlan(
         return new Fault(PrivacyFaults.DeltaOutOfRange,
             $"delta = {NumberText.Of(Delta)} is above 1/{patients}: "
                 + "this would allow publishing all records of one patient.",
-            "delta", $"Give a delta above 0 and at most {NumberText.Of(1.0 / patients)}.");
+            "delta", $"Specify a delta above 0 and at most {NumberText.Of(1.0 / patients)}.");
     }
 
     private IEnumerable<Fault> RequireEpsilonOrNoise()
     {
         if (Epsilon is null && NoiseMultiplier is null)
-            yield return new Fault(PrivacyFaults.NoiseOrEpsilon, "Neither epsilon nor noise-multiplier is given.",
-                "epsilon", "Give one of them.");
+            yield return new Fault(PrivacyFaults.NoiseOrEpsilon, "Neither epsilon nor noise-multiplier is set.",
+                "epsilon", "Set one of them.");
         if (Epsilon is not null && NoiseMultiplier is not null)
-            yield return new Fault(PrivacyFaults.NoiseOrEpsilon, "Both epsilon and noise-multiplier are given.",
-                "noise-multiplier", "Give one of them: each follows from the other.");
+            yield return new Fault(PrivacyFaults.NoiseOrEpsilon, "Both epsilon and noise-multiplier are set.",
+                "noise-multiplier", "Set only one of them, because each determines the other.");
     }
 
     private Fault CreateNoHonestHospitalFault(int participants, string key, string fix) =>
         new(PrivacyFaults.ModeNeedsOtherSettings,
-        $"The job assumes that {AssumedColluders} of {CountSurvivors(participants)} survivors collude. "
-            + "Then no honest hospital adds noise.", key, fix);
+        $"The job assumes that {AssumedColluders} of {CountSurvivors(participants)} survivors collude, "
+            + "in which case no honest hospital adds noise.", key, fix);
 }

@@ -99,7 +99,7 @@ public static class SettingsJson
         Enum.GetValues(choices).Cast<object>().Any(choice => ToElement(choice).GetString() == word);
 
     // An officer reads these faults. A stranger must not write sentences into them.
-    private static string Quote(string word) => HospitalId.IsPlain(word) ? $"'{word}'" : "that the job names";
+    private static string Quote(string word) => HospitalId.IsPlain(word) ? $"'{word}'" : "that the job specifies";
 
     private static Type? FindType(JsonTypeInfo record, string key) =>
         record.Properties.FirstOrDefault(property => property.Name == key)?.PropertyType;

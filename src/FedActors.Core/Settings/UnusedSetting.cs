@@ -23,7 +23,7 @@ public sealed record UnusedSetting(string Key, string Reason, string Alternative
             if (isModeGiven)
                 return List("mode = off adds no noise", "set privacy.mode = patient-distributed", keys);
             return List("a job without an epsilon or a privacy mode has no differential privacy",
-                "set privacy.epsilon (or privacy.mode, if you give a noise multiplier)", keys);
+                "set privacy.epsilon (or privacy.mode, if you set a noise multiplier)", keys);
         }
         if (privacy.IsDistributed)
             return List("the clip bounds the sums of shared noise", "set privacy.clip", "secure-aggregation.range");

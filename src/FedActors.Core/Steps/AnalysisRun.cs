@@ -95,8 +95,8 @@ public sealed class AnalysisRun
         if (Limits.Custom is not null)
             return DescribeOtherCustomRevision(jobRevision);
         var fix = jobRevision > Limits.Revision
-            ? "The hospital must update FedActors. Then submit the job again."
-            : "The researcher must update FedActors, and so must each other hospital. A job that has begun, or is not "
+            ? "The hospital must update FedActors before you submit the job again."
+            : "The researcher must update FedActors, and so must every other hospital. A job that has begun, or is not "
                 + "planned, then needs a new name. A planned job needs 'fedactors study amend'.";
         return new Fault(StudyFaults.OtherRevision,
             $"The job needs revision {jobRevision} of the analysis {Context.Settings.Analysis}, but FedActors "
@@ -238,8 +238,8 @@ public sealed class AnalysisRun
         var fix = jobRevision > Limits.Revision
             ? $"The hospital must update its host, so that AddFedActorsAnalysis registers revision {jobRevision}, and "
                 + "restart the node. Then submit the job again."
-            : "The researcher must update the analysis's class, and so must each other hospital. A job that has begun, "
-                + "or is not planned, then needs a new name. A planned job needs an amendment.";
+            : "The researcher must update the analysis's class, and so must every other hospital. A job that has "
+                + "begun, or is not planned, then needs a new name. A planned job needs an amendment.";
         return new Fault(StudyFaults.OtherRevision,
             $"The job needs revision {jobRevision} of the analysis {Context.Settings.Analysis}, which is not part of "
                 + $"FedActors. This hospital has revision {Limits.Revision}.", "job", fix);
@@ -275,7 +275,7 @@ public sealed class AnalysisRun
         "Remove the inputs that are constant or too rare. An analysis of your own must declare Longest."));
 
     private static FaultException CreateNoiseException(string what) => new(new Fault(SumFaults.SecaggPlanMismatch, what,
-        "job.privacy", "The analysis has a fault. Its Limits.Noise must list its noise, all of one budget."));
+        "job.privacy", "The analysis has a bug. Its Limits.Noise must list its noise, all of one budget."));
 
     // Officers approve the budget. A step may take its length and its parts from earlier sums, but nothing else.
     private bool HasPlannedNoise(AnalysisState state, Step step)
@@ -295,7 +295,7 @@ public sealed class AnalysisRun
         var hasUnsupportedWarmStart = Context.Terms.StartFrom is not null && WarmStart is null;
         if (hasUnsupportedWarmStart || (Context.Terms.Weights is not null && Model is null))
             throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
-                $"The analysis {Context.Settings.Analysis} starts from no model.", "job.start-from",
+                $"The analysis {Context.Settings.Analysis} cannot start from a model.", "job.start-from",
                 "Remove the key."));
     }
 

@@ -98,16 +98,17 @@ public sealed record RemainingHospitals(int Hospitals, string Causes)
         if (AreSelected)
             return null;
         if (Hospitals < minimum)
-            return Refuse(minimum, $"{Hospitals} gave a used patient", Causes);
+            return Refuse(minimum, $"{Hospitals} contributed patients", Causes);
         return Rarest?.Hospitals < minimum ? Refuse(minimum, $"{Rarest.Hospitals} have '{Rarest.Name}'", "") : null;
     }
 
     private static Fault Refuse(int minimum, string finding, string causes) => new(
         PrivacyFaults.HospitalsBelowPolicy,
         UntrustedText.Sanitize(
-            $"The job needs patients of at least {minimum} hospitals (minimum-hospitals), but only {finding}. "
+            $"The job needs patients from at least {minimum} hospitals (minimum-hospitals), but only {finding}. "
             + $"Their sums would reveal their own figures. {causes}".TrimEnd()),
-        "job", "Leave out the column or the filter that removes hospitals, or let these hospitals correct their data.");
+        "job", "Leave out the column or the filter that removes hospitals, or ask these hospitals to correct their "
+            + "data.");
 }
 
 /// <param name="Hospitals">Those at which a used patient has this value.</param>

@@ -39,18 +39,18 @@ public static class DroppedPatients
         var patients = result.Patients ?? PatientCounts.Unknown with { Noise = Math.Ceiling(noise) };
         result = result with { Patients = patients with { Dropped = dropped, DroppedNoise = Math.Ceiling(noise) } };
         result = result.Explain(
-            Invariant($"The noisy count of selected patients who added nothing is {dropped:#,0}, give or ")
+            Invariant($"The noisy count of selected patients who contributed nothing is {dropped:#,0}, give or ")
             + Invariant($"take {2 * Math.Ceiling(noise):#,0}. This count costs no further epsilon."));
 
         var selected = dropped + double.MaxNumber(0, patients.Used) + double.MaxNumber(0, patients.HeldOut);
         if (dropped <= Math.Max(CriticalValue * noise, WarningShare * selected))
             return result;
-        var share = double.IsNaN(patients.Used) ? "" : Invariant($" ({100 * dropped / selected:0} %)");
+        var share = double.IsNaN(patients.Used) ? "" : Invariant($" ({100 * dropped / selected:0}%)");
         return result.Warn(JobFaults.PatientsDropped,
             Invariant($"About {dropped:#,0} of the selected patients{share} were ")
-            + "dropped, so the result may be biased. They lack a value in the outcome, a term or a group, or have no "
-            + "usable image or mask. Or a term is not finite for them, or they have more rows than "
-            + "privacy.rows-per-patient allows.");
+            + "dropped, so the result may be biased. A patient is dropped if the outcome, a term or a group is "
+            + "missing, if they have no usable image or mask, if a term is not finite for them, or if they have more "
+            + "rows than privacy.rows-per-patient allows.");
     }
 
     private static Count Decode(RoundTask round, DecodedSum sum)

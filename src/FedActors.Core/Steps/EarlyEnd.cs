@@ -34,7 +34,7 @@ public sealed record EarlyEnd(string Steps, int Completed, int Planned)
         var text = $"The job ended early. It completed {counts}.";
         return result.Explain(text).Warn(PrivacyFaults.EndedEarly,
             $"{text} According to the hub, failed attempts had used up its reserve. The job's epsilon still holds. On "
-                + "an unsteady network, raise privacy.spare.");
+                + "an unreliable network, raise privacy.spare.");
     }
 
     private static ImmutableArray<EarlyEnd> List(AnalysisState state) => state.Find<Ends>()?.Stages ?? [];

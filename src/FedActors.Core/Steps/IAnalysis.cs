@@ -113,7 +113,7 @@ public sealed record AnalysisLimits(int MaxRounds)
     public static JobResult WarnOfRows(JobResult result)
     {
         var warning = new JobResult.Warning(JobFaults.ModelHoldsRows.Code(), $"{RowsWarning} It was trained "
-            + "without differential privacy. Give it only to people who may see the patients' data.");
+            + "without differential privacy. Share it only with people who may see the patients' data.");
         return result with { Warnings = result.Warnings.Insert(0, warning) };
     }
 

@@ -214,10 +214,10 @@ public sealed class JobHistory
             return outcome;
         var summary = new RoundSummary(Run, Run.Quorum, Rounds);
         var described = summary.Begin() with { Model = JsonNode.Parse(model.Description)!.AsObject() };
-        var cause = fault is null ? "" : $" It has failed with {fault.Code}.";
+        var cause = fault is null ? "" : $" It failed with {fault.Code}.";
         var result = summary.Complete(described).WithWeights(model, State.Weights).Warn(
             JobFaults.JobNotDone,
-            $"The job is not done. This model is from round {iteration} of {model.Rounds}.{cause}");
+            $"The job did not finish. This model is from round {iteration} of {model.Rounds}.{cause}");
         if (Run.Limits.CanHoldRows)
             result = AnalysisLimits.WarnOfRows(result);
         return outcome with { Result = result.ToBytes(), Model = result.Parameters };

@@ -23,12 +23,13 @@ public sealed record RequiredSampleSize(string Purpose, double Patients, double 
         var need = $"about {Name(Patients, Events > 0 ? Events : null)} {Purpose}.";
         if (GivenPatients is not { } patients)
             return $"The job needs {need}";
-        var given = $"The job has {Name(patients, Events > 0 ? GivenEvents : null)}. It needs {need}";
+        var given = $"The job has {Name(patients, Events > 0 ? GivenEvents : null)} and needs {need}";
         if (IsMet == true)
-            return $"The patients suffice. {given} A rare value, a wide range or an interval with few events can "
+            return $"There are enough patients. {given} A rare value, a wide range or an interval with few events can "
                 + "still hide figures, so try the job with fedactors simulate first.";
         var missing = patients < Patients ? "patients" : "events";
-        return $"The {missing} do not suffice. {given} Include more patients, ask for less, or raise privacy.epsilon.";
+        return $"There are not enough {missing}. {given} Include more patients, ask for less, or raise "
+            + "privacy.epsilon.";
     }
 
     private static string Name(double patients, double? events) => events is null

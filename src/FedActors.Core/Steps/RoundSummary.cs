@@ -67,7 +67,7 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
         // A job that draws a share of the hospitals does not expect all of them.
         if (uninvited.Count == 0 || quorum.Participation.Fraction < 1)
             return result;
-        return result.Warn(JobFaults.HospitalsAbsent, "The result has no patient of these hospitals: "
+        return result.Warn(JobFaults.HospitalsAbsent, "The result includes no patients from these hospitals: "
             + $"{NameSome(uninvited)}. When the job chose its hospitals, they were suspended, offline or revoked, or "
             + "had not approved it.");
     }
@@ -91,7 +91,7 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
             .Select(group => $"{group.Key} (during {TruncatedList.Quote(group)})");
         return result.Warn(JobFaults.HospitalsAbsent, "Some aggregations lack the patients of absent hospitals: "
             + $"{string.Join("; ", missed)}. 'fedactors rounds explain {absences[0].Round.Id.Round}' gives the reason. "
-            + "To include these patients, run the job again under another name.");
+            + "To include these patients, run the job again under a different name.");
     }
 
     // A training round that samples hospitals misses only those that it has invited.

@@ -120,10 +120,11 @@ public sealed record RoundTask(
         if (Step.FullWeight is not { } full || sum.TotalWeight >= min * full)
             return null;
         return new Fault(JobFaults.TooFewHospitals,
-            Invariant($"The survivors of aggregation {State.Sums + 1} hold {(double)sum.TotalWeight / full:P1} of the ")
-                + Invariant($"patients, the job asks for {min:P1}."),
+            Invariant($"The survivors of aggregation {State.Sums + 1} hold {(double)sum.TotalWeight / full:0.0%} of ")
+                + "the "
+                + Invariant($"patients, but the job requires {min:0.0%}."),
             "job.participation.minimum-sample-share",
-            "Continue in a new job with start-from. Name the large hospitals in job.participation.require, so that "
+            "Continue in a new job with start-from. List the large hospitals in job.participation.require, so that "
                 + "aggregations wait for them.");
     }
 }

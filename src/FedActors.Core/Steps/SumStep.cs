@@ -67,7 +67,7 @@ public sealed record SumStep : Step
         if (sum.Failed > 0)
             throw new FaultException(new Fault(JobFaults.JobFailed,
                 $"{sum.Failed} of {sum.Parties} hospitals could not answer the step '{Name}'.", "",
-                "The logs of these hospitals say why. Correct the cause, then submit the job under another name."));
+                "The logs of these hospitals say why. Correct the cause, then submit the job under a different name."));
     }
 
     /// <summary>One total for each number of the question.</summary>

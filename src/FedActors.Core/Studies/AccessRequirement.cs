@@ -19,7 +19,7 @@ public sealed record AccessRequirement(AccessFeature Feature, ImmutableArray<str
         AccessFeature.TrainingWithoutNoise => "Add noise with job.privacy, or use the exact fit of a regression.",
         AccessFeature.MissingHospitals =>
             "Without differential privacy, remove participation.minimum and participation.fraction.",
-        AccessFeature.Script => "Give the model as a PyTorch network, which brings no code.",
+        AccessFeature.Script => "Provide the model as a PyTorch network, which contains no code.",
         AccessFeature.CustomAnalysis => "Use a built-in analysis, or a SumAnalysis with job.privacy.",
         _ => "Raise minimum-count.",
     };

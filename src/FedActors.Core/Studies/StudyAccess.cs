@@ -47,7 +47,8 @@ public sealed record StudyAccess(ImmutableArray<AccessRequirement> Needs)
         if (excessNeeds.Count == 0)
             return null;
         var reasons = excessNeeds.GroupBy(need => need.Level).Select(group => Explain(group.Key, group));
-        var remedies = excessNeeds.Select(need => need.Remedy).Append("Or ask the data officer to raise the policy.");
+        var remedies = excessNeeds.Select(need => need.Remedy).Append("Alternatively, ask the data officer to raise "
+            + "the policy.");
         return new Fault(StudyFaults.AccessAbovePolicy,
             $"The policy has maximum-access = {EnumText.Of(maximum)}. {string.Join(' ', reasons)}", "",
             string.Join(' ', remedies));

@@ -82,15 +82,15 @@ public sealed class StudyReader(AnalysisFactory analyses)
                 $"{where}: job.minimum-count",
                 "Remove the key from the job. To change the study's number, run 'fedactors study amend'.");
         if (job.HasNoise && study.Budget is null)
-            return CreateExcessFault("The job has noise, but its study has no privacy budget.", where, "privacy");
+            return CreateExcessFault("The job adds noise, but its study has no privacy budget.", where, "privacy");
         if (settings.Variables.FirstOrDefault(expression => expression.Contradicts(study.Variables)) is { } variable)
             return CreateExcessFault(
-                $"The study defines the variable '{variable.Name}' otherwise.", where, "variables");
+                $"The study defines the variable '{variable.Name}' differently.", where, "variables");
         if (settings.Variables.FirstOrDefault(expression => study.Columns.Any(expression.HasName)) is { } column)
-            return CreateExcessFault($"'{column.Name}' is a column of the study, and no variable.", where, "variables");
+            return CreateExcessFault($"'{column.Name}' is a column of the study, not a variable.", where, "variables");
         if (settings.Population is { } population && population.Contradicts(study.Populations))
             return CreateExcessFault(
-                $"The study defines the population '{population.Name}' otherwise.", where, "population");
+                $"The study defines the population '{population.Name}' differently.", where, "population");
         return null;
     }
 
@@ -105,8 +105,8 @@ public sealed class StudyReader(AnalysisFactory analyses)
         if (study.Jobs.Any(planned => planned.FirstRun.Hash == first))
             return null;
         return new Fault(JobFaults.JobBeyondStudy,
-            "The job reads the column hospital, which shows figures of single hospitals. The job is not planned, and "
-            + "its study does not list that column.", where,
+            "The job reads the column hospital, which shows figures for individual hospitals. The job is not planned, "
+            + "and its study does not list that column.", where,
             "Plan the job, or add hospital to the study's columns. Then run 'fedactors study amend'.");
     }
 
@@ -137,13 +137,13 @@ public sealed class StudyReader(AnalysisFactory analyses)
         if (plan.Budget is { } budget
             && PrivacyRange.CheckEpsilon(budget.Epsilon).Concat(PrivacyRange.CheckDelta(budget.Delta)).Any())
             throw new FaultException(
-                StudyRules.OutOfRange("privacy", "Give an epsilon above 0, and a delta between 0 and 1."));
+                StudyRules.OutOfRange("privacy", "Specify an epsilon above 0 and a delta between 0 and 1."));
 
         var jobs = ReadPlannedJobs(study);
         if (!FitsBudget(plan, jobs.Known, []))
             throw new FaultException(new Fault(JobFaults.StudyBudgetSpent,
                 $"The planned jobs together cost more than the study's {plan.Budget}.", "study.privacy",
-                "Raise epsilon or delta of the study, or lower those of the jobs."));
+                "Raise the study's epsilon or delta, or lower those of the jobs."));
         return jobs;
     }
 
@@ -177,7 +177,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
         var job = StudyJob.Of(open(), study.Hospitals);
         if (job.Context.Settings.Hospitals is { } hospitals && !hospitals.SequenceEqual(study.ListHospitalNames()))
             throw new FaultException(
-                CreateExcessFault("The job was made for other hospitals than its study has.", where, "name"));
+                CreateExcessFault("The job was made for different hospitals from those in its study.", where, "name"));
         if ((FindExcess(study, job, where) ?? CheckHospitalColumn(study, job, where)) is { } excess)
             throw new FaultException(excess);
         return job;

@@ -17,7 +17,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
     // From here on, a double cannot hold every whole number.
     private const double MaxExactInteger = 1L << 53;
 
-    private const string LikeAnId = "Its name looks like that of an id.";
+    private const string LikeAnId = "Its name suggests that it is an id.";
 
     // Appointments can lie a year ahead.
     private static readonly string InAYear =
@@ -43,20 +43,21 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
     {
         var other = new ColumnProfile(
             column.Name, "structure", missing, ListFrequentValues(column, rows),
-            "Leave it out, or select a part of it.");
+            "Leave it out, or select part of it.");
         if (type.StartsWith("DATE", StringComparison.Ordinal) || type.StartsWith("TIMESTAMP", StringComparison.Ordinal))
             return other with { Kind = "date", Remark = AdviseOnDates(column) };
         if (type.StartsWith("TIME", StringComparison.Ordinal))
-            return other with { Kind = "time", Remark = $"Make it a number, for example hour(\"{column.Name}\")." };
+            return other with { Kind = "time", Remark = "Convert it to a number, for example "
+                + $"hour(\"{column.Name}\")." };
         return other;
     }
 
     private static string AdviseOnDates(Column column)
     {
         if (!column.DistinctValues.Any(date => string.CompareOrdinal(date, InAYear) > 0))
-            return $"Make it a number, for example date_diff('day', \"{column.Name}\", another_date).";
+            return $"Convert it to a number, for example date_diff('day', \"{column.Name}\", another_date).";
         var name = Sql.Name(column.Name);
-        return "Some dates lie in the future, because their years have two digits. Write: "
+        return "Some dates are in the future because their years have two digits. Write: "
             + $"if({name} > current_date, {name} - INTERVAL 100 YEARS, {name}).";
     }
 
@@ -65,7 +66,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         var numbers = rows.Select(column.Number).Where(number => !double.IsNaN(number)).ToList();
         missing = rows.Length - numbers.Count;
         if (numbers.Count == 0)
-            return new ColumnProfile(column.Name, "number", missing, "", "It has no value.");
+            return new ColumnProfile(column.Name, "number", missing, "", "It has no values.");
         var min = numbers.Min();
         var max = numbers.Max();
         var isInteger = numbers.TrueForAll(n => n == Math.Floor(n));
@@ -73,7 +74,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         var mean = numbers.Average();
         if (isBinary)
         {
-            var proportion = string.Create(CultureInfo.InvariantCulture, $"{100 * mean:0.#} % yes");
+            var proportion = string.Create(CultureInfo.InvariantCulture, $"{100 * mean:0.#}% yes");
             return new ColumnProfile(column.Name, "yes or no", missing, proportion, Advise());
         }
         var range = $"{FormatNumber(min)} to {FormatNumber(max)}, mean {FormatNumber(mean)}";
@@ -82,7 +83,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         string Advise()
         {
             if (max >= MaxExactInteger)
-                return "Such long numbers are rounded. If they are ids, read them as text: "
+                return "Numbers this long are rounded. If they are ids, read them as text: "
                     + $"read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}}).";
             if (min == max)
                 return AdviseOnSingleValue(column, FormatNumber(min), missing);
@@ -97,7 +98,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
             var nonNumericValues = column.DistinctValues.Where((_, k) => double.IsNaN(column.ParsedValues[k])).Take(3)
                 .ToList();
             if (nonNumericValues.Count == 0)
-                return "The numbers have commas. The range shows how they are read.";
+                return "The numbers contain commas. The range shows how they are read.";
             return $"Some values are not numbers, such as {string.Join(", ", nonNumericValues.Select(Truncate))}. "
                 + "Correct them, or declare them as missing.";
         }
@@ -120,8 +121,8 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         string AdviseOnTextDates()
         {
             if (InferDateFormat(values) is not { } format)
-                return "The dates are text. "
-                    + "Some begin with the day and others with the month, so convert them hospital by hospital.";
+                return "The dates are text. Some begin with the day and others with the month, so convert them "
+                    + "separately for each hospital.";
             var function = values.All(DatePattern().IsMatch) ? "strptime" : "try_strptime";
             return $"The dates are text. Convert them: {function}({Sql.Name(column.Name)}, {format}).";
         }
@@ -131,7 +132,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
             if (isUnique && HospitalChecks.IsPatientIdName(column.Name))
                 return LikeAnId;
             if (isUnique)
-                return "Nearly every row has another value, so it looks like a name or a free text.";
+                return "Nearly every row has a different value, so it looks like a name or free text.";
             if (values.Length == 1)
                 return AdviseOnSingleValue(column, values[0], missing);
             return ColumnChecks.GetCaseAdvice(column.Name, values) ?? "";

@@ -33,8 +33,8 @@ public sealed partial class SuspiciousInputs(Table table, TargetPlan target)
     {
         var column = table.Find(entry.Name)!;
         if (MayBeTime(entry) || OtherTimes.Contains(column))
-            return $"'{entry.Name}' may be a time of the follow-up. {Question}"
-                + (Time is null ? " For a survival model, give --time." : "");
+            return $"'{entry.Name}' may be a follow-up time. {Question}"
+                + (Time is null ? " For a survival model, pass --time." : "");
         if (OutcomeNamePattern().IsMatch(entry.Name) || entry.Type == ColumnType.Boolean && IsEventOfOtherTime(column))
             return $"'{entry.Name}' may be another outcome. {Question}";
         var suspicion = ColumnChecks.FindSuspicion(column, target, table, _rows)

@@ -35,7 +35,7 @@ public static partial class TableFiles
         if (files.Length == 0 && query is null)
             throw CreateUsageFault("There is no table to read.");
         if (files.Length > 0 && query is not null)
-            throw CreateUsageFault("Both a file and a query are given.");
+            throw CreateUsageFault("Both a file and a query were specified.");
         query ??= $"SELECT * FROM {BuildFromClause([.. files.Select(Path.GetFullPath)])}";
         return new PatientSource(query, files.FirstOrDefault("--query"))
         {
@@ -44,7 +44,7 @@ public static partial class TableFiles
         };
 
         static FaultException CreateUsageFault(string what) =>
-            new(new Fault(InputFaults.Usage, what, "command line", "Give a file, or a query with --query."));
+            new(new Fault(InputFaults.Usage, what, "command line", "Pass either a file or --query."));
     }
 
     /// <summary>The SQL that names the files after FROM.</summary>

@@ -37,7 +37,7 @@ public sealed class TableProfile
 
     /// <summary>Says which texts of a CSV file count as missing; null if there are none.</summary>
     public string? MissingMarkersNotice => _missingMarkers.Count == 0 ? null
-        : $"Counts as missing: {string.Join(", ", _missingMarkers)}. In a query, write: "
+        : $"Treated as missing: {string.Join(", ", _missingMarkers)}. In a query, write: "
             + $"read_csv('FILE', nullstr = {TableFiles.BuildNullStrings(_missingMarkers)}).";
 
     private bool AreCsv => _files.Length > 0 && _files.All(PatientSqlQuery.IsCsv);

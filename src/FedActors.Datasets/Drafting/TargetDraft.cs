@@ -20,8 +20,8 @@ public sealed record TargetDraft(TargetPlan Plan, string? Condition)
         var draft = DictionaryDraft.Propose(table);
         if (target is null)
             throw Ask("Which column is the outcome?",
-                $"Give --target COLUMN. Columns with few values: {List(HasFewValues)}. "
-                    + "For a survival model, also give --time COLUMN. Possible times: "
+                $"Pass --target COLUMN. Columns with few values: {List(HasFewValues)}. "
+                    + "For a survival model, also pass --time COLUMN. Possible times: "
                     + $"{List(SuspiciousInputs.MayBeTime)}.");
         var parts = table.Find(target) is null ? target.Split('=', 2) : [target];
         var entry = Require(parts[0], "--target");
@@ -31,7 +31,7 @@ public sealed record TargetDraft(TargetPlan Plan, string? Condition)
         {
             var times = Require(time, "--time");
             if (times.Type != ColumnType.Number || times == entry)
-                throw Ask($"'{time}' is not a time.", "Give --time a column of numbers, such as days.");
+                throw Ask($"'{time}' is not a time.", "Set --time to a numeric column, such as days.");
             var survival = new TargetPlan { Time = times.Name, Event = entry.Name, Kind = OutcomeKind.Survival };
             return new TargetDraft(survival, condition);
         }
@@ -49,7 +49,8 @@ public sealed record TargetDraft(TargetPlan Plan, string? Condition)
 
         DeclaredColumn Require(string name, string option) => draft.Find(name)
             ?? throw new FaultException(new Fault(DataFaults.UnknownColumn,
-                $"The table has no number, category or boolean '{name}'.", option, $"It has: {List(_ => true)}."));
+                $"The table has no number, category or boolean '{name}'.", option, "Available columns: "
+                    + $"{List(_ => true)}."));
     }
 
     private static bool HasFewValues(DeclaredColumn column) => column.Type == ColumnType.Boolean
@@ -58,7 +59,7 @@ public sealed record TargetDraft(TargetPlan Plan, string? Condition)
     private static string? WriteCondition(Column column, int rows, DeclaredColumn entry, string? value, bool hasTime)
     {
         var values = DictionaryDraft.ProposeCategory(column, rows).Values;
-        var choices = $"Give --target {entry.Name}=VALUE. The values are: {TruncatedList.Of(values)}.";
+        var choices = $"Pass --target {entry.Name}=VALUE. The values are: {TruncatedList.Of(values)}.";
         if (values.Length < 2)
             throw Ask($"'{entry.Name}' has the same value for all patients.",
                 ColumnChecks.GetCheckboxAdvice(entry.Name, values));

@@ -99,9 +99,10 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
                 FROM (SELECT json_type({column}) AS kind FROM {table})
                 """) is true)
                 throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
-                    $"'{path}' has the type JSON, for example because it has both numbers and texts. So its texts "
-                        + "keep their quotes. Joins, groups and comparisons with it would be wrong.", where,
-                    $"For a text, write ({shownName} ->> '$'). For a number, write TRY_CAST({shownName} AS DOUBLE)."));
+                    $"'{path}' has the type JSON, for example because it has both numbers and strings. Its strings "
+                        + "keep their quotes, so joins, groups and comparisons on it would be wrong.", where,
+                    $"For a string, write ({shownName} ->> '$'). For a number, write TRY_CAST({shownName} AS "
+                        + "DOUBLE)."));
             if (!type.StartsWith("STRUCT(", StringComparison.Ordinal)
                 || !type.Contains(" JSON", StringComparison.Ordinal))
                 continue;
@@ -125,8 +126,8 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
             && SortsDifferentlyAsText(csvColumn.Name, csvColumn.RawTextTable))
             is { } rankedColumn)
             throw CreateSortOrderFault(rankedColumn.Name, "decimal commas or words such as NA make this column text",
-                "Let the file give numbers: read_csv('FILE', decimal_separator = ','), or "
-                    + "read_csv('FILE', nullstr = ['', 'NA']). Or convert the column",
+                "Read the column as numbers: read_csv('FILE', decimal_separator = ','), or "
+                    + "read_csv('FILE', nullstr = ['', 'NA']). Alternatively, convert the column",
                 $"read_csv('FILE', types = {{{Sql.Text(rankedColumn.Name)}: 'VARCHAR'}})");
         var naturalJoinColumns = _columns.GroupBy(csvColumn => csvColumn.Name, StringComparer.OrdinalIgnoreCase)
             .Where(same => uses.HasNaturalJoin && same.Count() > 1).Select(same => same.ToList());
@@ -159,7 +160,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
     private FaultException CreateSortOrderFault(string name, string cause, string convert, string asCodes) =>
         new(new Fault(
         AnalysisFaults.ValueNotAllowed,
-        $"The query compares the values of '{name}', as max does. But {cause}, and as text 9 is larger than 10.", where,
+        $"The query compares the values of '{name}', as max does, but {cause}, and as text 9 is larger than 10.", where,
         $"{convert}, so that words become missing: TRY_CAST(replace({Sql.Name(name)}, ',', '.') AS DOUBLE). "
             + $"If the column holds codes, write: {asCodes}."));
 
@@ -173,9 +174,9 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
             GROUP BY lower(ltrim(trim(id), '0')) HAVING count(DISTINCT side) > 1 AND count(DISTINCT id) = count(*)
             """) is true)
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
-                $"The query joins files by '{name}'. Some values differ only in spaces, in upper and lower case, or in "
-                    + "zeros at the front. The join would lose their rows.", where,
-                $"If they mean the same, compare lower(ltrim(trim({Sql.Name(name)}), '0')) on both sides. Otherwise "
+                $"The query joins files on '{name}', but some values differ only in spaces, capitalisation or leading "
+                    + "zeros, so the join would lose their rows.", where,
+                $"If they are equivalent, compare lower(ltrim(trim({Sql.Name(name)}), '0')) on both sides. Otherwise "
                     + $"write for one file: read_csv('FILE', types = {{{Sql.Text(name)}: 'VARCHAR'}})."));
     }
 
@@ -188,7 +189,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
                 + $"1") is true)
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"The query casts {text} to text, but reads it as true and false. Words such as yes or F would change.",
-                where, $"Leave out the cast, or give the type: read_csv('FILE', types = {{{text}: 'VARCHAR'}})."));
+                where, $"Leave out the cast, or specify the type: read_csv('FILE', types = {{{text}: 'VARCHAR'}})."));
     }
 
     // One file may write 7 where another one writes 007 or 7.0, because spreadsheets change whole columns in this way.
@@ -210,8 +211,9 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
         throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
             $"The query uses '{name}' as a code, but reads it as a number. Codes such as 250.0 and 250.00, or 007 and "
                 + "7, would become one.", where,
-            $"Give the type for each file with these codes: read_csv('FILE', types = {{{Sql.Text(name)}: 'VARCHAR'}}). "
-                + $"Where you mean the number, write {Sql.Name(name)}::DOUBLE. If the column holds no codes, give the "
+            $"Specify the type for each file with these codes: read_csv('FILE', types = {{{Sql.Text(name)}: "
+                + $"'VARCHAR'}}). Where you mean the number, write {Sql.Name(name)}::DOUBLE. If the column holds no "
+                + "codes, specify the "
                 + "type 'DOUBLE' instead."));
     }
 }

@@ -79,7 +79,7 @@ internal sealed class CrossRowDependencySearch
     {
         if ((select["from_table"] ?? select["source"]) is not { } from)
         {
-            _firstDependency ??= "something that this program cannot check";
+            _firstDependency ??= "something that FedActors cannot check";
             return [];
         }
         var patientIds = new PatientIds(select, ids, table => FindSubquery(table, with)?.Outputs ?? []);
@@ -157,7 +157,7 @@ internal sealed class CrossRowDependencySearch
                 "a subquery inside an expression",
             (_, "WINDOW", _) => "a window function",
             (_, _, "query" or "query_table" or "json_execute_serialized_sql" or "query_to_xml" or "dblink"
-                or "crosstab" or "crosstab2" or "crosstab3" or "crosstab4") => "a query inside a text",
+                or "crosstab" or "crosstab2" or "crosstab3" or "crosstab4") => "a query inside a string",
             (_, _, var name) when name.Contains("_to_xml", StringComparison.Ordinal) =>
                 "a function that reads a whole table",
             (_, _, "read_text" or "read_blob" or "parquet_metadata" or "parquet_file_metadata"

@@ -80,16 +80,17 @@ internal sealed class CsvLines(string file, char mark, CsvDialect dialect)
 
     private CsvMismatch DescribeQuote(long line) => new(
         $"In line {line} of {file}, a cell begins with a quote, but is not one line of text in double quotes.",
-        "Remove a stray quote, because it would swallow the next patients. Or declare the form in read_csv('FILE', "
-            + "...). No cell needs quotes: quote = ''. Notes have several lines: quote = '\"'. Single quotes: "
-            + "quote = ''''. A quote is written as \\\": escape = '\\'. Spaces between cells: delim = ' '.");
+        "Remove any stray quote, because it would swallow the patients that follow, or declare the format in "
+            + "read_csv('FILE', ...). If no cell needs quotes: quote = ''. For multi-line notes: quote = '\"'. For "
+            + "single quotes: quote = ''''. For quotes written as \\\": escape = '\\'. For spaces between cells: delim "
+            + "= ' '.");
 
     private CsvMismatch DescribeLength(long line, int cells, int columns) => new(
         $"Line {line} of {file} has {cells} cell{(cells == 1 ? "" : "s")}, but the first line has {columns}.",
-        $"Correct the line: a text with '{mark}' needs double quotes. Or declare the form in read_csv('FILE', ...). "
-            + "Titles above the table: skip = LINES. Another character between cells: delim = ';'. Single quotes: "
-            + "quote = ''''. Comments: comment = '#'. Row names of R: skip = 1, header = false, names = ['row', ...]. "
-            + "To leave out all such lines: ignore_errors = true.");
+        $"Correct the line (text that contains '{mark}' needs double quotes), or declare the format in "
+            + "read_csv('FILE', ...). For titles above the table: skip = LINES. For another delimiter: delim = ';'. "
+            + "For single quotes: quote = ''''. For comments: comment = '#'. For R row names: skip = 1, header = "
+            + "false, names = ['row', ...]. To leave out all such lines: ignore_errors = true.");
 }
 
 /// <summary>How a file differs from its dialect, and what to do. Neither sentence quotes the file.</summary>

@@ -75,16 +75,17 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
         return detected switch
         {
             CsvFile.Mixed => new(
-                $"{file.Name} has lines in UTF-8 and lines in Latin-1, so the same word would have two forms.",
+                $"{file.Name} has lines in UTF-8 and lines in Latin-1, so the same word would be read in two ways.",
                 "Export the file again. If it was joined from several files, save each in UTF-8 first."),
-            CsvFile.Windows => new($"{file.Name} is not in UTF-8, but probably in Windows-1252.", Save),
+            CsvFile.Windows => new($"{file.Name} is not in UTF-8; it is probably in Windows-1252.", Save),
             _ when IsDeclared("encoding") =>
                 new($"{file.Name} is in {detected}, but the query declares {dialect.Encoding}.",
                 "Give each encoding its own read_csv, and join them with UNION ALL BY NAME."),
-            "utf-16" => new($"{file.Name} is not in UTF-8, but in UTF-16.",
-                $"{Save} Or write: read_csv('FILE', encoding = 'utf-16')."),
+            "utf-16" => new($"{file.Name} is in UTF-16 rather than UTF-8.",
+                $"{Save} Alternatively, write: read_csv('FILE', encoding = 'utf-16')."),
             _ => new($"{file.Name} is not in UTF-8.",
-                $"{Save} Or, only if its letters are Western European, write: read_csv('FILE', encoding = 'latin-1')."),
+                $"{Save} If it has only Western European letters, you can instead write: read_csv('FILE', encoding = "
+                    + "'latin-1')."),
         };
     }
 
@@ -95,12 +96,12 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
         // R and pandas give the first column no name.
         ThrowOnFirstMismatch(files.Where(file => file.Header.Skip(1).Contains("")).Select(file => new CsvMismatch(
             $"The first line of {file.Name} does not name every column.",
-            "Declare this line in read_csv('FILE', ...). Titles above the table: skip = LINES. A patient: "
-                + "header = false. The names of the columns: header = true.")));
+            "Describe this line in read_csv('FILE', ...). If it is a title above the table: skip = LINES. If it is a "
+                + "patient: header = false. If it is the header: header = true.")));
         if (files.Any(file => !file.BeginsWithPatient))
             ThrowOnFirstMismatch(files.Where(file => file.BeginsWithPatient).Select(file => new CsvMismatch(
-                $"{file.Name} has no line with the names of the columns, but other files have one.",
-                "Copy this line from another file.")));
+                $"{file.Name} has no header line, but other files have one.",
+                "Copy the header line from another file.")));
     }
 
     private void NoteHeaders(ImmutableArray<CsvFile> files)
@@ -108,7 +109,7 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
         if (IsDeclared("skip", "header", "names", "column_names", "columns"))
             return;
         if (files.Where(file => file.HasOnlyHeader).Select(file => file.Name).ToList() is [_, ..] emptyFiles)
-            notes.Add($"These files have names of columns, but no patients: {TruncatedList.Of(emptyFiles)}. "
+            notes.Add($"These files have a header but no patients: {TruncatedList.Of(emptyFiles)}. "
                 + "If the export failed, repeat it.");
         // Check the first line only if it is the header. A title or a patient may have the same word twice.
         if (files[0] is { BeginsWithPatient: false } first
@@ -134,7 +135,7 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
             .GroupBy(item => item.Column, item => Sql.Text(item.Cell));
         foreach (var markers in markersByColumn)
             notes.Add(
-                $"The query compares '{markers.Key}' with a word. {markers.First()} in this column then counts as "
+                $"The query compares '{markers.Key}' with a word, so {markers.First()} in this column counts as "
                 + "another word. If it means a missing value, write: "
                 + $"read_csv('FILE', nullstr = ['', {string.Join(", ", markers)}]).");
     }
@@ -167,8 +168,8 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
             var column = source.MayQuote ? Sql.Name(line.FirstColumn) : "COLUMN";
             if (isShort)
                 throw CreateFault($"The last line of {name} has {line.Cells.Length} of {line.Columns} cells, "
-                        + "so it is not a whole patient.",
-                    "If the export stopped early, repeat it. Else delete this line, or leave out all such lines: "
+                        + "so it is not a complete record.",
+                    "If the export stopped early, repeat it. Otherwise, delete this line, or leave out all such lines: "
                         + "read_csv('FILE', delim = ',', header = true, ignore_errors = true).");
             if (line.Subtotal.Length > 0)
                 throw CreateFault($"{name} has lines with subtotals among the patients.",
@@ -176,7 +177,7 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
                         + $"WHERE ({column} ILIKE '{line.Subtotal}%') IS NOT TRUE.");
             var firstCellLiteral = source.MayQuote ? Sql.Text(first) : "'ITS FIRST WORD'";
             var condition = first.Length == 0 ? "IS NOT NULL" : $"IS DISTINCT FROM {firstCellLiteral}";
-            throw CreateFault($"The last line of {name} looks like a total or a remark, not like a patient.",
+            throw CreateFault($"The last line of {name} looks like a total or a remark rather than a patient.",
                 $"Delete this line, or leave it out in the query: WHERE {column} {condition}.");
 
             FaultException CreateFault(string what, string fix) =>

@@ -22,17 +22,17 @@ internal static partial class DataFileSearch
     {
         if (name.Contains("://", StringComparison.Ordinal))
             throw new FaultException(new Fault(
-                DataFaults.QueryFailed, $"A query has no network, so it cannot read '{name}'.",
-                source.Where, "Download the file first. Then name it in the query."));
+                DataFaults.QueryFailed, $"A query has no network access, so it cannot read '{name}'.",
+                source.Where, "Download the file first, then refer to the local copy in the query."));
         var paths = Find(source, name);
         if (FindByExtension(paths, ".xlsx", ".xls", ".ods") is { } workbook)
             throw new FaultException(new Fault(
-                DataFaults.QueryFailed, $"{Path.GetFileName(workbook)} is a workbook of a spreadsheet program.",
-                source.Where, "Save its table as CSV, and name that file."));
+                DataFaults.QueryFailed, $"{Path.GetFileName(workbook)} is a spreadsheet workbook.",
+                source.Where, "Save its table as CSV and use that file."));
         if (FindByExtension(paths, ".dta", ".sav", ".sas7bdat", ".xpt", ".rds", ".rdata") is { } foreign)
             throw new FaultException(new Fault(
-                DataFaults.QueryFailed, $"{Path.GetFileName(foreign)} has the format of a statistics program.",
-                source.Where, "Export its table as CSV or Parquet, and name that file."));
+                DataFaults.QueryFailed, $"{Path.GetFileName(foreign)} is in a statistics program's own format.",
+                source.Where, "Export its table as CSV or Parquet and use that file."));
         if (paths.FirstOrDefault(file => new FileInfo(file).Length == 0) is { } empty)
             throw new FaultException(new Fault(
                 AnalysisFaults.EmptyHospital, $"The file {Path.GetFileName(empty)} is empty.",
@@ -101,11 +101,11 @@ internal static partial class DataFileSearch
         var origin = source.Story.Source;
         if (origin.Length == 0)
             return new Fault(InputFaults.DataFileMissing, message, source.Where,
-                "Check the name. A relative name starts at the folder of this file, or at --data.");
+                "Check the name. Relative paths are resolved against this file's folder or --data.");
         var checksums = source.Sha256.Where(file => FileSystemName.MatchesSimpleExpression(name, file.Key))
             .Select(file => $" SHA-256 of {file.Key}: {file.Value}.");
         return new Fault(DataFaults.DataNotGiven, message, source.Where,
-            $"Get the file from {origin}. Then name its folder: --data DIR.{string.Concat(checksums)}");
+            $"Get the file from {origin}, then pass its folder with --data DIR.{string.Concat(checksums)}");
     }
 
     private static string? FindByExtension(ImmutableArray<string> paths, params string[] extensions) =>

@@ -35,14 +35,14 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
     {
         if (Columns is not [{ Cells.Length: > 0 } first, ..])
             throw CreateFault(
-                AnalysisFaults.EmptyHospital, "The data frame has no patient.", "Check how you selected them.");
+                AnalysisFaults.EmptyHospital, "The data frame has no patients.", "Check how you selected them.");
         if (Columns.CountBy(column => column.Name, StringComparer.OrdinalIgnoreCase).Where(name => name.Value > 1)
             .ToList() is [var duplicate, ..])
             throw CreateFault(InputFaults.DuplicateName, $"Two columns are named '{duplicate.Key}'.",
-                "Rename one of them. Upper and lower case do not matter.");
+                "Rename one of them. Column names are not case-sensitive.");
         if (Columns.Any(column => column.Cells.Length != first.Cells.Length))
             throw CreateFault(
-                InputFaults.WrongType, "The columns differ in their length.", "Give one cell for each row.");
+                InputFaults.WrongType, "The columns differ in length.", "Provide one cell for each row.");
         return new Table([.. Columns.Select(ToColumn)], first.Cells.Length / sizeof(double));
     }
 

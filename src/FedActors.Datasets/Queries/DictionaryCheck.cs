@@ -25,7 +25,7 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         if (table.Columns.Count(
             column => column.DistinctValues.Contains(column.Name, StringComparer.OrdinalIgnoreCase)) > 1)
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
-                "The line with the names of the columns is repeated among the patients.", source.Where,
+                "The header line is repeated among the patients.", source.Where,
                 "Remove this line from the file."));
         var results = table.Columns.AsParallel().AsOrdered()
             .Select(column => Check(column, dictionary.Find(column.Name))).ToList();
@@ -108,9 +108,9 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         if (ColumnChecks.LooksLikeDates(column))
             return ColumnChecks.GetDateAdvice(column);
         if (column.DistinctValues.Any(Column.HasAmbiguousComma))
-            return "Say what a comma means: read_csv('FILE', decimal_separator = ','), or thousands = ','.";
+            return "Specify what a comma means: read_csv('FILE', decimal_separator = ','), or thousands = ','.";
         var plain = $"ltrim({Sql.Name(column.Name)}, '<>= ')";
-        return "Let the query return plain numbers, without units or remarks. To take the limit as the value of <5, "
+        return "Make the query return plain numbers, without units or remarks. To take the limit as the value of <5, "
             + $"write: {Sql.Replacing(column.Name, plain)}.";
     }
 
@@ -121,7 +121,7 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         Func<int, double> read = column.IsText ? row => booleans[column.Code(row)] : column.Number;
         var condition = $"{Sql.Name(column.Name)} = VALUE";
         var fault = FindViolation(column, row => !isMissing(row) && read(row) is not (0 or 1),
-            "has other values than true and false, or 1 and 0,",
+            "has values other than true and false, or 1 and 0,",
             $"Write a condition in the query: {Sql.Replacing(column.Name, condition)}.",
             text => SuggestWithoutHomoglyphs(text, Table.ParseBoolean));
         return new CheckedColumn(
@@ -140,8 +140,8 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         int[] codes = [.. Enumerable.Range(0, table.Rows).Select(GetCodeOfRow)];
         var asText = $" To keep their spelling: read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}}).";
         var fault = FindViolation(column, row => codes[row] == Undeclared,
-            $"has other values than {TruncatedList.Of(declared.Values)}",
-            $"Translate them in the query, or agree on further values.{(column.IsText ? "" : asText)}",
+            $"has values other than {TruncatedList.Of(declared.Values)}",
+            $"Recode them in the query, or agree on additional values.{(column.IsText ? "" : asText)}",
             _ => declared.Values);
         return new CheckedColumn(new Column(column.Name, codes, declared.Values) { Declared = declared.Type }, fault);
 
@@ -199,8 +199,8 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
                 continue;
             what += $" A value looks like an allowed one, but has {lookAlike.Describe()}.";
             remedy = lookAlike.CreateRepairSql(column.Name, allowed, source.MayQuote) is { } repair
-                ? $"If both mean the same, write: {Sql.Replacing(column.Name, repair)}."
-                : "'fedactors data check' shows the value, and how to repair it.";
+                ? $"If they are equivalent, write: {Sql.Replacing(column.Name, repair)}."
+                : "'fedactors data check' shows the value and how to fix it.";
             break;
         }
         if (table.Find(PatientRoles.Hospital) is { } hospitals)

@@ -62,7 +62,7 @@ internal static class FileTypes
                 throw Different(
                     $"{files.Except(same.Select(item => item.File)).First().Name} has no column '{same.Key}', "
                         + "but another file has one.",
-                    "If the column has another name there, correct the name. If its values are missing, write");
+                    "If the column has a different name there, correct the name. If its values are missing, write");
             if (same.Where(item => item.Type == "VARCHAR").ToList() is [var text, ..] texts
                 && texts.Count < files.Count)
                 throw Different($"'{same.Key}' is text in {text.File.Name}, but not in every file.",

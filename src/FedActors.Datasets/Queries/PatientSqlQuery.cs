@@ -47,7 +47,7 @@ public static partial class PatientSqlQuery
         {
             throw new FaultException(new Fault(DataFaults.QueryFailed,
                 Invariant($"The query took longer than {source.TimeLimit.TotalSeconds:0} s."), source.Where,
-                "Make the query smaller, or raise time-limit beside it."));
+                "Simplify the query, or raise the time-limit setting next to it."));
         }
         catch (DbException e)
         {
@@ -76,7 +76,7 @@ public static partial class PatientSqlQuery
                 table = table.WithTexts(
                     column => !MayMakeText(source.Query, column.Name), column => column.AsInferredText());
             return table.Columns.IsEmpty || table.Rows == 0
-                ? throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "The query returns no row.",
+                ? throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "The query returns no rows.",
                     source.Where, "Check its conditions and its files. 'fedactors data describe FILE' shows a file."))
                 : table with { Notes = query.Notes };
         }

@@ -10,8 +10,8 @@ namespace FedActors.Datasets.Queries;
 internal static partial class QueryFaults
 {
     /// <summary>The advice for a server whose texts are not in UTF-8.</summary>
-    public const string ServerEncoding = "A text in the database is not in UTF-8. For PostgreSQL and Western European "
-        + "letters, add to the connection-file: Client Encoding=LATIN1;Encoding=latin1.";
+    public const string ServerEncoding = "Some text in the database is not in UTF-8. For PostgreSQL and Western "
+        + "European letters, add to the connection-file: Client Encoding=LATIN1;Encoding=latin1.";
 
     // Servers that speak another language use these quotation marks.
     private const string Quotes = "»«„“”‘’「」";
@@ -33,8 +33,8 @@ internal static partial class QueryFaults
         // The start of an SQLSTATE names the kind of error. 08: the connection failed. 57P: the server ended it.
         if (state is ['0', '8', ..] or ['5', '7', 'P', ..] || state.Length == 0 && failure.IsTransient)
             return new FaultException(new Fault(PeerFaults.DatabaseUnreachable,
-                "The connection to the database with the patients ended during the query.", source.Where,
-                "Check that the server runs, and try again."));
+                "The connection to the patient database was lost during the query.", source.Where,
+                "Check that the server is running and try again."));
         // A server's message begins with its state, which helps nobody here.
         if (message.StartsWith($"{state}: ", StringComparison.Ordinal))
             message = message[(state.Length + 2)..];
@@ -50,7 +50,7 @@ internal static partial class QueryFaults
         {
             _ when source.MayQuote => Shown(message),
             "" or ['4', '2', ..] or ['2', '5', ..] or ['0', 'A', ..] => Hidden(message, source.Query),
-            _ => $"error {state}. The message can quote a patient, so it is not shown here.",
+            _ => $"error {state}. The message may contain patient data, so it is not shown here.",
         };
         return new FaultException(new Fault(DataFaults.QueryFailed, $"The database refused the query{line}: {said}",
             source.Where, FixOf(message, source)));
@@ -89,8 +89,8 @@ internal static partial class QueryFaults
         if (has("byte sequence"))
             return ServerEncoding;
         if (has("permission denied"))
-            return "Ask the database's administrator to GRANT SELECT.";
-        return has("does not exist") ? "Check the name, and the types of the values beside it." : null;
+            return "Ask the database administrator to GRANT SELECT.";
+        return has("does not exist") ? "Check the name, and the types of the values next to it." : null;
     }
 
     private static string FindQueryFix(Mentions has, PatientSource source)
@@ -98,32 +98,36 @@ internal static partial class QueryFaults
         return has switch
         {
             _ when has("not utf-8", "byte sequence") =>
-                "The file is not in UTF-8. Name its encoding: read_csv('FILE', encoding = 'latin-1').",
+                "The file is not in UTF-8. Specify its encoding: read_csv('FILE', encoding = 'latin-1').",
             _ when has("not latin-1") => "Save the file in UTF-8, and leave out the encoding.",
             _ when has("Table with name") =>
-                "Name a file with its ending, in single quotes. For a folder, write: FROM 'FOLDER/**/*.csv'.",
+                "Write the file name with its extension, in single quotes. For a folder, write: FROM "
+                    + "'FOLDER/**/*.csv'.",
             _ when has("Schema mismatch") =>
-                "The files have different columns. If a column has another name in one file, correct the name. "
+                "The files have different columns. If a column has a different name in one file, correct the name. "
                 + "If it is missing there, write read_csv('FILES', union_by_name = true).",
             _ when has("Conversion Error: Malformed JSON") =>
-                "The query compares a text with a JSON field that has both numbers and texts. Write (FIELD ->> '$').",
+                "The query compares a string with a JSON field that has both numbers and strings. Write (FIELD ->> "
+                    + "'$').",
             _ when has("Conversion Error") && !has("CSV") && OtherThanCsv().IsMatch(source.Query) =>
                 "A value does not fit the type that the query needs. To treat such values as missing, write: "
                 + "TRY_CAST(COLUMN AS DOUBLE).",
             _ when has("Could not convert", "Conversion Error", "Column with name") =>
                 "A value does not fit its column's type. Set the type: read_csv('FILE', types = {'COLUMN': "
-                + "'VARCHAR'}), or name the texts that mean a missing value: nullstr = ['', 'NA', '?'].",
+                + "'VARCHAR'}), or list the strings that mean a missing value: nullstr = ['', 'NA', '?'].",
             _ when has("CSV Error", "sniffing", "CSV file") =>
                 "Describe the file: read_csv('FILE', delim = ';', quote = '\"', skip = 1, header = true). "
-                + @"If a name has two lines, add new_line = '\r\n' or '\n'. If files differ, add union_by_name = true.",
+                + @"If a name spans two lines, add new_line = '\r\n' or '\n'. If files differ, add union_by_name = "
+                + "true.",
             _ when has("file system operations are disabled", "Permission Error") =>
                 "A query can read only the files that it names in FROM or in read_csv, in single quotes. "
-                + "It cannot write, and it has no network.",
-            _ when has("Out of Memory") => "Select fewer columns or rows, or raise memory beside the query.",
+                + "It cannot write files or access the network.",
+            _ when has("Out of Memory") => "Select fewer columns or rows, or raise the memory setting next to the "
+                + "query.",
             _ when has("not found in FROM clause", "does not exist") =>
                 "Check the name. 'fedactors data describe FILE' lists the columns of a file.",
-            _ when has("Expected a single SELECT", "multiple commands") => "Write one SELECT without anything else.",
-            _ => "Correct the query at the place that the message names.",
+            _ when has("Expected a single SELECT", "multiple commands") => "Write a single SELECT and nothing else.",
+            _ => "Correct the query at the position shown in the message.",
         };
     }
 

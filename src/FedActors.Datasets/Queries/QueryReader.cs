@@ -60,8 +60,8 @@ internal static class QueryReader
                         Invariant($"The database's driver cannot read '{columns[i].Name}' in row {count + 1:#,0}."),
                         source.Where,
                         e is DecoderFallbackException ? QueryFaults.ServerEncoding
-                            : "Look for an impossible value, such as an infinite date or a word among numbers. Or let "
-                                + "the query convert the column to a number or to text."));
+                            : "Look for an impossible value, such as an infinite date or a word among numbers. "
+                                + "Alternatively, make the query convert the column to a number or to text."));
                 }
             }
             if (++count % RowsBetweenChecks != 0)
@@ -98,10 +98,10 @@ internal static class QueryReader
         if ((long)rows * OverheadBytesPerRow
             + columns.Sum(column => column.Bytes) > source.MemoryMegabytes * 1_000_000L)
             throw new FaultException(new Fault(DataFaults.QueryFailed,
-                Invariant($"The query returns more than {rows:#,0} rows. ")
-                + Invariant($"They need more than {source.MemoryMegabytes:#,0} MB."),
-                source.Where, "Check that each join has a condition. If the rows are right, raise memory beside the "
-                + "query."));
+                Invariant($"The query returns more than {rows:#,0} rows, ")
+                + Invariant($"which need more than {source.MemoryMegabytes:#,0} MB."),
+                source.Where, "Check that each join has a condition. If the rows are correct, raise the memory setting "
+                + "next to the query."));
     }
 
     // Reads DuckDB's result in Arrow batches, which is almost twice as fast as reading single values. Returns null if a
@@ -179,7 +179,7 @@ internal static class QueryReader
         if (!source.MayQuote && columns.Any(column => IsNested(column.Type) && !isIdentifier(column.Name)
             && !source.Query.Contains(column.Name, StringComparison.OrdinalIgnoreCase)))
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
-                "A column holds lists, records or bytes instead of numbers or words.", where,
+                "A column holds lists, records or bytes instead of numbers or text.", where,
                 "Convert the column in the query, or leave it out. 'fedactors doctor' shows its name on your screen."));
         // A name with several delimiters is a header line that was not split. If the file has no header, the line is a
         // patient's record, so the message must not quote it.
@@ -201,7 +201,7 @@ internal static class QueryReader
             if (sameName.Count() > 1)
                 throw new FaultException(new Fault(InputFaults.DuplicateName,
                     $"The query returns two columns named '{sameName.Key}'.", where,
-                    "Give each column a name of its own with AS. With files, EXCLUDE leaves a column out."));
+                    "Give each column a unique name with AS. With files, EXCLUDE leaves a column out."));
         }
         return readers;
     }
@@ -212,13 +212,14 @@ internal static class QueryReader
         // All lists would have the same text, and so would all blobs.
         if (isIdentifier(name) && (IsBlob(type) || IsNested(type)))
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
-                $"'{name}' is neither a number nor a word, but a {TypeName(type)}.", where,
+                $"'{name}' is a {TypeName(type)} rather than a number or text.", where,
                 $"Convert it to text in the query: (...)::text AS {name}."));
         if (isIdentifier(name))
             return code is not (TypeCode.Single or TypeCode.Double or TypeCode.Decimal)
                 ? new StringColumnReader(name)
                 : throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
-                    $"'{name}' is a number with decimals, or a very long one. Rounding could make two names one.",
+                    $"'{name}' is a number with decimals, or a very long one. Rounding could merge two different "
+                        + "names.",
                     where, "Read it as text, under its name in the file: read_csv('FILE', types = {'COLUMN': "
                         + "'VARCHAR'}). If another program wrote 7 as 7.0, this is enough: COLUMN::BIGINT."));
         // Images are often named by a number.
@@ -231,7 +232,7 @@ internal static class QueryReader
         if (code is >= TypeCode.SByte and <= TypeCode.Decimal or TypeCode.Boolean || type == typeof(BigInteger))
             return new NumberColumnReader(name, type);
         throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
-            $"'{name}' is neither a number nor a word, but a {TypeName(type)}.", where,
+            $"'{name}' is a {TypeName(type)} rather than a number or text.", where,
             type == typeof(TimeSpan)
                 ? "Days: later::date - earlier::date. Years: extract(year FROM age(later, earlier))."
                 : $"Convert the column in the query, or leave it out. With files: SELECT * EXCLUDE (\"{name}\")."));

@@ -53,10 +53,10 @@ internal static partial class QueryRules
                     + "and use functions instead of special operators."));
         if (CrossRowDependencySearch.Find(tree, ListAggregateNames(connection, aggregates ?? [])) is { } dependency)
             throw new FaultException(new Fault(DataFaults.PatientsDependOnOthers,
-                $"The query has {dependency}. With it, one patient can change the row of another, and the "
-                    + "privacy ledger charges too little.", source.Where,
-                "Let each row depend on one patient. Aggregates are allowed with GROUP BY patient. Join their "
-                + "results by the returned id: SELECT p.id AS patient ... ON labs.id = p.id. "
+                $"The query has {dependency}, so one patient can change another's row and the "
+                    + "privacy ledger would charge too little.", source.Where,
+                "Make each row depend on only one patient. Aggregates are allowed with GROUP BY patient; join their "
+                + "results on the returned id: SELECT p.id AS patient ... ON labs.id = p.id. "
                 + "If jobs with differential privacy have run before, read 'fedactors privacy reconcile --help'."));
     }
 
@@ -76,8 +76,8 @@ internal static partial class QueryRules
                 risk = FindTypeInferenceRisk(column, table);
             if (risk is not null)
                 throw new FaultException(new Fault(DataFaults.PatientsDependOnOthers,
-                    $"'{column.Name}' has {risk.Cause}. So one patient can change how the other rows are read, and the "
-                        + "privacy ledger charges too little.", source.Where, risk.Fix));
+                    $"'{column.Name}' has {risk.Cause}, so one patient can change how the other rows are read and the "
+                        + "privacy ledger would charge too little.", source.Where, risk.Fix));
         }
     }
 
@@ -101,7 +101,7 @@ internal static partial class QueryRules
         column.ParsedValues.SequenceEqual(column.DistinctValues.Select(Column.ParseNumber))
             ? null
             : new ParsingRisk("commas that can mean decimals or thousands",
-                "Give read_csv the option decimal_separator = ',' or thousands = ','.");
+                "Pass decimal_separator = ',' or thousands = ',' to read_csv.");
 
     // Returns null unless the values of a few patients decide the inferred type of the column for all patients.
     private static ParsingRisk? FindTypeInferenceRisk(Column column, Table table)
@@ -114,7 +114,7 @@ internal static partial class QueryRules
             // text, and text hashes differently from numbers. So a nearly empty column can change the whole split.
             if (patientIds is null && table.Rows > 2 * MaxRowsOfOnePatient && AreFewPatients(rowsWithValue))
                 return new ParsingRisk("a value for only a few patients",
-                    $"{SuggestType(column, "DOUBLE")} Or return the column patient.");
+                    $"{SuggestType(column, "DOUBLE")} Alternatively, return the column patient.");
             return null;
         }
         if (HasFewExceptions(BooleanPattern()))
@@ -143,7 +143,7 @@ internal static partial class QueryRules
     }
 
     private static string SuggestType(Column column, string type) =>
-        "Give the type, under the column's name in the file: "
+        "Specify the type, using the column's name in the file: "
             + $"read_csv('FILE', types = {{{Sql.Text(column.Name)}: '{type}'}}).";
 
     private static string SuggestCast(Column column, string type)

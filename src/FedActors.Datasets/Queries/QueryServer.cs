@@ -44,7 +44,7 @@ internal static partial class QueryServer
         if (HasOtherDriver(source)
             && NotSingleSelectPattern().IsMatch(LiteralOrCommentPattern().Replace(source.Query, " ")))
             throw new FaultException(new Fault(DataFaults.QueryFailed, "The query could change the database.",
-                source.Where, "Write one SELECT without anything else. Put a name such as update in quotes."));
+                source.Where, "Write a single SELECT and nothing else. Put a name such as update in quotes."));
         // For PostgreSQL, this check runs after the server has parsed the query, because the server reports typos
         // better.
         if (source.KeepsPatientsApart && source.Database != PostgreSql)
@@ -54,7 +54,7 @@ internal static partial class QueryServer
             ?? throw new FaultException(new Fault(InputFaults.UnknownName,
                 $"There is no database driver '{source.Database}'.", source.Where,
                 "Write source = duckdb for files, source = postgresql, or the type of a driver's factory: "
-                    + "\"Company.ClientFactory, Company.Client\". Put the driver's files beside the program."));
+                    + "\"Company.ClientFactory, Company.Client\". Put the driver's files next to the program."));
         var connection = factory.CreateConnection()!;
         try
         {
@@ -76,17 +76,18 @@ internal static partial class QueryServer
             // message: role "reader:secret" does not exist.
             var cause = (e as DbException)?.SqlState switch
             {
-                "28P01" => ": the server refuses the user or the password.",
-                "28000" => ": the server refuses the user. Either the user is unknown, or pg_hba.conf does not allow "
+                "28P01" => ": the server rejected the user name or password.",
+                "28000" => ": the server rejected the user. Either the user is unknown, or pg_hba.conf does not allow "
                     + "this host, this database or a connection without TLS.",
                 "3D000" => ": the server has no database with this name.",
                 _ => e is DbException && !Fault.MayHoldPassword(e.Message) ? $": {e.Message}" : ".",
             };
             throw new FaultException(new Fault(PeerFaults.DatabaseUnreachable,
-                $"The database with the patients cannot be reached{cause}",
-                source.Where, "Check that the server runs, and check the connection-file beside the query. "
+                $"The patient database cannot be reached{cause}",
+                source.Where, "Check that the server is running, and check the connection-file next to the query. "
                     + (source.Database == PostgreSql
-                        ? "Its form is Host=db;Database=omop;Username=reader;Password=..., with semicolons, not a URL."
+                        ? "Its format is Host=db;Database=omop;Username=reader;Password=..., with semicolons, not a "
+                            + "URL."
                         : "Its settings are separated by semicolons.")));
         }
     }
@@ -113,7 +114,7 @@ internal static partial class QueryServer
                 result.GetDataTypeName(k).Split('(')[0] is "numeric" or "money"))];
         if (columns.Count == 0)
             throw new FaultException(new Fault(DataFaults.QueryFailed, "The query returns no table.", source.Where,
-                "Write one SELECT without anything else."));
+                "Write a single SELECT and nothing else."));
         if (source.KeepsPatientsApart)
             QueryRules.Check(source, (string[])SqlStatements.Run(command.Connection!,
                 "SELECT array_agg(DISTINCT proname::text) FROM pg_catalog.pg_proc WHERE prokind = 'a'")!);

@@ -17,7 +17,7 @@ public static class DictionarySection
     {
         var names = section.KeysAsWritten;
         if (names.Count == 0)
-            section.Report(InputFaults.MissingKey, "The dictionary declares no column.", "",
+            section.Report(InputFaults.MissingKey, "The dictionary declares no columns.", "",
                 "Write dictionary { age { type = number, minimum = 0, maximum = 110 } }.");
 
         var dictionary = new DataDictionary(names.Select(name => ReadColumn(section.Section(name), name)));

@@ -25,7 +25,8 @@ public static class PatientSection
         var connection = data.Text("connection-file", "");
         if (database != PatientSource.Files && connection.Length == 0)
             data.Report(InputFaults.MissingKey, $"The database '{database}' needs a connection.", "connection-file",
-                "Name a file with the connection string, for example: Host=db;Database=omop;Username=reader.");
+                "Specify a file that contains the connection string, for example: "
+                    + "Host=db;Database=omop;Username=reader.");
         var nouns = data.Section("words");
         var description = new DataDescription(
             data.Text("title", ""), nouns.Text("positive", ""), nouns.Text("plural", ""), nouns.Text("case", ""),
@@ -55,8 +56,8 @@ public static class PatientSection
             data.Report(data.Has("query") ? InputFaults.NotAllowedTogether : InputFaults.MissingKey,
                 data.Has("query")
                     ? "Both query and query-file are set."
-                    : "There is no query that presents the patients.",
-                "query", "Write query = \"SELECT * FROM 'patients.csv'\", or name a file with query-file.");
+                    : "There is no query to select the patients.",
+                "query", "Write query = \"SELECT * FROM 'patients.csv'\", or specify a file with query-file.");
             return ("", "");
         }
         if (data.Has("query"))
@@ -74,7 +75,7 @@ public static class PatientSection
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             data.Report(InputFaults.DataFileMissing, $"The file cannot be read: {path}.",
-                key, "Check the name of the file. A relative name starts at the folder of this file.");
+                key, "Check the file name. Relative paths are resolved against this file's folder.");
             return "";
         }
     }

@@ -39,9 +39,9 @@ public sealed record AdaptationSummary(
 {
     /// <summary>Each fitted model carries this warning.</summary>
     public const string HoldsPatients =
-        "The adapted model holds this hospital's patients without differential privacy, and so does the own model. No "
-        + "epsilon covers them, even if the federated model has one. Their weights can reveal patients: keep them at "
-        + "this hospital.";
+        "The adapted model and the hospital's own model contain this hospital's patient data without differential "
+        + "privacy. No epsilon covers them, even if the federated model has one. Their weights can reveal patients, so "
+        + "keep them at this hospital.";
 
     /// <summary>The folds of the comparison; null for a participant, as are the metrics.</summary>
     public int? Folds { get; init; }

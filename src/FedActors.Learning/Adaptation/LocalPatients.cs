@@ -21,7 +21,7 @@ internal sealed class LocalPatients
             throw new FaultException(missing with
             {
                 Where = Where,
-                Fix = "An adaptation needs the true outcomes. Add the column, or derive it with --query.",
+                Fix = "Adaptation needs the true outcomes. Add the column, or derive it with --query.",
             });
         var roles = new PatientRoles(table, Where);
         int[] patientOf = [.. Enumerable.Range(0, table.Rows).Select(row => roles.PatientColumn?.Code(row) ?? row)];
@@ -30,13 +30,13 @@ internal sealed class LocalPatients
         _records = PatientRecords.Of(ReadOutcomes(design.Target, table), rows, patientOf).KeepUsable(design, leftOut);
 
         Notes = [.. leftOut.Select(reason =>
-            Invariant($"Patients who are left out, with {reason.Key}: {reason.Value:#,0}."))];
+            Invariant($"Patients left out with {reason.Key}: {reason.Value:#,0}."))];
         if (roles.PatientColumn is null)
             Notes.Add("Each row counts as one patient. If a patient has several rows, add a column named patient. "
-                + "Otherwise the adapted and the own model look too good.");
+                + "Otherwise, the figures for the adapted model and the hospital's own model are optimistic.");
         if (roles.HospitalColumn is { DistinctValues.Length: > 1 and var hospitals })
             Notes.Add(Invariant(
-                $"The table names {hospitals:#,0} hospitals, and the model is adapted to all of them together. ")
+                $"The table contains {hospitals:#,0} hospitals, and the model is adapted to all of them together. ")
                 + "Select one with --query.");
     }
 

@@ -79,5 +79,5 @@ public sealed class LocalRegression
     }
 
     private static FaultException CreateFault(string what) => new(new Fault(AdaptationFaults.TooFewToAdapt, what,
-        LocalPatients.Where, $"Give at least {MinPatients} patients whose outcomes differ."));
+        LocalPatients.Where, $"Provide at least {MinPatients} patients whose outcomes differ."));
 }

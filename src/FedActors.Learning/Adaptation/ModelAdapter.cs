@@ -58,8 +58,8 @@ public sealed class ModelAdapter
     public static AdaptedModel Adapt(TrainedModel model, Table table, bool isParticipant)
     {
         if (model.Design.Target.HasLogLink)
-            throw new FaultException(new Fault(JobFaults.NoModelToStartFrom, "A model of counts cannot be adapted.",
-                model.Job, "Name a training, or a gaussian, binomial, multinomial or Cox regression."));
+            throw new FaultException(new Fault(JobFaults.NoModelToStartFrom, "A count model cannot be adapted.",
+                model.Job, "Specify a training job, or a gaussian, binomial, multinomial or Cox regression."));
         if (model.Model.IsNetwork)
             return AdaptProbe(model, table, isParticipant);
         return new ModelAdapter(model, new LocalPatients(model.Design, table)).Run(isParticipant);
@@ -221,16 +221,17 @@ public sealed class ModelAdapter
             var rows = Enumerable.Range(0, Truth.Rows).Where(row => Truth.Labels[row] == label);
             var count = rows.Select(row => _patients.PatientOfRow[row]).Distinct().Count();
             if (count < MinPatientsPerOutcome)
-                yield return $"Patients with {name}: only {count}. So the fitted risks are uncertain, and any "
+                yield return $"Patients with {name}: only {count}. The fitted risks are therefore uncertain, and any "
                     + "comparison is largely chance. Add patients.";
         }
         if (isParticipant)
             yield break;
         if (_model.Baseline is not null)
             yield return "The comparison judges how the models rank patients, not their absolute risks. The adapted "
-                + "and the own model have this hospital's baseline hazard, at the times that its follow-up reaches.";
-        yield return "If the federated model has learnt from these patients, it and the adapted model look too good. "
-            + "Adapt it as a participant then.";
+                + "model and the hospital's own model use this hospital's baseline hazard, at the times that its "
+                + "follow-up reaches.";
+        yield return "If the federated model was trained on these patients, its figures and those of the adapted model "
+            + "are optimistic. In that case, adapt it as a participant.";
     }
 
     private IEnumerable<(int Label, string Name)> NameOutcomes()

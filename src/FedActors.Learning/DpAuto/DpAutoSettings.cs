@@ -5,7 +5,8 @@ namespace FedActors.Learning.DpAuto;
 
 /// <summary>Preconditioned gradient descent with differential privacy. Noisy sums choose its clip and its steps, so it
 /// needs no tuning. DpAuto.md has the proof.</summary>
-[Setting("Gradient descent with differential privacy that needs no tuning: noisy sums choose its clip and its steps.")]
+[Setting("Gradient descent with differential privacy that needs no tuning: its clip and steps are chosen from noisy "
+    + "sums.")]
 [Caption("self-tuning gradient descent")]
 internal sealed record DpAutoSettings() : TrainingAlgorithm(Rounds: 100)
 {

@@ -40,13 +40,13 @@ internal sealed class DpAutoTraining(TrainingPlan plan, GradientDescent descent)
     public JobResult Finish(AnalysisState state, JobResult result)
     {
         var preparation = InputScalingStage.AppliesTo(plan)
-            ? "Noisy sums found the centres and scales of the inputs. "
+            ? "The inputs' centres and scales were estimated from noisy sums. "
             : "";
         var completed = EstimatedFeatures.Complete(plan, state);
         return result.WithModel(completed).WithWeights(completed, state.Weights)
             .Explain($"The model was trained with dp-auto. {preparation}{descent.DescribeSteps(state)}")
-            .Explain("A patient with several rows has the same weight as a patient with one row. The weights serve for "
-                + "predictions. They are not estimates of effects.");
+            .Explain("A patient with several rows has the same weight as a patient with one row. The model's weights "
+                + "are meant for prediction and are not effect estimates.");
     }
 
     public JobResult Review(AnalysisState state, JobResult result, IReadOnlyList<RoundRecord> rounds)

@@ -85,11 +85,11 @@ internal sealed class FeatureSizeStage(TrainingPlan plan) : IAnalysis
         if (state.Find<FeatureSize>() is not { } size)
         {
             return result.Warn(AnalysisFaults.NoiseCaveat,
-                "The noise hid the size of the features, so the training assumed that they are about 1. Either the "
-                + "patients are too few for this epsilon, or the frozen layers return only zeros. Test the model "
+                "The noise hid the size of the features, so training assumed that they are about 1. Either there "
+                + "are too few patients for this epsilon, or the frozen layers return only zeros. Evaluate the model "
                 + "before any use.");
         }
-        result = result.Explain("A noisy histogram found the first scale of the features.");
+        result = result.Explain("The initial feature scale was estimated from a noisy histogram.");
         if (!size.IsUneven)
             return result;
         return result.Warn(AnalysisFaults.NoiseCaveat,

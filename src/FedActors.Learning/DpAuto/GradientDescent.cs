@@ -109,9 +109,9 @@ internal abstract class GradientDescent(TrainingPlan plan) : IAnalysis
     public string DescribeSteps(AnalysisState state)
     {
         var taken = state.Find<Shortened>() ?? new Shortened(CountSteps(state), IsAveraged: true);
-        var model = taken.IsAveraged ? "the mean of the last ones" : "that of the last step";
+        var model = taken.IsAveraged ? "the mean over the last steps" : "taken from the last step";
         return $"It took {taken.Steps} steps on the noisy mean of all patients' clipped gradients. Their number and "
-            + $"length follow from the budget. The model is {model}.";
+            + $"size were determined by the budget. The model is {model}.";
     }
 
     /// <summary>The noisy count of patients, divided by the noise of a sum that takes the whole budget.</summary>

@@ -64,12 +64,12 @@ internal sealed class MissingValueCountStage(TrainingPlan plan) : IAnalysis
             return result;
         var counts = state.Find<NoisyCounts>()!;
         var named = shares.Columns.Select(column => $"'{column.Column}'").ToList();
-        var columns = named.Count == 0 ? "" : $", above all in {TruncatedList.Of(named)}";
+        var columns = named.Count == 0 ? "" : $", mainly in {TruncatedList.Of(named)}";
         var filling = InputScalingStage.AppliesTo(plan)
-            ? "The noisy mean of a column stands for its missing values."
+            ? "Missing values are replaced by the column's noisy mean."
             : "They are filled as in the model that the job started from.";
         return result.Warn(EvaluationFaults.ValuesFilledIn,
-            Invariant($"About {100 * counts.WithMissing / counts.Patients:0} % of the patients lack a value{columns}. ")
+            Invariant($"About {100 * counts.WithMissing / counts.Patients:0}% of the patients lack a value{columns}. ")
             + filling,
             shares.Columns.Select(column => column.Column));
     }

@@ -82,8 +82,8 @@ internal sealed class RecalibrationStage(TrainingPlan plan) : IAnalysis
         if (state.Find<Unpaid>() is not null)
             return result.Explain($"The job ended before the step {Purpose}.");
         return result.Explain(CountParts(plan, state) > 0
-            ? "One histogram with noise has recalibrated the predictions."
-            : $"The patients were too few {Purpose}.");
+            ? "The predictions were recalibrated with one noisy histogram."
+            : $"There were too few patients {Purpose}.");
     }
 
     private static TargetScale ReadTarget(AnalysisState state) =>

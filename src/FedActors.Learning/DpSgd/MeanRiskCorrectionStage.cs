@@ -80,7 +80,7 @@ internal sealed class MeanRiskCorrectionStage(TrainingPlan plan) : IAnalysis
         if (state.Find<MeanRisk>() is not { } meanRisk)
             return result;
         var hasOneSum = state.Find<Shortened>() is { Sums: 1 };
-        var sums = hasOneSum ? "One sum with noise has" : "Two sums with noise have";
+        var sums = hasOneSum ? "One noisy sum" : "Two noisy sums";
         var noise = hasOneSum ? "its noise" : "their noise";
         return result.Explain($"{sums} moved the intercept towards the observed risk of the training "
             + $"patients (calibration in the large). Because of {noise}, the mean predicted risk can still be off "
@@ -95,7 +95,7 @@ internal sealed class MeanRiskCorrectionStage(TrainingPlan plan) : IAnalysis
             return $"the model has more than {TrainingBudget.MaxCorrectedClasses} classes";
         if (state.Find<Shortened>() is { Sums: 0 })
             return "the job ended early";
-        return plan.Model.FindIntercepts() is null ? "the network's last layer has no bias that trains" : null;
+        return plan.Model.FindIntercepts() is null ? "the network's last layer has no trainable bias" : null;
     }
 
     // A rare risk grows exponentially with its intercept, so Newton's step would overshoot. Two classes move by half of

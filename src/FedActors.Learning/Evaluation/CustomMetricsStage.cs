@@ -62,7 +62,7 @@ internal sealed class CustomMetricsStage(TrainingPlan asSigned, Func<AnalysisSta
         if (result.Metrics is not { Own.IsEmpty: false })
             return result;
         return result.Explain("The script computed the declared metrics. Each is a mean over the held-out "
-            + "patients of all hospitals, with Student's interval.");
+            + "patients of all hospitals, with a Student's t interval.");
     }
 
     private static JobResult PublishMask(ImmutableArray<MetricSums> sums, int min, JobResult result)
@@ -71,7 +71,7 @@ internal sealed class CustomMetricsStage(TrainingPlan asSigned, Func<AnalysisSta
         if (MaskMetrics.Estimate(sums, min, small) is not { } metrics)
             return result.Warn(AnalysisFaults.NotEvaluated,
                 $"The result has no Dice, because fewer than {min} patients could be evaluated. Hold out more "
-                + "patients, and check that the training has not diverged.");
+                + "patients, and check that training did not diverge.");
         if (metrics.N < sums[0].Tested)
             result = result.Warn(AnalysisFaults.MetricIncomplete,
                 "The network's output was not finite for some patients, so the Dice leaves them out.");
@@ -79,7 +79,8 @@ internal sealed class CustomMetricsStage(TrainingPlan asSigned, Func<AnalysisSta
         var rounded = (EvaluatedMetrics)metrics.RoundCounts(small) with { N = tested.Patients };
         var shortage = $"A class must occur in {small.Minimum} or more of the evaluated patients.";
         return MaskMetrics.Publish(rounded, shortage, result).WithEvaluation(tested)
-            .Explain("A class has Student's interval for its Dice, and Wilson's for its false findings.");
+            .Explain("Each class has a Student's t interval for its Dice and a Wilson interval for its false "
+                + "findings.");
     }
 
     private static JobResult Publish(MetricSums sums, int min, JobResult result)
@@ -91,7 +92,7 @@ internal sealed class CustomMetricsStage(TrainingPlan asSigned, Func<AnalysisSta
                 + "more patients. A script must send it under this name.");
         if (sums.Patients < sums.Tested)
             result = result.Warn(AnalysisFaults.MetricIncomplete,
-                $"The model gave no '{name}' for some held-out patients. The mean leaves them out.");
+                $"The model produced no '{name}' for some held-out patients, so the mean leaves them out.");
         if (sums.Step > Math.Max(1e-6, 1e-4 * Math.Abs(own.Mean)))
             result = result.Warn(AnalysisFaults.MetricIncomplete,
                 $"The range of '{name}' is so wide that its values were "

@@ -46,7 +46,7 @@ internal sealed class FilledValueCounts(ModelPlan model)
             result = result.Warn(EvaluationFaults.ValuesFilledIn, $"Missing values of '{Name(input)}' count as the "
                 + $"reference '{_matrix.GetReferenceLevelName(input)}'. {Drop}", Name(input));
         if (missing.FindAll(_matrix.HasMissingIndicator) is [_, ..] marked)
-            result = result.Explain($"Further inputs mark the missing values of {Quote(marked)}.");
+            result = result.Explain($"Additional inputs indicate the missing values of {Quote(marked)}.");
         return result;
     }
 

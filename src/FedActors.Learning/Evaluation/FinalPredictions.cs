@@ -54,7 +54,8 @@ internal static class FinalPredictions
         if (result.Metrics is null || state.Find<EvaluationSums>() is not { } sums || sums.Patients >= counted)
             return result;
         return result.Warn(AnalysisFaults.MetricIncomplete,
-            "The test lacks some patients. The model's output was not finite for them, or a hospital was absent.");
+            "The evaluation is missing some patients, because the model's output was not finite for them or a hospital "
+                + "was absent.");
     }
 
     // The same rows as a TabularTrainer predicts. In a simulation, it has only their numbers.

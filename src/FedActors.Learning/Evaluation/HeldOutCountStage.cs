@@ -39,7 +39,8 @@ internal sealed class HeldOutCountStage(TrainingPlan plan) : IAnalysis
             || HeldOutEvaluationDecision.ChooseTraining(plan, state) == PatientSets.Training)
             return result;
         result = result.WithHeldOutShare(0);
-        return result.Explain("No test could follow, so nobody was held out. All patients trained.");
+        return result.Explain("No evaluation was possible, so all patients were used for training and none were held "
+            + "out.");
     }
 }
 

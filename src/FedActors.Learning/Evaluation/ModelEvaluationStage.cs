@@ -17,7 +17,7 @@ namespace FedActors.Learning.Evaluation;
 internal sealed class ModelEvaluationStage(TrainingPlan asSigned, Func<AnalysisState, TrainingPlan> jobIn)
 {
     /// <summary>Why a hospital may be unable to apply a trained model.</summary>
-    public const string FailureCause = "The training diverged.";
+    public const string FailureCause = "Training diverged.";
 
     public IAnalysis Compose()
     {
@@ -28,7 +28,7 @@ internal sealed class ModelEvaluationStage(TrainingPlan asSigned, Func<AnalysisS
                 asSigned.Evaluation.ByHospitals
                     ? EvaluationQuestion.GetMaxVectorLengths(asSigned.Goal.Target)
                     : default,
-            Refusal = $"The hospitals did not test the final model{against}.",
+            Refusal = $"The hospitals did not evaluate the final model{against}.",
             MorePatients = "Hold out more patients, or none.",
             CountPatients = state => jobIn(state).PersonCount,
         };
@@ -49,7 +49,7 @@ internal sealed class ModelEvaluationStage(TrainingPlan asSigned, Func<AnalysisS
     {
         if (!plan.Evaluation.ByHospitals)
             return "The job has evaluation.by-hospitals = off.";
-        return plan.ListMetrics().IsEmpty ? "The job has no target, and declares nothing in evaluation.metrics." : null;
+        return plan.ListMetrics().IsEmpty ? "The job has no target and declares nothing in evaluation.metrics." : null;
     }
 
     /// <inheritdoc cref="FindObstacle(TrainingPlan)"/>

@@ -79,7 +79,7 @@ internal sealed class NoisyCountStage(TrainingPlan plan) : IAnalysis
         if (counts.WithLostFiles > 0)
             result = result.Warn(AnalysisFaults.RowsLeftOut,
                 Invariant($"About {100 * counts.WithLostFiles / counts.Patients:0}% of the training patients' rows ")
-                + "were skipped, because an image or mask is missing or unusable. "
+                + "were skipped because an image or mask is missing or unusable. "
                 + "Each hospital's log gives the reason.", Files);
         var noise = Math.Ceiling(counts.Noise * Math.Sqrt(Cells.Length));
         return result with { Patients = patients with { Noise = noise } };
@@ -108,11 +108,11 @@ internal sealed class NoisyCountStage(TrainingPlan plan) : IAnalysis
         if (KeptShare * lost - MaxLostShare * used > CriticalValue * sum.Noise * Math.Sqrt(variance))
             throw new FaultException(new Fault(AnalysisFaults.TooManyLost,
                 Invariant($"About {100 * lost / (lost + Math.Max(0, used)):0}% of the selected patients' rows have no ")
-                + "usable image or mask, or no outcome. The job has stopped before its first step of training.",
+                + "usable image or mask, or no outcome. The job stopped before its first training step.",
                 "job.inputs",
                 "Each hospital's log says why it skipped files, such as a mask that does not fit its image or has "
                 + "undeclared labels. Correct that, or exclude those rows with job.where, and then submit the job "
-                + "under another name."));
+                + "under a different name."));
     }
 
     // Unlike other queries, this query keeps rows that lack a file. The last values of a row indicate which files it

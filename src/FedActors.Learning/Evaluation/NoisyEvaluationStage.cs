@@ -18,7 +18,7 @@ namespace FedActors.Learning.Evaluation;
 /// <see cref="HeldOutCountStage"/> must come first.</summary>
 internal sealed class NoisyEvaluationStage(TrainingPlan plan)
 {
-    private const string NotEvaluated = "The final model is not tested by the hospitals.";
+    private const string NotEvaluated = "The final model was not evaluated by the hospitals.";
     private const double MinEvaluatedFraction = 0.9;
 
     private TrainingBudget Budget => plan.Budget!;
@@ -80,8 +80,9 @@ internal sealed class NoisyEvaluationStage(TrainingPlan plan)
         if (RepeatedSum.Read(state) is not { } found)
             return ExplainMissingEvaluation(state, result);
         var test = Plan(plan, state);
-        result = test.Publish(found.Values, found.Noise, result).Explain("The held-out patients did not train, so the "
-            + "test had a budget of its own. No patient has spent more than the job's epsilon (parallel composition).");
+        result = test.Publish(found.Values, found.Noise, result).Explain("The held-out patients were not used for "
+            + "training, so the evaluation had its own budget. No patient's privacy loss exceeds the job's epsilon "
+            + "(parallel composition).");
         result = WarnOfUnevaluated(result, state.Find<HeldOutCounts>()!, test.BoundCountNoise(found.Noise));
         // The test has counted them with far less noise than the first sum.
         var tested = PublishedCount.Unrounded(result.Metrics!.N);
@@ -93,7 +94,7 @@ internal sealed class NoisyEvaluationStage(TrainingPlan plan)
     {
         var hasRisks = plan.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Class;
         var ofRisks = hasRisks && Budget.MeanRiskParts.Length == 0
-            ? " Clipping often makes the risks too low, and nothing has checked or corrected them."
+            ? " Clipping often makes the risks too low, and they were neither checked nor corrected."
             : "";
         if (plan.Privacy is not { Epsilon: not null, EvaluationShare: 0 })
             return result.Warn(AnalysisFaults.NotEvaluated, $"{NotEvaluated} {FindObstacle(state)}{ofRisks}");
@@ -110,12 +111,13 @@ internal sealed class NoisyEvaluationStage(TrainingPlan plan)
         var test = Plan(plan, state);
         var counts = state.Find<HeldOutCounts>()!;
         var noise = plan.Model.Outcome == OutcomeKind.Binary ? counts.Noise : counts.NoiseOfTotal;
-        var withoutSubgroups = plan.Evaluation.Subgroups.IsEmpty ? "" : " A test without subgroups needs fewer.";
+        var withoutSubgroups = plan.Evaluation.Subgroups.IsEmpty ? "" : " An evaluation without subgroups needs fewer.";
         return Invariant(
-            $"With this noise, a test needs about {CountRequiredPatients(plan, test):#,0} ")
+            $"With this noise, an evaluation needs about {CountRequiredPatients(plan, test):#,0} ")
             + $"{test.PatientsLabel}. The noisy "
             + Invariant($"count is {Math.Max(0, test.Patients):#,0}, give or take {2 * noise:#,0}. No sum was spent ")
-            + $"on a test. Raise privacy.epsilon, or test the model with a planned validate job.{withoutSubgroups}";
+            + "on evaluation. Raise privacy.epsilon, or evaluate the model with a planned validate "
+            + $"job.{withoutSubgroups}";
     }
 
     // A network can fail for some patients, and a hospital can miss the sum.
@@ -127,7 +129,7 @@ internal sealed class NoisyEvaluationStage(TrainingPlan plan)
         if (tested > MinEvaluatedFraction * counted - concern)
             return result;
         return result.Warn(AnalysisFaults.NoiseCaveat,
-            Invariant($"The test holds only about {tested:#,0} of {counted:#,0} ")
+            Invariant($"The evaluation covers only about {tested:#,0} of {counted:#,0} ")
             + "held-out patients. A hospital was absent, or the model gave no prediction for the others.");
     }
 }

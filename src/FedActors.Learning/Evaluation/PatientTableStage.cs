@@ -54,7 +54,7 @@ internal sealed class PatientTableStage(TrainingPlan plan, Func<AnalysisState, T
         var reasons = patients.LeftOut.Select(leftOutPatients => leftOutPatients.Reason).Except(["where"]).ToList();
         if (reasons.Count > 0)
             result = result.Warn(
-                AnalysisFaults.InputsChanged, $"The training left out some patients: {string.Join("; ", reasons)}.");
+                AnalysisFaults.InputsChanged, $"Training left out some patients: {string.Join("; ", reasons)}.");
         if (jobIn(state).Model.Outcome == OutcomeKind.Binary)
             result = result.AddToModel("threshold", cohort.Threshold);
         result = question.Filled.Warn(result, counts[^question.Filled.Length..]);

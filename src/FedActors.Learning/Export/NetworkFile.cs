@@ -116,7 +116,7 @@ public sealed record NetworkFile(NetworkDescription Description, ModelLayout Lay
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException)
         {
-            throw new FormatException("The file holds no network that this version of FedActors has exported.");
+            throw new FormatException("The file does not contain a network exported by this version of FedActors.");
         }
     }
 

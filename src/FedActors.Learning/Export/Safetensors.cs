@@ -137,7 +137,8 @@ public static class Safetensors
         var byName = found.Tensors.ToDictionary(tensor => tensor.Name);
         if (found.Element != layout.Element || byName.Count != layout.Tensors.Length
             || numbers.Length != size * layout.Length)
-            throw new FormatException("The file has another number of tensors than the model, or another type.");
+            throw new FormatException("The file has a different number of tensors from the model, or a different "
+                + "type.");
         foreach (var tensor in layout.Tensors)
         {
             if (!byName.TryGetValue(tensor.Name, out var storedTensor)
@@ -204,7 +205,7 @@ public static class Safetensors
             if (type is null || !BytesPerElement.TryGetValue(type, out var numberBytes))
                 throw new FormatException($"The tensor '{name}' has the type {type}, which is not supported.");
             if (shape.Any(size => size < 0))
-                throw new FormatException($"The tensor '{name}' has a size below 0.");
+                throw new FormatException($"The tensor '{name}' has a negative size.");
             var count = shape.Aggregate(1, (product, size) => checked(product * size));
             var end = checked(offset + numberBytes * count);
             if (bytes.Length != 2 || bytes[0] != offset || bytes[1] != end)

@@ -171,7 +171,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         {
             throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
                 File.Exists(file) ? "The file is not a model of this version." : "There is no trained model.", file,
-                "Give the folder of a finished run, for example out/breast-tumour. A run of an older version must be "
+                "Specify the folder of a finished run, for example out/breast-tumour. Runs from older versions must be "
                     + "repeated."));
         }
     }
@@ -286,7 +286,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
             {
                 Where = "the new patients",
                 Fix = "If the job's query converts the column, do the same with --query. 'fedactors data describe' "
-                    + "shows the values. Write yes and no as 1 and 0. Say what a comma means: "
+                    + "shows the values. Write yes and no as 1 and 0. Specify what a comma means: "
                     + "read_csv('FILE', decimal_separator = ','), or read_csv('FILE', thousands = ',').",
             });
         int[] rows = [.. Enumerable.Range(0, table.Rows)];
@@ -311,8 +311,9 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         var unknown = rows.Select(levels.ReadRow).Count(level => !(level >= 0));
         if (unknown > 0)
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
-                Invariant($"The model has a term for each of its hospitals, and {unknown:#,0} rows name none of them."),
-                "the new patients", $"Give only patients of: {string.Join(", ", known)}. For other hospitals, "
+                Invariant($"The model has a term for each of its hospitals, and {unknown:#,0} rows match none of ")
+                    + "them.",
+                "the new patients", $"Provide only patients from: {string.Join(", ", known)}. For other hospitals, "
                     + "train without the input hospital."));
     }
 

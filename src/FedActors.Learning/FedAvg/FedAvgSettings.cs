@@ -11,24 +11,26 @@ internal enum OptimizerKind { Adam = 1, Sgd = 2 }
 internal enum RateSchedule { Cosine = 1, Constant = 2 }
 
 /// <summary>Federated averaging: McMahan et al., AISTATS 2017, algorithm 1.</summary>
-[Setting("Local gradient steps, averaged by patients. With differential privacy, each step is one of DP-SGD.")]
+[Setting("Local gradient steps, averaged with patient counts as weights. With differential privacy, each step is a "
+    + "DP-SGD step.")]
 [Caption("federated averaging")]
 internal record FedAvgSettings : LocalSgdSettings
 {
     internal const int DefaultBatchSize = 32;
 
     internal const string MeaningOfOptimizer = "torch only: adam, or sgd with a momentum of 0.9. Except with fedsgd, "
-        + "it starts anew in each round. Left out: adam.";
+        + "it is reset in each round. Defaults to adam.";
 
     internal const string MeaningOfSchedule =
-        "torch only: cosine lowers the learning rate to 0 over all rounds, and constant keeps it. Left out: cosine.";
+        "torch only: cosine lowers the learning rate to 0 over all rounds, and constant keeps it fixed. Defaults to "
+            + "cosine.";
 
     internal const string MeaningOfEpochs = "torch only: passes over a hospital's rows in each round; a fraction "
-        + "takes a sample. Left out: 1, and up to 5 at a hospital that would take fewer than 25 steps. With fedsgd, it "
-        + "is at most 1. Left out there: 20 divided by the rounds, or enough for a batch of 32 rows in all.";
+        + "takes a sample. Defaults to 1, or up to 5 at a hospital that would take fewer than 25 steps. With fedsgd, "
+        + "it is at most 1 and defaults to 20 divided by the rounds, or enough for a batch of 32 rows in total.";
 
     internal const string MeaningOfWeightDecay =
-        "torch only: the weight decay, as in PyTorch's AdamW and SGD. Left out: 0.";
+        "torch only: the weight decay, as in PyTorch's AdamW and SGD. Defaults to 0.";
 
     private const int DefaultNetworkRounds = 20;
 
@@ -96,7 +98,7 @@ internal record FedAvgSettings : LocalSgdSettings
 }
 
 /// <summary>FedProx: Li et al., MLSys 2020, algorithm 2.</summary>
-[Setting("As fedavg, but each step is held near the round's model.")]
+[Setting("Like fedavg, but each step is kept close to the round's model.")]
 [Caption("federated averaging with a proximal term")]
 internal sealed record FedProxSettings : FedAvgSettings
 {

@@ -14,7 +14,7 @@ internal abstract record FedOptSettings : FedAvgSettings
         ServerRate = defaultRate;
     }
 
-    [Setting("Size of the global step, above 0. auto stands for the default.", Minimum = 1e-9, Maximum = 1e6,
+    [Setting("Size of the global step, above 0. auto selects the default.", Minimum = 1e-9, Maximum = 1e6,
         Word = "auto")]
     [Caption("Global learning rate")]
     public double? ServerLearningRate { get => ServerRate; init => ServerRate = value ?? _defaultRate; }
@@ -23,7 +23,7 @@ internal abstract record FedOptSettings : FedAvgSettings
 }
 
 /// <summary>FedAvgM: Hsu, Qi, Brown, arXiv:1909.06335.</summary>
-[Setting("As fedavg, with momentum for the mean update.")]
+[Setting("Like fedavg, with momentum for the mean update.")]
 [Caption("federated averaging with momentum")]
 internal sealed record FedAvgMSettings() : FedOptSettings(defaultRate: 1)
 {
@@ -37,14 +37,14 @@ internal sealed record FedAvgMSettings() : FedOptSettings(defaultRate: 1)
 /// <summary>The server's rate alone sets the length of an adaptive step, so its default is small.</summary>
 internal abstract record AdaptiveFedOptSettings() : FedOptSettings(defaultRate: 0.1)
 {
-    [Setting("Degree of adaptivity, above 0. A smaller one reacts more to the size of each coordinate.",
+    [Setting("Degree of adaptivity, above 0. A smaller value reacts more to the size of each coordinate.",
         Minimum = 1e-12, Maximum = 1e6)]
     [Caption("Degree of adaptivity")]
     public double Tau { get; init; } = 0.001;
 }
 
 /// <summary>FedAdagrad, without momentum as in section 5 of its paper.</summary>
-[Setting("As fedavg, but each coordinate's step is scaled by the sum of its squared updates.")]
+[Setting("Like fedavg, but each coordinate's step is scaled by the sum of its squared updates.")]
 [Caption("federated averaging with Adagrad")]
 internal sealed record FedAdagradSettings : AdaptiveFedOptSettings
 {
@@ -53,7 +53,7 @@ internal sealed record FedAdagradSettings : AdaptiveFedOptSettings
 }
 
 /// <summary>FedAdam.</summary>
-[Setting("As fedavg, but each coordinate's step is scaled by a moving average of its squared updates.")]
+[Setting("Like fedavg, but each coordinate's step is scaled by a moving average of its squared updates.")]
 [Caption("federated averaging with Adam")]
 internal record FedAdamSettings : AdaptiveFedOptSettings
 {
@@ -70,7 +70,7 @@ internal record FedAdamSettings : AdaptiveFedOptSettings
 }
 
 /// <summary>FedYogi.</summary>
-[Setting("As fedadam, but that average changes more slowly.")]
+[Setting("Like fedadam, but that average changes more slowly.")]
 [Caption("federated averaging with Yogi")]
 internal sealed record FedYogiSettings : FedAdamSettings
 {

@@ -10,8 +10,8 @@ namespace FedActors.Learning.FedAvg;
 /// model.</summary>
 public abstract record LocalSgdSettings() : TrainingAlgorithm(Rounds: 60)
 {
-    internal const string MeaningOfRate = "Length of a gradient step, above 0. auto: 0.5, or less with many inputs, "
-        + "because inputs that repeat each other need short steps: 16 divided by the number of inputs. If the target "
+    internal const string MeaningOfRate = "Size of a gradient step, above 0. auto: 0.5, or less with many inputs, "
+        + "because redundant inputs need small steps: 16 divided by the number of inputs. If the target "
         + "is a number: 2 divided by the number of inputs. For torch, see docs/research/pytorch.md.";
 
     [Setting("Gradient steps that a hospital takes in a round. auto: 5, and 1 in mode patient-distributed.",

@@ -8,12 +8,12 @@ internal static class DivergenceAdvice
     /// <summary>The learning rate is the last check. If the data are wrong, a lower rate only hides the warning,
     /// and the model stays bad.</summary>
     public const string Checks = "Check in this order: "
-        + "1. Do the data contain placeholder values such as 999999? Declare them as missing in the dictionary. "
-        + "2. If the data are right, divide job.training.learning-rate by 10. "
-        + "Many inputs that resemble each other need short steps.";
+        + "1. Do the data contain placeholder values such as 999999? If so, declare them as missing in the dictionary. "
+        + "2. If the data are correct, divide job.training.learning-rate by 10. "
+        + "Many similar inputs require small steps.";
 
     /// <summary>The advice for a script. The job's learning rate does not reach it.</summary>
-    public const string ScriptChecks = "Check the script: the scale of its inputs, and the length of its steps. "
+    public const string ScriptChecks = "Check the script: the scale of its inputs and its step size. "
         + "'fedactors simulate' keeps its output.";
 
     /// <summary>The fault of a hospital whose PyTorch network gives no update.</summary>

@@ -16,18 +16,18 @@ public sealed record ModelSettings : IStartSection
     public const string DefaultEnvironment = "default";
 
     [Setting("The kind of model. logistic-regression: yes or no. softmax: one of several classes. linear-regression: "
-        + "a number. cox: a time of survival, compared within each hospital only. mlp: a network with hidden "
+        + "a number. cox: a survival time, compared within each hospital only. mlp: a network with hidden "
         + "layers, for any of these but survival. torch: a PyTorch network, see docs/research/pytorch.md. script: your "
         + "own training loop, see docs/research/scripts.md.")]
     [Caption("Model type")]
     public ModelKind Kind { get; init; } = ModelKind.LogisticRegression;
 
-    [Setting("mlp only: neurons of each hidden layer, 1 to 65536 each. Left out: one layer of 16. [] makes a linear "
-        + "model.", Example = "[16]", Minimum = 1, Maximum = 65_536, OnlyFor = "mlp")]
+    [Setting("mlp only: the number of neurons in each hidden layer, 1 to 65536 each. Defaults to one layer of 16, and "
+        + "[] gives a linear model.", Example = "[16]", Minimum = 1, Maximum = 65_536, OnlyFor = "mlp")]
     [Caption("Hidden layer sizes")]
     public ImmutableArray<int>? Hidden { get; init; }
 
-    [Setting("mlp only: the function of the hidden neurons, tanh or relu.", OnlyFor = "mlp")]
+    [Setting("mlp only: the activation function of the hidden neurons, tanh or relu.", OnlyFor = "mlp")]
     [Caption("Activation function")]
     public Activation Activation { get; init; } = Activation.Tanh;
 
@@ -54,7 +54,7 @@ public sealed record ModelSettings : IStartSection
     public ImmutableArray<string> Settings { get; init; } = [];
 
     [Setting("torch and script only: the name of the hospitals' Python environment, in node.hospital.environments. "
-        + "Left out: default.", Example = "gpu", OnlyFor = "torch or script")]
+        + "If omitted, the one named default is used.", Example = "gpu", OnlyFor = "torch or script")]
     [Caption("Python environment")]
     public string? Environment { get; init; }
 
@@ -81,9 +81,9 @@ public sealed record ModelSettings : IStartSection
         if (Kind != ModelKind.Mlp && Hidden is not null)
             throw SettingFault.Forbid("model.hidden", "only an mlp has hidden layers");
         if (Kind != ModelKind.Script && FindScriptOnlyKey() is { } key)
-            throw SettingFault.Forbid($"model.{key}", "the model is no script");
+            throw SettingFault.Forbid($"model.{key}", "the model is not a script");
         if (Kind != ModelKind.Torch && Network is not null)
-            throw SettingFault.Forbid("model.file", "the model is no PyTorch network");
+            throw SettingFault.Forbid("model.file", "the model is not a PyTorch network");
 
         var model = new ModelPlan(Kind, []) { Outcome = ModelTraits.Of(Kind).Outcomes[0], Element = Numbers };
         return Kind switch
@@ -111,8 +111,8 @@ public sealed record ModelSettings : IStartSection
     {
         if (Network?.IsValid() == true && Numbers == ElementType.Float32)
             return Network;
-        throw SettingFault.Refuse(InputFaults.MissingKey, "model.file", "The job describes no valid network.",
-            "Name the file that the Python package has written. See docs/research/pytorch.md.");
+        throw SettingFault.Refuse(InputFaults.MissingKey, "model.file", "The job does not describe a valid network.",
+            "Specify the file that the Python package wrote. See docs/research/pytorch.md.");
     }
 
     private string? FindScriptOnlyKey() => this switch

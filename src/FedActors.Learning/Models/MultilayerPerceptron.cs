@@ -35,7 +35,7 @@ internal sealed class MultilayerPerceptron : ModelBase
         : base(features, ModelLayout.Dense([features, .. hidden, outcome == OutcomeKind.Class ? classes : 1], outcome))
     {
         if (outcome == OutcomeKind.Survival)
-            throw new ArgumentException("A perceptron does not learn times of survival.", nameof(outcome));
+            throw new ArgumentException("A perceptron cannot learn survival times.", nameof(outcome));
         if (hidden.Any(size => size < 1))
             throw new ArgumentException("A hidden layer has at least one neuron.", nameof(hidden));
         _activation = activation;

@@ -19,7 +19,7 @@ public static partial class ScriptFiles
         "A .py file must be UTF-8 text of at most 256 kB and 5,000 lines, and must declare no other encoding.";
 
     /// <summary>The limit of <see cref="FitOnePage"/>, in a sentence.</summary>
-    public const string PageRule = "The .py files and other small files must have at most 1 MB together.";
+    public const string PageRule = "The .py files and other small files must not exceed 1 MB in total.";
 
     private const string Prefix = "script/";
     private const int MaxSourceBytes = 256_000, MaxOtherTextBytes = 32_000, MaxLines = 5_000, MaxPageBytes = 1_000_000;

@@ -39,21 +39,22 @@ public static class NetworkInputs
         var network = model.Network!;
         var files = network.Files.Select(file => file.Column).ToList();
         if (files.Find(column => dictionary.Require(column, "job.inputs").Type != ColumnType.File) is { } other)
-            throw Refuse($"The network reads files from '{other}', but the dictionary gives that column another type.");
+            throw Refuse($"The network reads files from '{other}', but the dictionary declares a different type for "
+                + "that column.");
         if (!files.ToHashSet(StringComparer.OrdinalIgnoreCase).SetEquals(model.Design.Files))
-            throw Refuse($"The network reads the files in [{TruncatedList.Of(files)}], but the job names those in "
+            throw Refuse($"The network reads the files in [{TruncatedList.Of(files)}], but the job lists those in "
                 + $"[{TruncatedList.Of(model.Design.Files)}].");
         var terms = List(model.Design);
         if (!terms.SequenceEqual(network.Terms))
-            throw Refuse($"The network gets {network.Terms.Length} terms [{TruncatedList.Of(network.Terms)}], but the "
-                + $"job's inputs give {terms.Length}: [{TruncatedList.Of(terms)}].");
+            throw Refuse($"The network expects {network.Terms.Length} terms [{TruncatedList.Of(network.Terms)}], but "
+                + $"the job's inputs give {terms.Length}: [{TruncatedList.Of(terms)}].");
         var hasOutputs = network.Mask is not null || network.Outputs == Math.Max(1, model.Classes.Length);
         if (network.Outcome != model.Outcome || !hasOutputs)
-            throw Refuse("The network was exported for another kind of target, or for another number of classes.");
+            throw Refuse("The network was exported for a different kind of target or a different number of classes.");
         if (network.Probe?.HasLayout(network, model.Layout) == false)
             throw Refuse("The network is described as a linear probe, but its trained tensors are not one layer.");
         if (model.Design.ListColumns().FirstOrDefault(IsFeatureName) is { } taken)
-            throw Refuse($"The column '{taken}' needs another name, because this one is reserved for features.");
+            throw Refuse($"The column '{taken}' needs a different name, because this one is reserved for features.");
     }
 
     internal static FaultException Refuse(string what) => SettingFault.Refuse(NetworkFaults.NetworkUnfit, "model.file",

@@ -47,7 +47,7 @@ internal sealed class PrivateOutputs(QueryTable table, NetworkRows rows, float[]
         catch (Exception e) when (!cancellationToken.IsCancellationRequested)
         {
             var cause = e is FaultException known ? known.Faults[0].Code : UnexpectedError.Locate(e);
-            throw new IncidentException($"The runner of the network has failed: {cause}");
+            throw new IncidentException($"The network runner failed: {cause}");
         }
     }
 

@@ -87,7 +87,7 @@ internal sealed class ProbeFitStage(TrainingPlan plan, Func<AnalysisState, Train
         return search.Status switch
         {
             FitStatus.Unfinished => result.Warn(RegressionFaults.NotConverged,
-                $"The fit has not converged in {search.Sums} rounds. Raise training.rounds or training.l2."),
+                $"The fit did not converge in {search.Sums} rounds. Raise training.rounds or training.l2."),
             FitStatus.Separated => result.Warn(RegressionFaults.Separation,
                 "The features predict some patients perfectly, so the model is overconfident. Raise training.l2."),
             _ => result,

@@ -23,8 +23,8 @@ internal sealed class TrainedRegression : IAnalysis
     // The sum at the estimates, and the same again if it finds patients with several rows.
     private const int SumsOfCheck = 2;
 
-    private const string EntryTimesAdvice = "If the rows are periods of one follow-up, name the column of their "
-        + "beginning in target.start. If each row really begins at time 0, name a column of zeros.";
+    private const string EntryTimesAdvice = "If the rows are periods of one follow-up, set target.start to the column "
+        + "with their start times. If each row really begins at time 0, specify a column of zeros.";
 
     private readonly TrainingPlan _job;
     private readonly Func<AnalysisState, TrainingPlan> _getJob;
@@ -118,7 +118,7 @@ internal sealed class TrainedRegression : IAnalysis
         // The risks of such a model would be wrong, and a warning does not travel with its weights.
         if (fit.Counts is { Overlapping: > 0, Recurring: 0 } && formula.Model.Survival is { Start: null })
             throw new FaultException(new Fault(AnalysisFaults.EntryTimesMissing,
-                "Patients have several rows, but the job names no entry time. So each row counts as at risk from "
+                "Patients have several rows, but the job specifies no entry time, so each row counts as at risk from "
                     + "time 0.",
                 "job.target.start", EntryTimesAdvice));
         var weights = formula.Weights.ToWeights(fit.Search!.Point, isPenalised: formula.Method.L2 > 0);
@@ -142,7 +142,7 @@ internal sealed class TrainedRegression : IAnalysis
         };
         result = report.AddTerms(result);
         if (!IsExact && finished.Estimates.HasStandardErrors && formula.Model.Survival is null)
-            result = result.Explain("After gradient steps, nothing checks whether the hospital is a confounder.");
+            result = result.Explain("Training by gradient steps does not check whether the hospital is a confounder.");
         return IsExact && fit.Final is not null ? report.AddTests(result, testsTerms: true) : result;
     }
 
@@ -241,7 +241,7 @@ internal sealed class TrainedRegression : IAnalysis
         state with { Weights = GlobalModel.Of(weights, element: _getJob(state).Model.Element) };
 
     private FitRemedies ListRemedies(MinimiserState search) => new(
-        Separation: "Leave the input out, join rare values, or set training.l2 above 0.",
+        Separation: "Leave the input out, merge rare values, or set training.l2 above 0.",
         Unfinished: search.Sums >= _job.Algorithm.Rounds
             ? "Raise training.rounds."
             : "Look for separation and for extreme values of the inputs, or raise training.l2.",

@@ -18,7 +18,7 @@ public sealed record EvaluationPlan
     /// </summary>
     public const double DefaultValidation = 0.125;
 
-    [Setting("Number of rounds between two evaluations. The last model is always evaluated. auto: 5, 1 for newton, "
+    [Setting("Number of rounds between evaluations. The last model is always evaluated. auto: 5, 1 for newton, "
         + "and a twentieth of the rounds for fedsgd.", IsAutomatic = true, Minimum = 1, Maximum = 1_000_000)]
     [Caption("Rounds between evaluations")]
     public int Every { get; init; } = 5;
@@ -26,16 +26,15 @@ public sealed record EvaluationPlan
     [Setting("The metric that tables and plots show, and by which the best model is chosen. For yes or no: auroc, "
         + "accuracy, log-loss, sensitivity, specificity. For classes and labels: macro-auroc, accuracy, log-loss. "
         + "For a number: rmse, r-squared. For survival: c-index, partial-log-loss (stratified by hospital). "
-        + "Or a name in metrics. auto chooses the first name in metrics, or else the first metric for the job's "
-        + "target.", Default = "auto")]
+        + "You can also use a name from metrics. auto chooses the first name in metrics, or otherwise the first metric "
+        + "for the job's target.", Default = "auto")]
     [Caption("Main metric")]
     public string Metric { get; init; } = "auto";
 
-    [Setting("Hospitals also evaluate the model on their own patients, in secure sums. A hospital uses its "
-        + "test patients. If it has none, it uses its training patients. They evaluate the models of rounds "
-        + "every, 2 every, ... in a step of its own. With keep = best or patience, the validation patients evaluate "
-        + "those. With differential privacy or participation.fraction, they test only the final model. "
-        + "off: they evaluate no model.")]
+    [Setting("Hospitals also evaluate the model on their own patients, in secure sums. A hospital uses its test "
+        + "patients, or its training patients if it has none. The models of rounds every, 2 every, ... are evaluated "
+        + "in a separate step, on the validation patients if keep = best or patience is set. With differential privacy "
+        + "or participation.fraction, only the final model is evaluated. off: the hospitals evaluate no model.")]
     [Caption("Evaluation at hospitals")]
     public bool ByHospitals { get; init; } = true;
 
@@ -45,7 +44,7 @@ public sealed record EvaluationPlan
     public int MinimumPatients { get; init; } = DefaultMinimumPatients;
 
     [Setting("Final model of the job: last, or best by the metric on the validation patients. Only a model that the "
-        + "hospitals evaluated can be the best. If they have evaluated no trained model, the job keeps the last one.")]
+        + "hospitals evaluated can be the best. If they evaluated no trained model, the job keeps the last one.")]
     [Caption("Model to keep")]
     public ModelChoice Keep { get; init; } = ModelChoice.Last;
 
@@ -54,10 +53,11 @@ public sealed record EvaluationPlan
     [Caption("Early stopping patience")]
     public int Patience { get; init; }
 
-    [Setting("Probability from which a case counts as positive. auto: the share of positive training patients. A "
-        + "simulation uses it for all models that it compares, and model.json contains it. With differential privacy, "
+    [Setting("Probability at or above which a case counts as positive. auto: the share of positive training patients. "
+        + "A simulation uses it for all models that it compares, and model.json contains it. With differential "
+        + "privacy, "
         + "model.json has no automatic threshold. "
-        + "The evaluation during the training always uses one half.",
+        + "Evaluation during training always uses 0.5.",
         Maximum = 1, Word = "auto")]
     [Caption("Decision threshold", IsTechnical = true)]
     public double? Threshold { get; init; }
@@ -66,20 +66,22 @@ public sealed record EvaluationPlan
     [Caption("Target specificity", IsTechnical = true)]
     public double Specificity { get; init; } = EvaluationGoal.DefaultSpecificity;
 
-    [Setting("Share of each hospital's patients that only tests the model. If the patients have a column held_out, "
-        + "that column decides instead. 0: all patients train, whatever that column says.", Maximum = 0.9)]
+    [Setting("Share of each hospital's patients that is held out as the test set. If the patients have a column "
+        + "held_out, that column decides instead. 0: all patients are used for training, whatever that column "
+        + "says.", Maximum = 0.9)]
     [Caption("Test set share")]
     public double HeldOut { get; init; } = KeyedHoldout.DefaultShare;
 
     [Setting(
-        "With differential privacy: the held-out patients never train. off: they train too, if no test with "
-            + "differential privacy can follow.")]
+        "With differential privacy: the held-out patients are never used for training. off: they are used too if no "
+            + "evaluation with differential privacy is possible.")]
     [Caption("Always hold out a test set")]
     public bool AlwaysHoldOut { get; init; }
 
-    [Setting("Share of the remaining patients that validates: keep = best and patience choose on them, and a script "
-        + "gets them as its held-out rows while it trains. They neither train nor test the model. auto: 0.125 for "
-        + "such a job, and else 0. A script without a validation loop can set 0, and so train on more patients.",
+    [Setting("Share of the remaining patients used for validation: keep = best and patience rely on them, and a script "
+        + "receives them as its held-out rows while it trains. They are in neither the training set nor the test set. "
+        + "auto: 0.125 for such a job, and 0 otherwise. A script without a validation loop can set 0 to train on more "
+        + "patients.",
         Maximum = 0.9, Word = "auto")]
     [Caption("Validation set share")]
     public double? Validation { get; init; }
@@ -91,7 +93,7 @@ public sealed record EvaluationPlan
     public ImmutableArray<Metric> Metrics { get; init; } = [];
 
     [Setting("Categories or conditions. The table performance has the metrics of the final model in each of their "
-        + "levels. They need not be inputs. hospital needs the approval for that column.",
+        + "levels. They need not be inputs. hospital needs approval for that column.",
         Example = "[hospital, sex, \"age >= 75\"]")]
     [Caption("Evaluation subgroups", SettingText.Expression)]
     public ImmutableArray<string> Subgroups { get; init; } = [];

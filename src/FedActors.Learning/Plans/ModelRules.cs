@@ -45,7 +45,7 @@ internal static class ModelRules
             var learnable = string.Join(", ", outcomes.Select(outcome => EnumText.Of(outcome)));
             return SettingFault.Describe(ModelFaults.OutcomeNotOfModel, "model.kind",
                 $"{EnumText.Of(model.Kind)} cannot learn a {EnumText.Of(model.Outcome)} target, only {learnable}.",
-                "Choose another model, or another target.");
+                "Choose a different model or target.");
         }
 
         if (HasColumnsOfOutcome(model))
@@ -54,7 +54,7 @@ internal static class ModelRules
             return SettingFault.Describe(InputFaults.WrongType, "target",
                 "A survival model needs a time and an event.", "Write target { time = days, event = died }.");
         return SettingFault.Describe(InputFaults.MissingKey, "target",
-            "The columns of the target do not fit its kind.", "Name the column to predict: target = outcome.");
+            "The columns of the target do not fit its kind.", "Specify the column to predict: target = outcome.");
     }
 
     private static bool HasColumnsOfOutcome(ModelPlan model)
@@ -86,7 +86,7 @@ internal static class ModelRules
             Invariant($"An update of this model has more than {MaxUpdateLength:#,0} numbers."),
             "Use fewer inputs, or smaller hidden layers.");
         var noTensors = SettingFault.Describe(InputFaults.WrongType, "model.start",
-            "The job does not describe its tensors.", "Name the file with the start weights.");
+            "The job does not describe its tensors.", "Specify the file with the start weights.");
         if (!model.IsBuiltIn && model.Tensors.IsEmpty)
             return noTensors;
         try
@@ -113,7 +113,7 @@ internal static class ModelRules
             if (uses > 1)
                 yield return SettingFault.Describe(InputFaults.DuplicateName, "inputs",
                     $"The job uses the column '{column}' twice.",
-                    "Name each input once. The target cannot be an input too.");
+                    "List each input once. The target cannot be an input too.");
         }
     }
 
@@ -121,18 +121,20 @@ internal static class ModelRules
     {
         var run = terms.FindFile(ScriptFiles.NameInJob(model.Run));
         if (model.IsScript && (run is null || !ScriptFiles.IsSource(run.Name)))
-            yield return SettingFault.Describe(InputFaults.MissingKey, "model.run", "The job brings no script to run.",
-                "Name a Python file: run = train.py.");
+            yield return SettingFault.Describe(InputFaults.MissingKey, "model.run", "The job includes no script to "
+                + "run.",
+                "Specify a Python file: run = train.py.");
         if (!ScriptFiles.FitOnePage(ScriptFiles.List(terms)))
             yield return SettingFault.Describe(InputFaults.ValueOutOfRange, "model.files",
                 "No officer could read so much text.", ScriptFiles.PageRule);
         foreach (var file in ScriptFiles.List(terms).Where(file => ScriptFiles.IsCompiled(file.Name)))
             yield return SettingFault.Describe(InputFaults.WrongType, "model.files",
                 $"No officer could read the module '{ScriptFiles.PathOf(file)}'.",
-                "Send its source as a .py file, or let the hospitals install it in their environment.");
+                "Send its source as a .py file, or have the hospitals install it in their environment.");
         if (!HospitalId.IsPlain(model.Environment))
-            yield return SettingFault.Describe(InputFaults.WrongType, "model.environment", "The text is no plain name.",
-                "Write a name of the hospitals' node.hospital.environments.");
+            yield return SettingFault.Describe(InputFaults.WrongType, "model.environment", "The value is not a plain "
+                + "name.",
+                "Write a name from the hospitals' node.hospital.environments.");
         if (!ScriptSetting.AreValid(model.Settings))
             yield return SettingFault.Describe(InputFaults.WrongType, "model.settings",
                 "The script's settings are not a few numbers, booleans and short names.",
@@ -172,13 +174,13 @@ internal static class ModelRules
             yield return CreateUnknownMetricFault(plan);
         if (!plan.Times.IsEmpty && plan.Model.Kind != ModelKind.Cox)
             yield return SettingFault.Describe(InputFaults.NotAllowedTogether, "times",
-                $"Only cox predicts a risk until a time. The model is {EnumText.Of(plan.Model.Kind)}.",
+                $"Only cox predicts a risk by a given time, but the model is {EnumText.Of(plan.Model.Kind)}.",
                 "Remove the key, or set model.kind = cox.");
         var isEvaluated = plan.Evaluation.ByHospitals && !plan.ListMetrics().IsEmpty;
         if (!isEvaluated && !plan.Evaluation.Subgroups.IsEmpty && !plan.OnlyEvaluates)
             yield return SettingFault.Describe(InputFaults.NotAllowedTogether, "evaluation.subgroups",
-                "The hospitals do not test this model, so there are no figures for subgroups.",
-                "Remove the key. Or set evaluation.by-hospitals = on, and name a target or declare a metric.");
+                "The hospitals do not evaluate this model, so there are no figures for subgroups.",
+                "Remove the key, or set evaluation.by-hospitals = on and specify a target or declare a metric.");
     }
 
     private static Fault CreateUnknownMetricFault(TrainingPlan plan)
@@ -187,7 +189,8 @@ internal static class ModelRules
             ? "A model without a target"
             : $"A model with a {EnumText.Of(plan.Model.Outcome)} target";
         var names = string.Join(", ", plan.ListMetrics().Select(metric => metric.Name));
-        var fix = names.Length > 0 ? $"Choose one of: {names}." : "Name a target, or declare it in evaluation.metrics.";
+        var fix = names.Length > 0 ? $"Choose one of: {names}." : "Specify a target, or declare it in "
+            + "evaluation.metrics.";
         return SettingFault.Describe(
             ModelFaults.MetricNotOfModel, "evaluation.metric",
             $"{model} has no metric {plan.Evaluation.Metric}.", fix);

@@ -41,8 +41,8 @@ public sealed record SelectedPatients(string? Where, string[] Columns, string[]?
         if (result.Evaluation is not { HeldOut: true } test)
             return result;
         return result.WithEvaluation(test with { HeldOut = false }).Warn(AnalysisFaults.MetricsTooGood,
-            "The model that this job started from held out fewer patients, or none. So test patients have trained it, "
-            + "and the metrics are too good. For a fair test, train without start-from.");
+            "The model that this job started from held out fewer patients, or none, so it was trained on test patients "
+            + "and the metrics are optimistic. For a fair evaluation, train without start-from.");
     }
 
     /// <summary>Only filters that read a common column can keep two jobs' patients apart.</summary>
@@ -61,7 +61,8 @@ public sealed record SelectedPatients(string? Where, string[] Columns, string[]?
         if (result.Evaluation is { } test)
             result = result.WithEvaluation(test with { HeldOut = false });
         return result.Warn(AnalysisFaults.MetricsTooGood,
-            $"This is no external validation. Nothing in the filters keeps the patients of job '{job.Terms.StartFrom}' "
-            + "out of this test, so its figures are too good. Test at a hospital or in years that took no part.");
+            "This is not an external validation. Nothing in the filters keeps the patients of job "
+            + $"'{job.Terms.StartFrom}' out of this evaluation, so its figures are optimistic. Evaluate at a hospital "
+            + "or on years that were not used for training.");
     }
 }

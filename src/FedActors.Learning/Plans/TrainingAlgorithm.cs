@@ -14,10 +14,10 @@ namespace FedActors.Learning.Plans;
 /// </summary>
 /// <param name="Rounds">The most rounds that improve the model.</param>
 [Setting(
-    "How the model is trained. Each algorithm has its own keys. Left out: dp-auto with differential privacy. Without "
-    + "it: newton for a regression or a linear probe, fedsgd for another torch model with at most a million trainable "
-    + "parameters, and otherwise fedavg. A torch model also gets fedavg if the job sets rounds or epochs. See "
-    + "docs/research/training.md.")]
+    "How the model is trained. Each algorithm has its own keys. With differential privacy, the default is dp-auto. "
+    + "Without it, the default is newton for a regression or a linear probe, fedsgd for any other torch model with at "
+    + "most a million trainable parameters, and otherwise fedavg. A torch model also gets fedavg if the job sets "
+    + "rounds or epochs. See docs/research/training.md.")]
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "algorithm")]
 [JsonDerivedType(typeof(NewtonSettings), "newton")]
 [JsonDerivedType(typeof(DpAutoSettings), "dp-auto")]
@@ -31,8 +31,8 @@ namespace FedActors.Learning.Plans;
 [JsonDerivedType(typeof(FedAdagradSettings), "fedadagrad")]
 public abstract record TrainingAlgorithm(
     [property: Setting("Rounds of training. auto: 500 for newton, which stops when it has converged; 100 for dp-auto, "
-        + "which takes fewer if the noise is large; 500 for fedsgd; otherwise 20 for torch without "
-        + "differential privacy. Else 60, and 300 in mode patient-distributed.",
+        + "which takes fewer if the noise is large; 500 for fedsgd; 20 for other torch jobs without "
+        + "differential privacy; otherwise 60, or 300 in mode patient-distributed.",
         IsAutomatic = true, Minimum = 1, Maximum = 1_000_000)]
     [property: Caption("Maximum training rounds")]
     int Rounds)

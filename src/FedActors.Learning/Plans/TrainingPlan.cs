@@ -277,11 +277,11 @@ public sealed record TrainingPlan(
     public string? FindObstacleToNoisyEvaluation()
     {
         if (Privacy.Epsilon is null)
-            return "A test with differential privacy needs epsilon instead of noise-multiplier.";
+            return "Evaluation with differential privacy needs epsilon instead of noise-multiplier.";
         if (!Evaluation.ByHospitals || Evaluation.HeldOut == 0)
             return "The job has evaluation.by-hospitals = off, or holds no patient out.";
         return Model.Outcome == OutcomeKind.Survival
-            ? "A test with differential privacy needs one column as the target."
+            ? "Evaluation with differential privacy needs one column as the target."
             : null;
     }
 

@@ -43,5 +43,5 @@ internal sealed record WarmStartMetadata(string Model, SelectedPatients? Patient
 
     internal static FaultException CreateFault(string what) =>
         SettingFault.Refuse(JobFaults.OfferNotSigned, "start-from",
-        what, "Use the same version of FedActors everywhere. If the error stays, tell the federation's office.");
+        what, "Use the same version of FedActors everywhere. If the error persists, tell the federation's office.");
 }

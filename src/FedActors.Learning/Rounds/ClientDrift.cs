@@ -28,7 +28,7 @@ public static class ClientDrift
             return result;
         var advice = plan.TakesLocalSteps
             ? $"The likely cause is client drift, in which local steps pull the model apart. {Advise(plan)}"
-            : "Try more rounds, or another learning rate.";
+            : "Try more rounds or a different learning rate.";
         return result.Warn(TrainingFaults.WorseThanPooled,
             $"The federated model is clearly worse than the pooled one ({MetricInfo.Of(metric).Name}: "
             + $"{NumberText.Of(federated.GetValue(metric), 3)} against {NumberText.Of(pooled.GetValue(metric), 3)}). "
@@ -51,7 +51,7 @@ public static class ClientDrift
                 return warning;
             return warning with
             {
-                Text = $"{warning.Text} Even if the data are right, this job's local steps can then cause client "
+                Text = $"{warning.Text} Even if the data are correct, this job's local steps can then cause client "
                     + $"drift, which makes the model worse than a pooled one. {Advise(plan)}",
             };
         }
@@ -61,7 +61,7 @@ public static class ClientDrift
     internal static string Advise(TrainingPlan plan)
     {
         if (plan.Model.IsScript)
-            return "Let the script take fewer steps in each round, and run more rounds.";
+            return "Make the script take fewer steps in each round, and run more rounds.";
         if (plan.Model.IsBuiltIn)
             return "Set training.local-steps = 1, and run more rounds.";
         return "Replace all training settings with algorithm = fedsgd, if the hospitals can afford the traffic of 500 "

@@ -64,7 +64,7 @@ internal static class ConvergenceCheck
             return null;
         return DescribeDivergence(
             plan, Invariant(
-                $"The training of a hospital diverged {failures:#,0} times: weights or loss were not finite."));
+                $"Training at a hospital diverged {failures:#,0} times: weights or loss were not finite."));
     }
 
     private static bool HasNotDegraded(Metric metric, IReadOnlyList<RoundRecord> rounds)
@@ -82,10 +82,10 @@ internal static class ConvergenceCheck
             return new Fault(TrainingFaults.TrainingRanAway,
                 Invariant(
                     $"The loss was beyond {DecodedSum.MaxLoss:0e0} from the start, so the training cannot be checked."),
-                "job.target", "A network learns such large numbers poorly. Give the target a larger unit.");
+                "job.target", "A network learns such large numbers poorly. Express the target in a larger unit.");
         if (rounds.Any(round => double.IsInfinity(round.Loss)))
             return DescribeDivergence(plan,
-                Invariant($"The training loss of a hospital was beyond {DecodedSum.MaxLoss:0e0}."));
+                Invariant($"A hospital's training loss was beyond {DecodedSum.MaxLoss:0e0}."));
         var losses = rounds.Select(round => round.Loss).Where(double.IsFinite).ToArray();
         if (losses.Length < MinRounds)
             return null;
@@ -135,12 +135,12 @@ internal static class ConvergenceCheck
             + $"Beyond the range: {FormatOutOfRangeTensors(plan, rounds, areStatistics: false)}.";
         if (plan.Model.IsScript)
             return new Fault(JobFaults.UpdatesShortened, what, "job.secure-aggregation.range",
-                "If such a tensor holds running statistics, add it to job.model.statistics. Else check the scale of "
-                    + "the script's inputs, or raise job.secure-aggregation.range.");
+                "If such a tensor holds running statistics, add it to job.model.statistics. Otherwise, check the scale "
+                    + "of the script's inputs, or raise job.secure-aggregation.range.");
         if (rounds.Count < MinRounds || clippedRounds <= rounds.Count / 2)
             return null;
         return new Fault(JobFaults.UpdatesShortened, what, "job.training",
-            $"{DivergenceAdvice.Checks} 3. Only if both are right, raise job.secure-aggregation.range.");
+            $"{DivergenceAdvice.Checks} 3. Only if both are correct, raise job.secure-aggregation.range.");
     }
 
     private static Fault? CheckStatistics(TrainingPlan plan, IReadOnlyList<RoundRecord> rounds)
@@ -150,8 +150,9 @@ internal static class ConvergenceCheck
             return null;
         return new Fault(TrainingFaults.StatisticsBeyondRange,
             Invariant(
-                $"A hospital cut running statistics to {ModelBound.Weight:0e0}: {names}."), "job.model.statistics",
-            "The model's predictions can be wrong. Scale the inputs of the network, for example to a deviation of 1.");
+                $"A hospital clipped running statistics to {ModelBound.Weight:0e0}: {names}."), "job.model.statistics",
+            "The model's predictions can be wrong. Scale the inputs of the network, for example to a standard "
+                + "deviation of 1.");
     }
 
     private static Fault? CheckCap(TrainingPlan plan, IReadOnlyList<RoundRecord> rounds)
@@ -164,9 +165,11 @@ internal static class ConvergenceCheck
             ? new Fault(TrainingFaults.WeightCapped,
                 Invariant($"No round counted all of the job's {plan.Patients:#,0} patients. Probably a ")
                     + Invariant(
-                        $"hospital has more than {cap:#,0} patients, and counts for only this many. The model then ")
-                    + "differs from that of pooled data.", "job.secure-aggregation.weight-cap",
-                "Submit the job under another name, with ring-bits = 64 and a weight-cap above the largest hospital.")
+                        $"hospital has more than {cap:#,0} patients and is weighted as if it had only that many. The "
+                    + "model then ")
+                    + "differs from one trained on pooled data.", "job.secure-aggregation.weight-cap",
+                "Submit the job under a different name, with ring-bits = 64 and a weight-cap above the largest "
+                    + "hospital.")
             : null;
     }
 
@@ -177,10 +180,10 @@ internal static class ConvergenceCheck
         var complete = rounds.Where(round => round is { Dropped.IsEmpty: true, Failed: 0 });
         if (complete.Min(round => (long?)round.TotalWeight) is not { } countedWeight || countedWeight >= plan.Patients)
             return null;
-        var orCap = countedWeight >= plan.SecureAggregation.WeightCap ? ", or the weight cap has cut them" : "";
+        var orCap = countedWeight >= plan.SecureAggregation.WeightCap ? ", or the weight cap cut them off" : "";
         return new Fault(AnalysisFaults.RowsLeftOut,
             Invariant(
-                $"A round left out up to {Math.Ceiling(100 - 100.0 * countedWeight / plan.Patients):0} % of the rows, ")
+                $"A round left out up to {Math.Ceiling(100 - 100.0 * countedWeight / plan.Patients):0}% of the rows, ")
             + $"because their loss or gradient was not finite{orCap}.", "job.model",
             "Check that neither the network nor the loss divides by 0, as for an empty image or mask.");
     }
@@ -225,7 +228,7 @@ internal static class ConvergenceCheck
         var advice = DivergenceAdvice.Checks;
         if (plan is { Model.IsNetwork: true, TakesLocalSteps: true })
             advice += $" 3. If the hospitals differ, the cause can be client drift. {ClientDrift.Advise(plan)}";
-        return new Fault(TrainingFaults.TrainingRanAway, $"Training ran away. {what}", "job.training", advice);
+        return new Fault(TrainingFaults.TrainingRanAway, $"Training became unstable. {what}", "job.training", advice);
     }
 
     private static double Median(double[] values)

@@ -49,17 +49,17 @@ public sealed record SampleSizeCheck(long Patients, int Weights, double NoiseNor
     public string Describe()
     {
         var model = Invariant($"{Weights:#,0} weights with this noise");
-        var need = "As a rule of thumb, a model near one without differential privacy needs about "
+        var need = "As a rule of thumb, coming close to a model without differential privacy takes about "
             + Invariant($"{RecommendedPatients:#,0} patients.");
         return Verdict switch
         {
-            SampleSizeVerdict.Enough => $"The patients suffice: they can train {model}. A rare outcome needs more.",
+            SampleSizeVerdict.Enough => $"There are enough patients to train {model}. A rare outcome needs more.",
             SampleSizeVerdict.Scarce =>
-                $"The patients suffice only if the inputs predict the outcome very well: they are "
-                + $"few for {model}. {need}",
-            SampleSizeVerdict.TooFew => $"The patients do not suffice: they are too few for {model}. {need} "
-                + "Include more, train fewer weights, or raise privacy.epsilon.",
-            _ => Invariant($"Fewer than {MinPatients:#,0} patients do not suffice for {model}. {need}"),
+                "There are enough patients only if the inputs predict the outcome very well, because the sample is "
+                + $"small for {model}. {need}",
+            SampleSizeVerdict.TooFew => $"There are too few patients for {model}. {need} "
+                + "Include more patients, train fewer weights, or raise privacy.epsilon.",
+            _ => Invariant($"Fewer than {MinPatients:#,0} patients are not enough for {model}. {need}"),
         };
     }
 

@@ -26,8 +26,8 @@ internal sealed record ScriptHistory(int FirstRestart, int[] Unchanged)
     {
         if (FirstRestart > 0)
             result = result.Warn(TrainingFaults.ScriptRemembers,
-                $"A hospital restarted the script between its rounds, first for round {FirstRestart}. It has lost what "
-                + "it kept in variables, such as an optimizer that it creates before its loop. So the model can "
+                $"A hospital restarted the script between its rounds, first for round {FirstRestart}. The script lost "
+                + "what it kept in variables, such as an optimizer that it creates before its loop, so the model can "
                 + "differ from that of an undisturbed run. A simulation repeats one round in a new process, and warns "
                 + $"with {TrainingFaults.ScriptRemembers.Code()} if its update differs.");
         if (Unchanged.Length > 0)

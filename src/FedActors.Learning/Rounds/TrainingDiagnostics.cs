@@ -39,17 +39,18 @@ internal static class TrainingDiagnostics
         if (job.Algorithm is FedSgdSettings settings)
             result = result.Explain(settings.Describe(job.Model, job.Patients));
         if (job.HasNoisyLoss)
-            result = result.Explain("The loss curve has noise. Each patient's loss was cut to the range from 0 to "
-                + $"{NumberText.Of(GradientAndLoss.ChooseMaxLoss(job.Model), 3)}.");
+            result = result.Explain("The loss curve contains noise. Each patient's loss was clipped to the range from "
+                + $"0 to {NumberText.Of(GradientAndLoss.ChooseMaxLoss(job.Model), 3)}.");
 
         foreach (var fault in ConvergenceCheck.ListWarnings(job, rounds))
             result = result.Warn(fault.Number, $"{fault.What} {fault.Fix}");
         var sampleSize = SampleSizeCheck.TryCreate(job, RoundSummary.CountInvited(rounds));
         if (sampleSize?.Verdict != SampleSizeVerdict.TooFew || result.Metrics is not null)
             return result;
-        return result.Warn(AnalysisFaults.NoiseCaveat, "The hospitals have not tested the model, and the patients were "
+        return result.Warn(AnalysisFaults.NoiseCaveat, "The hospitals did not evaluate the model, and there were "
             + Invariant(
-                $"very few for {sampleSize.Weights:#,0} weights with this noise. Test the model before any use."));
+                $"very few patients for {sampleSize.Weights:#,0} weights with this noise. Evaluate the model before "
+                    + "any use."));
     }
 
     // Says whether a network was trained as a linear probe. A network without frozen weights needs no such sentence.
@@ -93,7 +94,7 @@ internal static class TrainingDiagnostics
         var names = counted.Included.Select(hospital => $"{hospital}").ToHashSet();
         if (counted.Iteration > 0 || names.SetEquals(trainingHospitals))
             return result;
-        var sentence = "The numbers of patients are not those of the training. They were counted at "
+        var sentence = "The patient counts do not refer to training. They were counted at "
             + $"{TruncatedList.Of(names.Order(StringComparer.Ordinal))}, "
             + $"but {TruncatedList.Of(trainingHospitals)} trained the "
             + "model.";

@@ -89,7 +89,7 @@ internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPla
     public JobResult Finish(AnalysisState state, JobResult result)
     {
         if (state.Find<EvaluationsSoFar>() is { Failed: > 0 } tests)
-            result = result.Warn(AnalysisFaults.MetricIncomplete, $"{tests.Failed} of {tests.Count} tests during the "
+            result = result.Warn(AnalysisFaults.MetricIncomplete, $"{tests.Failed} of {tests.Count} evaluations during "
                 + "training have no metrics: a hospital could not apply the model. "
                 + $"{ModelEvaluationStage.FailureCause}");
         result = AddWarnings(state, result);
@@ -223,18 +223,18 @@ internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPla
         var best = state.Find<ModelSelection>() ?? ModelSelection.None;
         if (best.Incomplete > 0)
             result = result.Warn(AnalysisFaults.MetricIncomplete,
-                $"{best.Incomplete} evaluations during the training had "
-                + "fewer patients than another one. They could neither choose the model nor stop the training, so a "
+                $"{best.Incomplete} evaluations during training had "
+                + "fewer patients than another. They could neither choose the model nor stop the training, so a "
                 + "better model may have been missed. A hospital was absent, or a metric was undefined.");
         if (best is { Round: 0, Worse: 0 })
             return result.Warn(AnalysisFaults.NotEvaluated, "The hospitals measured no trained model that they could "
-                + "compare. So the job could neither choose a model nor stop early, and it keeps the last model. If "
-                + "the validation patients are too few, raise evaluation.validation.");
+                + "compare, so the job could neither choose a model nor stop early and kept the last model. If there "
+                + "are too few validation patients, raise evaluation.validation.");
         if (best is { Round: 0, IsKept: true })
             result = result.Warn(AnalysisFaults.ModelDoubtful,
-                "No trained model was better than the model that the job started from. The job keeps that model.");
-        return result.Explain("Validation patients decided which model is kept, or when the training stops. They "
-            + "neither trained nor tested the model. The curve of the training shows their metric.");
+                "No trained model was better than the model that the job started from, so the job kept that model.");
+        return result.Explain("Validation patients determined which model was kept or when training stopped. They were "
+            + "in neither the training set nor the test set, and the training curve shows their metric.");
     }
 
     private bool IsFinished(AnalysisState state, int rounds) =>

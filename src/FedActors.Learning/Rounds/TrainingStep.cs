@@ -44,8 +44,8 @@ internal abstract record TrainingStep : Step
     {
         // The L2 penalty is divided by this number.
         if (Plan.Patients == 0 && !Plan.Model.IsScript)
-            return new Fault(JobFaults.JobNotForFederation, "The job has no number of patients.", "job.patients",
-                "Give job.patients, or let each hospital's policy give nominal-patients.");
+            return new Fault(JobFaults.JobNotForFederation, "The job has no patient count.", "job.patients",
+                "Set job.patients, or set nominal-patients in each hospital's policy.");
         if (!Weights.IsBounded)
             return new Fault(TrainingFaults.ModelOutOfBounds,
                 Invariant(

@@ -64,7 +64,7 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
                 ValidationRecords = hospitalRecords.Validation,
             }).Where(data => data.Train.Rows > 0).ToImmutableArray();
         if (training.IsEmpty)
-            throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "No patient is left to train on.", where,
+            throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "No patients are left to train on.", where,
                 "The target, or an input that may not be missing, is missing for all patients."));
         if (tests.All(test => test.Rows == 0))
             return new FederatedData(training, PatientTable.Concat([.. training.Select(data => data.Train)]))

@@ -106,7 +106,7 @@ public sealed class TabularTrainer : ITrainer
                 ColumnChecks.FindInvertedEventWarning(design.Target, _query!),
             }.OfType<string>()
             .Concat(_leftOut.Select(pair =>
-                Invariant($"Patients who are left out: {pair.Value:#,0}. The reason: {pair.Key}.")))
+                Invariant($"Patients left out: {pair.Value:#,0}. Reason: {pair.Key}.")))
             .Concat(new InputNotes(design, _records!.KeepUsable(design)).ListUnknownWords())
             .Concat(ColumnChecks.ListSuspicions(design.Columns, design.Target, _records!));
 
@@ -158,8 +158,8 @@ public sealed class TabularTrainer : ITrainer
         var hasSameClasses = plan.Outcome != OutcomeKind.Class || plan.Classes.Length == _table.Outcomes.Classes;
         if (hasSameClasses && plan.Outcome == _table.Outcomes.Kind && plan.Features.SequenceEqual(_table.FeatureNames))
             return null;
-        return new Fault(AnalysisFaults.HospitalUnfit, "The job has other inputs, or another target, than this table.",
-            "job.inputs", "Let every hospital prepare the same columns.");
+        return new Fault(AnalysisFaults.HospitalUnfit, "The job differs from this table in its inputs or target.",
+            "job.inputs", "Make sure that every hospital prepares the same columns.");
     }
 
     // Counts all rows, rounded up. If only the job's rows counted, a lack of memory would tell the hub their number.

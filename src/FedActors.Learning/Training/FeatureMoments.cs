@@ -79,7 +79,7 @@ internal sealed class FeatureMoments(ModelDesign draft)
         if (notes.Count > 0 && design.Inputs.IsEmpty)
             throw new FaultException(new Fault(DescribeFaults.ConstantColumn,
                 $"No column can be an input of the model. {notes[0].Text}", "job.inputs",
-                "Check the query. It needs columns with different values beside the target."));
+                "Check the query. It needs columns with different values besides the target."));
 
         design = design.WithDeclarations(job.Columns);
         var features = design.Matrix.Design.Columns.GroupBy(column => column.Term!.Name).SelectMany(
@@ -107,13 +107,15 @@ internal sealed class FeatureMoments(ModelDesign draft)
     private static string ExplainConstant(string input, double missing, long rows, string advice)
     {
         if (missing >= rows)
-            return $"'{input}' has no value in the rows that have a target. It is not an input. If the values of a "
-                + "patient are in several rows, let the query make one row of them: SELECT id AS patient, max(age) AS "
+            return $"'{input}' has no value in the rows that have a target, so it is not used as an input. If the "
+                + "values of a patient are in several rows, combine them into one row in the query: SELECT id AS "
+                + "patient, max(age) AS "
                 + "age, max(died) AS died FROM ... GROUP BY id.";
         if (missing >= MinMissingForIndicator)
-            return $"'{input}' has one value for some patients, and is empty for the others. It is not an input."
+            return $"'{input}' has one value for some patients and is empty for the others, so it is not used as an "
+                + "input."
                 + advice;
-        return $"'{input}' has the same value for all patients. It is not an input.";
+        return $"'{input}' has the same value for all patients, so it is not used as an input.";
     }
 
     private TargetPlan CompleteTarget(ColumnSummary labels)
@@ -124,7 +126,7 @@ internal sealed class FeatureMoments(ModelDesign draft)
         if (target.Kind == OutcomeKind.Survival ? labels.Mean == 0 : labels.Deviation == 0)
             throw new FaultException(new Fault(AnalysisFaults.OneClassOnly,
                 $"The target '{target.Name}' has the same value for all patients.", "job.target",
-                "Check the condition in the query that makes the target."));
+                "Check the condition in the query that defines the target."));
         return target.Kind switch
         {
             OutcomeKind.Binary => target with { Share = Metric.ChooseThreshold(labels.Mean) },

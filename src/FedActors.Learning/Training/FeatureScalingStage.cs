@@ -51,7 +51,7 @@ internal sealed class FeatureScalingStage(TrainingPlan plan, CohortCountStage co
         var notes = new List<ChangeNote>();
         var design = GetMoments(state).CompleteDesign([.. sum.Totals], plan.Context, notes);
         if (design.Matrix.HasNoTerms && design.Files.IsEmpty)
-            notes.Add(new ChangeNote("No input is left, so the model predicts the same for all patients.", []));
+            notes.Add(new ChangeNote("No inputs are left, so the model predicts the same for all patients.", []));
         return state.With(state.Find<PreparedInputs>()! with { Design = design, Notes = [.. notes] });
     }
 

@@ -45,7 +45,7 @@ internal static class PlanRules
         var hasStartWeights = plan.Context.Terms.Weights is not null && !plan.Model.IsNetwork;
         if (plan.IsExactFit && (plan.Context.Terms.StartFrom is not null || hasStartWeights))
             yield return CreateConflictFault(
-                "start-from", "newton finds the exact fit, and starts from no earlier model.",
+                "start-from", "newton finds the exact fit and cannot start from an earlier model.",
                 "Remove it, or set training.algorithm = fedavg.");
         if (plan.IsExactFit && plan.SecureAggregation.RingBits == 32)
             yield return CreateConflictFault(
@@ -53,8 +53,8 @@ internal static class PlanRules
                 "Set ring-bits = 64, or remove the key.");
         if (plan.Model.IsScript && plan.Algorithm is FedProxSettings)
             yield return CreateConflictFault(
-                Key, "fedprox changes the steps of the training. A script takes its steps itself.",
-                "Use fedavg, fedavgm, fedadam, fedyogi or fedadagrad. Or pull the weights back in the script.");
+                Key, "fedprox changes the training steps, but a script takes its own steps.",
+                "Use fedavg, fedavgm, fedadam, fedyogi or fedadagrad, or add the proximal term in the script.");
         if (plan.Algorithm is FedSgdSettings && (!plan.Model.IsNetwork || plan.HasNoise))
             yield return CreateConflictFault(
                 Key, "fedsgd trains only PyTorch networks, and only without differential privacy.",
@@ -75,7 +75,7 @@ internal static class PlanRules
         var privacy = plan.Privacy;
         if (privacy.NoiseMultiplier is not null)
             yield return CreateConflictFault("privacy.noise-multiplier", "dp-auto divides an epsilon among its sums.",
-                $"Give privacy.epsilon instead, or {UseDpSgd}.");
+                $"Set privacy.epsilon instead, or {UseDpSgd}.");
         if (!privacy.DerivesClip)
             yield return CreateConflictFault(
                 "privacy.clip", "dp-auto finds its clip itself.", $"Remove the key, or {UseDpSgd}.");
@@ -94,7 +94,7 @@ internal static class PlanRules
         var key = plan.Evaluation.Keep == ModelChoice.Best ? "evaluation.keep" : "evaluation.patience";
         if (!plan.HospitalsEvaluate)
             yield return CreateConflictFault(
-                key, $"{Purpose} needs evaluations by the hospitals. They are off in this job.",
+                key, $"{Purpose} needs evaluations by the hospitals, which are off in this job.",
                 "Set evaluation.by-hospitals = on and remove any privacy settings, or set keep = last and "
                     + "patience = off.");
         if (plan.Evaluation.Validation == 0)
@@ -102,11 +102,12 @@ internal static class PlanRules
                 "Remove the key, or set evaluation.keep = last and patience = off.");
         if (plan.Context.Participation.Fraction < 1)
             yield return CreateConflictFault("participation.fraction",
-                $"{Purpose} must test each model on the same patients. This job invites other hospitals to each round.",
+                $"{Purpose} must evaluate each model on the same patients, but this job invites different hospitals to "
+                    + "each round.",
                 "Set it to 1, or set evaluation.keep = last and patience = off.");
         if (plan.ListMetrics().IsEmpty)
             yield return CreateConflictFault("evaluation.metrics", $"{Purpose} needs a metric.",
-                "Declare a metric that the script sends, or name a target.");
+                "Declare a metric that the script sends, or specify a target.");
     }
 
     // Settings for which there is no proof of privacy.

@@ -52,7 +52,7 @@ internal static class TrainDefaults
         .. ListForModel(settings.Model),
         .. ListForPrivacy(job),
         .. ListForValidation(settings, job.Privacy),
-        new("privacy.rows-per-patient", "a training takes all rows of a patient", "choose another analysis"),
+        new("privacy.rows-per-patient", "training uses all rows of a patient", "choose another analysis"),
     ];
 
     private static SecureAggregationPlan WithGradientEncoding(JobContext job, Func<string, bool> isGiven)
@@ -69,7 +69,7 @@ internal static class TrainDefaults
     private static IEnumerable<UnusedSetting> ListForPrivacy(JobContext job) => job.HasNoise
         ? []
         : UnusedSetting.List(
-            "without differential privacy, a test always follows", "set privacy.epsilon",
+            "without differential privacy, an evaluation always follows", "set privacy.epsilon",
             "evaluation.always-hold-out");
 
     private static IEnumerable<UnusedSetting> ListForAlgorithm(TrainingAlgorithm algorithm)
@@ -110,7 +110,7 @@ internal static class TrainDefaults
     {
         string[] keys = ["training.optimizer", "training.schedule", "training.epochs", "training.weight-decay"];
         if (settings.Model.Kind != ModelKind.Torch)
-            return UnusedSetting.List("the model is no PyTorch network", "set model.kind = torch", keys);
+            return UnusedSetting.List("the model is not a PyTorch network", "set model.kind = torch", keys);
         if (privacy.HasNoise)
             return UnusedSetting.List(
                 "each step is a sum with noise", "remove the privacy settings", [.. keys, "training.l2"]);

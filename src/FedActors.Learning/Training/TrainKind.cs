@@ -20,7 +20,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
 
     public override string Name => Key;
 
-    public override string Summary => "Trains a model that predicts a target, and tests it on held-out patients.";
+    public override string Summary => "Trains a model that predicts a target and evaluates it on held-out patients.";
 
     public override int Revision => 4;
 

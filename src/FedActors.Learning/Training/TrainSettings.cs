@@ -15,27 +15,28 @@ namespace FedActors.Learning.Training;
 /// <summary>The keys of <c>analysis = train</c>.</summary>
 public sealed record TrainSettings : IListsColumns
 {
-    [Setting("An exact fit ends unless all hospitals together have this many patients for each coefficient. A hospital "
-        + "refuses a number below the patients-per-coefficient of its policy.", Minimum = 1, Maximum = 1_000_000)]
+    [Setting("An exact fit stops unless all hospitals together have this many patients for each coefficient. A "
+        + "hospital refuses a number below the patients-per-coefficient of its "
+        + "policy.", Minimum = 1, Maximum = 1_000_000)]
     [Caption("Minimum patients per coefficient")]
     public int PatientsPerCoefficient { get; init; } = EventsPerVariableRule.DefaultPatients;
 
     public ModelSettings Model { get; init; } = new();
 
-    [Setting("The model, as in a regression. It takes the same patients: those with every value. Give either this, or "
-        + "inputs and target.",
+    [Setting("The model, as in a regression. It uses the same patients: those with no missing values. Specify either "
+        + "this or inputs and target.",
         Example = "\"died ~ arm * age + log(crp)\"")]
     [Caption("Model", SettingText.Formula)]
     public string? Formula { get; init; }
 
-    [Setting("The columns and variables that the model adds. Their missing values are filled. Left out, or \"*\": all "
-        + "declared columns but the target.", Example = "[age, sex]", MayBeSection = true)]
+    [Setting("The columns and variables that the model adds. Their missing values are filled in. If omitted or \"*\": "
+        + "all declared columns except the target.", Example = "[age, sex]", MayBeSection = true)]
     [Caption("Inputs", SettingText.Column)]
     public ImmutableArray<string> Inputs { get; init; } = [];
 
     public TargetSettings Target { get; init; } = new();
 
-    [Setting("cox: the model predicts the risk of the event until each of these times, as a regression does. Left out, "
+    [Setting("cox: the model predicts the risk of the event by each of these times, as a regression does. If omitted, "
         + "it predicts relative hazards.", Example = "[365, 1825]")]
     [Caption("Times")]
     public ImmutableArray<double> Times { get; init; } = [];
@@ -52,10 +53,10 @@ public sealed record TrainSettings : IListsColumns
             return new ListedColumns(Inputs, Target.ToPlan(FindTypicalOutcome()));
         if (!Inputs.IsEmpty || !Target.IsEmpty)
             throw SettingFault.Refuse(InputFaults.NotAllowedTogether, "formula",
-                "The job has a formula, and also inputs or a target.", "Remove the formula, or the other keys.");
+                "The job has a formula as well as inputs or a target.", "Remove either the formula or the other keys.");
         if (Model.Kind is ModelKind.Script or ModelKind.Torch)
             throw SettingFault.Refuse(InputFaults.NotAllowedTogether, "formula",
-                "A network or a script gets columns, and no formula.", "Write inputs and target instead.");
+                "A network or a script takes columns rather than a formula.", "Write inputs and target instead.");
         var listed = (this with { Formula = null, Target = ListedColumns.ReadTarget(Formula) }).ListColumns();
         return listed with { Formula = Formula };
     }
@@ -75,7 +76,7 @@ public sealed record TrainSettings : IListsColumns
             return OutcomeKind.Nothing;
         if (Target.IsEmpty)
             throw SettingFault.Refuse(InputFaults.MissingKey, "target", "The key 'target' is missing.",
-                "Name the column to predict: target = outcome.");
+                "Specify the column to predict: target = outcome.");
         if (Model.Kind == ModelKind.Cox && Target.Column.Length > 0)
             throw SettingFault.Refuse(InputFaults.WrongType, "target",
                 "A survival model needs a time and an event.", "Write target { time = days, event = died }.");

@@ -102,7 +102,7 @@ internal static class TrainingBinder
         if (design.Columns.IsEmpty)
             throw new FaultException(new Fault(AnalysisFaults.MissingColumn,
                 "No column is left to be an input of the model.", "job.inputs",
-                "Declare measurements beside the target."));
+                "Declare measurements besides the target."));
         return design;
     }
 
@@ -119,7 +119,7 @@ internal static class TrainingBinder
             _ => null,
         };
         return unsupportedTerm is null ? formula : throw formula.Refuse(
-            $"The formula of a training cannot have {unsupportedTerm}.", "Remove it, or set analysis = regression.");
+            $"A training formula cannot have {unsupportedTerm}.", "Remove it, or set analysis = regression.");
     }
 
     private static TrainingPlan WithDataIndependentDefaults(TrainingPlan plan)

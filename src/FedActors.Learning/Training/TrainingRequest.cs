@@ -43,7 +43,7 @@ public sealed class TrainingRequest(JobContext job)
         var bound = TrainKind.Bind(declared);
         var model = bound.Model;
         if (!model.IsScript && !bound.CanAdopt(earlier.Design))
-            throw Refuse("The model to start from has other inputs, or other levels of them.",
+            throw Refuse("The model to start from has different inputs or input levels.",
                 "Give both jobs the same inputs or formula, and the same dictionary. With differential privacy, the "
                     + "model needs all declared levels, and marks the missing values of the columns that declare a "
                     + "code for them.");
@@ -59,12 +59,12 @@ public sealed class TrainingRequest(JobContext job)
         var model = _settings.Model.ToPlan();
         var isSameKind = earlier.Model.Kind == model.Kind && earlier.Model.Hidden.SequenceEqual(model.Hidden);
         if (!isSameKind || earlier.Design.Target.Name != wanted.Target.Name)
-            throw Refuse("The model to start from is of another kind, or has another target.",
+            throw Refuse("The model to start from is of a different kind or has a different target.",
                 "Give both jobs the same job.model and job.target.");
 
         if (earlier.Model.Network?.Sha256 != model.Network?.Sha256)
-            throw Refuse("The model to start from has other layers, frozen weights, images, loss or augmentation.",
-                "Remove start-from. Call load_state_dict(fit.state_dict()) of your module, and train that module.");
+            throw Refuse("The model to start from has different layers, frozen weights, images, loss or augmentation.",
+                "Remove start-from. Call load_state_dict(fit.state_dict()) on your module, and train that module.");
         // Weights fit only the inputs that they were trained on.
         var listed = wanted.Inputs.ToHashSet(StringComparer.OrdinalIgnoreCase);
         var other = earlier.Design.Inputs.FirstOrDefault(input => !listed.Contains(input));

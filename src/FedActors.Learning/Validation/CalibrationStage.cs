@@ -112,7 +112,7 @@ internal sealed class CalibrationStage
             .AddLabel("calibrationSlope", "Calibration slope");
         if (result.Terms.Any(term => term.StandardError is null))
             result = result.Warn(AnalysisFaults.EstimateMissing, "The calibration has no finite fit. The prediction is "
-                + "the same for all patients, or it tells the outcomes apart perfectly.");
+                + "the same for all patients, or it separates the outcomes perfectly.");
         if (IsSurvival)
             return result.Explain("The calibration slope comes from a Cox regression on the linear predictor, "
                 + "stratified by hospital.");
@@ -129,6 +129,6 @@ internal sealed class CalibrationStage
             "The calibration slope comes from a logistic regression of the outcome on the logit of the risk, and the "
             + "calibration intercept from one with this logit as an offset. For both, risks were kept 1e-9 away from 0 "
             + "and 1. The calibration plot has up to ten groups of equal size. The net benefit treats a patient "
-            + "whose risk is at the threshold or above it.");
+            + "whose risk is at or above the threshold.");
     }
 }

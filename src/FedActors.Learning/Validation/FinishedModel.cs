@@ -19,7 +19,7 @@ namespace FedActors.Learning.Validation;
 /// </summary>
 public sealed class FinishedModel
 {
-    private const string WhatPredicts = "Name a training, or a gaussian, binomial, multinomial, count or Cox "
+    private const string WhatPredicts = "Specify a training job, or a gaussian, binomial, multinomial, count or Cox "
         + "regression that shows all its coefficients. Strata, a random intercept and the effects of a job with "
         + "differential privacy give no prediction.";
 
@@ -43,7 +43,7 @@ public sealed class FinishedModel
         _description = description.ToJsonString();
         _model = ModelJson.Read(description);
         if ($"{ModelHash.Compute(_model, Weights.Hash)}" != result.ModelSha256)
-            throw Refuse("The model does not have the SHA-256 that result.json names. Its description or "
+            throw Refuse("The model does not have the SHA-256 recorded in result.json. Its description or "
                 + "model.safetensors was changed.", "Export the result again.");
     }
 
@@ -103,11 +103,12 @@ public sealed class FinishedModel
         if (_score is not { } score)
             return settings with { Model = settings.Model with { Description = _description } };
         if (settings.Prediction is not null)
-            throw Refuse("The job names both a prediction and a model.", "Remove one of them.");
+            throw Refuse("The job specifies both a prediction and a model.", "Remove one of them.");
         // The unit of another time is unknown, and a log hazard is no risk.
         var isSurvival = ExpressionText.ListArguments(score.Target, "Surv").Length > 0;
         if (isSurvival && settings.Target is { } target && ExpressionText.Normalise(target) != score.Target)
-            throw Refuse($"The model predicts {score.Target}, but the job names another target.", "Remove job.target.");
+            throw Refuse($"The model predicts {score.Target}, but the job specifies a different target.", "Remove "
+                + "job.target.");
         return settings with
         {
             Target = settings.Target ?? score.Target,
@@ -137,7 +138,7 @@ public sealed class FinishedModel
     {
         var score = planned.Settings.Analysis == RegressionKind.Key ? new RegressionKind().OutlineScore(planned) : null;
         return score ?? throw Refuse(
-            $"The job '{planned.ShortName}' gives no model that predicts for other patients.", WhatPredicts);
+            $"The job '{planned.ShortName}' produces no model that predicts for other patients.", WhatPredicts);
     }
 
     private static FaultException Refuse(string what, string fix) =>

@@ -32,8 +32,8 @@ internal sealed class NoisyValidation : IAnalysis
             throw NoiseFaults.RefuseUnproven("model.from", "the validation of a script",
                 "Train the model as a PyTorch network: docs/research/pytorch.md.");
         if (validated.Outcome is OutcomeKind.Survival or OutcomeKind.Labels)
-            throw NoiseFaults.RefuseUnproven("model.from", "a test of this kind of target",
-                "Test a model of one column.");
+            throw NoiseFaults.RefuseUnproven("model.from", "an evaluation of this kind of target",
+                "Evaluate a model that predicts one column.");
         _validated = validated;
         _threshold = settings.Evaluation.Threshold;
         validated.RequireRanges();
@@ -80,7 +80,8 @@ internal sealed class NoisyValidation : IAnalysis
         var test = ChooseEvaluation(outcomes, counted.NoiseOfEvaluation);
         if (RepeatedSum.Read(state) is { } totals)
             return test.Publish(totals.Values, totals.Noise, result);
-        return result.Warn(AnalysisFaults.NotEvaluated, "The prediction is not tested. With this noise, a test needs "
+        return result.Warn(AnalysisFaults.NotEvaluated, "The prediction was not evaluated. With this noise, an "
+            + "evaluation needs "
             + Invariant($"about {test.RequiredPatients:#,0} {test.PatientsLabel}, ")
             + Invariant($"but the noisy count is {Math.Max(0, test.Patients):#,0}. Include more patients, or raise ")
             + "privacy.epsilon.");
@@ -89,8 +90,8 @@ internal sealed class NoisyValidation : IAnalysis
     private RequiredSampleSize GetRequiredSampleSize(double noise)
     {
         var needed = ChooseEvaluation(new double[Outcomes], noise).RequiredPatients;
-        return IsBinary ? new RequiredSampleSize("for a test", 2 * needed, needed)
-            : new RequiredSampleSize("for a test", needed, 0);
+        return IsBinary ? new RequiredSampleSize("for an evaluation", 2 * needed, needed)
+            : new RequiredSampleSize("for an evaluation", needed, 0);
     }
 
     private PrivateQuestion? PlanEvaluation(AnalysisState state)

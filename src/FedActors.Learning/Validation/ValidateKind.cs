@@ -11,7 +11,7 @@ public sealed class ValidateKind : AnalysisKind<ValidateSettings>
 
     public override string Name => Key;
 
-    public override string Summary => "Tests a score or a finished model on all selected patients.";
+    public override string Summary => "Evaluates a score or a finished model on all selected patients.";
 
     public override int Revision => 4;
 
@@ -30,12 +30,13 @@ public sealed class ValidateKind : AnalysisKind<ValidateSettings>
         var idle = base.ListIdleSettings(settings, job);
         var model = settings.Model.Description is { } description ? ModelJson.Parse(description) : null;
         if (model is not { IsBuiltIn: false })
-            idle = idle.Append(new("model.environment", "no Python applies the model", "name a network in model.from"));
+            idle = idle.Append(new("model.environment", "no Python applies the model", "specify a network in "
+                + "model.from"));
         if (model is { IsScript: true })
             return idle;
         string[] keys = model?.Network?.Mask is null ? ["evaluation.minimum-patients"] : [];
         return idle.Concat(
-            UnusedSetting.List("no script tests the model", "name a script's model in model.from", keys));
+            UnusedSetting.List("no script evaluates the model", "specify a script's model in model.from", keys));
     }
 
     protected override IAnalysis Create(ValidateSettings settings, JobContext job) => job.HasNoise

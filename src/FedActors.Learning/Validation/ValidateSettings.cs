@@ -26,18 +26,18 @@ public sealed record ValidateSettings
     public string? Target { get; init; }
 
     [Setting("A column or an expression: a risk if the target is yes or no, a log relative hazard if it is Surv(), "
-        + "and else a number. Give either this or model.from.",
+        + "and otherwise a number. Specify either this or model.from.",
         Example = "\"plogis(-5 + 0.04 * age)\"")]
     [Caption("Prediction", SettingText.Expression)]
     public string? Prediction { get; init; }
 
-    [Setting("The risks at which the result gives the net benefit, with up to three decimals. Left out: 0.01, "
+    [Setting("The risks at which the result gives the net benefit, with up to three decimals. Defaults to 0.01, "
         + "0.02, and each multiple of 0.05.", Example = "[0.1, 0.2]", Maximum = 1)]
     [Caption("Net benefit thresholds")]
     public ImmutableArray<double>? Thresholds { get; init; }
 
     [Setting("Categories or conditions. The table performance has the metrics in each of their levels. hospital needs "
-        + "the approval for that column.", Example = "[hospital, sex, \"age >= 75\"]")]
+        + "approval for that column.", Example = "[hospital, sex, \"age >= 75\"]")]
     [Caption("Evaluation subgroups", SettingText.Expression)]
     public ImmutableArray<string> Subgroups { get; init; } = [];
 
@@ -72,7 +72,8 @@ public sealed record FinishedModelSettings : IFinishedSection
     [Caption("Entry script")]
     public string Run { get; init; } = "";
 
-    [Setting("For a network or a script: the name of the hospitals' Python environment. Left out: default.",
+    [Setting("For a network or a script: the name of the hospitals' Python environment. If omitted, the one named "
+        + "default is used.",
         Example = "gpu")]
     [Caption("Python environment")]
     public string? Environment { get; init; }
@@ -91,7 +92,7 @@ public sealed record FinishedModelSettings : IFinishedSection
 /// <summary>The section <c>evaluation</c> of a validation.</summary>
 public sealed record ValidationGoal
 {
-    [Setting("Probability from which a case counts as positive. auto: the share of positive patients.",
+    [Setting("Probability at or above which a case counts as positive. auto: the share of positive patients.",
         Maximum = 1, Word = "auto")]
     [Caption("Decision threshold", IsTechnical = true)]
     public double? Threshold { get; init; }

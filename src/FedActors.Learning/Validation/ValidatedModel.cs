@@ -137,9 +137,9 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
         result = result.WithEvaluatedModelHash(_job.ComputeHash(_job.ReadParameters(state.Weights).Hash));
         if (_isExternalNetwork)
             return ExplainExternalNetwork(result);
-        return result.Explain($"We tested a finished model ({EnumText.Of(_job.Model.Kind)}, {_identity}) without "
+        return result.Explain($"We evaluated a finished model ({EnumText.Of(_job.Model.Kind)}, {_identity}) without "
             + "training it. Missing inputs were treated as in its training. If it was trained on these patients, "
-            + "the figures are too good.");
+            + "the figures are optimistic.");
     }
 
     // No training has decided how to scale or impute, so the network receives the values as they are. A formula leaves
@@ -162,8 +162,8 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
         var classes = Outcome == OutcomeKind.Class
             ? $" Its outputs were read as the classes {TruncatedList.Of(Target.Classes)}, in this order."
             : "";
-        return result.Explain($"We tested the researcher's own network ({_identity}) without training it.{classes} "
-            + "If it was trained on these patients, the figures are too good.");
+        return result.Explain($"We evaluated the researcher's own network ({_identity}) without training it.{classes} "
+            + "If it was trained on these patients, the figures are optimistic.");
     }
 
     // Nobody is held out, because the job evaluates on all patients.
@@ -207,7 +207,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
     }
 
     private static FaultException CreateDamagedModelFault() => SettingFault.Refuse(JobFaults.NoModelToStartFrom, Key,
-        "The description of the model is damaged.", "Name the folder of a result.");
+        "The description of the model is damaged.", "Specify a result folder.");
 
     private void CheckSettings(ValidateSettings settings)
     {

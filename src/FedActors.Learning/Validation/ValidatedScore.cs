@@ -46,7 +46,8 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
         _columns = settings.PredictionColumns;
         settings = WithEarlierScore(settings, job);
         if (settings.Prediction is not { } prediction)
-            throw SettingFault.Refuse(InputFaults.MissingKey, "prediction", "Nothing says what to validate.",
+            throw SettingFault.Refuse(InputFaults.MissingKey, "prediction", "The job does not specify what to "
+                + "validate.",
                 "Write prediction = \"plogis(-5 + 0.04 * age)\", or model.from = RESULT-FOLDER.");
         if (settings.Target is not { } target)
             throw SettingFault.Refuse(
@@ -120,10 +121,10 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
             return;
         selection.Event = _target;
         selection.AddValueRule(_target.ToCondition(value => value is not (0 or 1)), "target",
-            $"The target '{_target.Name}' has other values than 0 and 1.", "Correct the dictionary.");
+            $"The target '{_target.Name}' has values other than 0 and 1.", "Correct the dictionary.");
         selection.AddValueRule(_predictions[0].ToCondition(risk => risk is < 0 or > 1), "prediction",
             "The target is yes or no, but some predictions are not between 0 and 1.",
-            "Give a risk. Write plogis(...) around a linear predictor, and divide a percentage by 100.");
+            "Provide a risk. Write plogis(...) around a linear predictor, and divide a percentage by 100.");
     }
 
     public Predictor CreatePredictor(AnalysisState state, Selection selection) => (patients, _) =>
@@ -160,8 +161,8 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
         var score = Score.Declare(_targetName, _text, columns, _job);
         return result.WithScore(score with { Baseline = _baseline, Classes = _classes.IsEmpty ? null : _classes })
             .Explain(
-            $"We tested a fixed prediction of {target}, without refitting it: {_text}. If the prediction "
-            + "was derived from these patients, the figures are too good.");
+            $"We evaluated a fixed prediction of {target}, without refitting it: {_text}. If the prediction "
+            + "was derived from these patients, the figures are optimistic.");
     }
 
     // Fills in the score of the earlier job. Until a hospital has supplied that score, uses a placeholder expression
@@ -185,7 +186,7 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
 
     private static FaultException CreateDamagedModelFault() =>
         SettingFault.Refuse(JobFaults.NoModelToStartFrom, "model.from",
-        "The description of the model is damaged.", "Name the folder of a result.");
+        "The description of the model is damaged.", "Specify a result folder.");
 
     private double FindClass(double level) => level < 0 ? -1 : _classes.IndexOf(_target.Levels[(int)level]);
 
@@ -205,10 +206,11 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
     private void CheckValueKinds()
     {
         if (_predictions.Any(part => part.Kind == ValueKind.Category))
-            throw SettingFault.Forbid("prediction", $"'{_text}' is a category, and no risk or number");
+            throw SettingFault.Forbid("prediction", $"'{_text}' is a category, not a risk or a number");
         if (_classes.IsEmpty && _target is { Kind: ValueKind.Category, Levels.Length: not 2 })
-            throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "target", $"'{_target.Name}' has not two values.",
-                $"Say which value is predicted: target = \"{_target.Name} == 'VALUE'\".");
+            throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "target", $"'{_target.Name}' does not have "
+                + "exactly two values.",
+                $"Specify which value is predicted: target = \"{_target.Name} == 'VALUE'\".");
     }
 
     private void CheckBaseline()

@@ -10,11 +10,11 @@ internal static class ExternalValidationCheck
     public static string DescribeOverlap(JobResult trained, JobResult test) =>
         SelectedPatients.FromResult(trained).Compare(SelectedPatients.FromResult(test)) switch
         {
-            Overlap.Shared => "This is no external validation: the test includes the patients who trained the model, "
-                + "so its figures are too good.",
-            Overlap.Unknown => "This is an external validation only if none of its patients has trained the model. "
-                + "Compare the patients that the two jobs select.",
-            _ => $"This is an external validation: no patient of {ResultText.JoinWithAnd(test.SelectedHospitals!)} has "
-                + "trained the model.",
+            Overlap.Shared => "This is not an external validation: the evaluation includes the model's training "
+                + "patients, so its figures are optimistic.",
+            Overlap.Unknown => "This is an external validation only if none of its patients were used to train the "
+                + "model. Compare the patients that the two jobs select.",
+            _ => $"This is an external validation: no patient from {ResultText.JoinWithAnd(test.SelectedHospitals!)} "
+                + "was used to train the model.",
         };
 }

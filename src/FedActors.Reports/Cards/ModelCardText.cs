@@ -25,21 +25,21 @@ internal sealed class ModelCardText(ModelCardView card)
     /// <summary>What the model gives for one patient.</summary>
     public string DescribeOutput() => Model.Outcome switch
     {
-        OutcomeKind.Binary => $"The model gives the probability of {TargetName}.",
-        OutcomeKind.Class => $"The model gives a probability for each class of {TargetName}: {FormatClasses()}. "
-            + "Its answer is the most probable class.",
-        OutcomeKind.Labels => $"The model gives a probability for each of these labels: {FormatClasses()}.",
+        OutcomeKind.Binary => $"The model predicts the probability of {TargetName}.",
+        OutcomeKind.Class => $"The model predicts a probability for each class of {TargetName}: {FormatClasses()}. "
+            + "The predicted class is the most probable one.",
+        OutcomeKind.Labels => $"The model predicts a probability for each of these labels: {FormatClasses()}.",
         OutcomeKind.Real when Target.Unit is { } unit => $"The model estimates {TargetName}, in {unit}.",
         OutcomeKind.Real => $"The model estimates {TargetName}.",
-        OutcomeKind.Survival when Result.Horizon is { } horizon => $"The model gives the risk of {TargetName} until "
+        OutcomeKind.Survival when Result.Horizon is { } horizon => $"The model predicts the risk of {TargetName} until "
             + $"“{Result.Label(Target.Time)}” is {ResultText.Significant(horizon)}.",
-        OutcomeKind.Survival => $"The model gives the relative hazard of {TargetName}, and no absolute risk.",
+        OutcomeKind.Survival => $"The model predicts the relative hazard of {TargetName}, but not the absolute risk.",
         _ when Model.Network?.Mask is { Shape: [> 1, ..] } mask =>
-            $"The model gives each pixel’s probability for each class of the mask “{Result.Label(mask.Column)}”. The "
-            + $"classes have the labels {ResultText.JoinWithAnd(mask.NameClasses())}.",
+            $"The model predicts each pixel’s probability for each class of the mask “{Result.Label(mask.Column)}”. "
+            + $"The classes have the labels {ResultText.JoinWithAnd(mask.NameClasses())}.",
         _ when Model.Network?.Mask is { } mask =>
-            $"The model gives each pixel’s probability of lying in the mask “{Result.Label(mask.Column)}”.",
-        _ => "The job names no outcome. The script decides what the model gives.",
+            $"The model predicts each pixel’s probability of belonging to the mask “{Result.Label(mask.Column)}”.",
+        _ => "The job specifies no outcome, so the script determines the model’s output.",
     };
 
     public string DescribePrivacy() => Result.Privacy is { Epsilon: { } epsilon } privacy
@@ -71,36 +71,37 @@ internal sealed class ModelCardText(ModelCardView card)
 
     public IEnumerable<string> ListLimitations()
     {
-        yield return "The model is a research result. It is not approved for patient care.";
+        yield return "The model is a research result and is not approved for patient care.";
         if (card.Report.IsSimulation)
             yield return "This was a simulation: all hospitals ran on one computer.";
         foreach (var limitation in ListValidationLimitations())
             yield return limitation;
         if (Model.Outcome == OutcomeKind.Class)
-            yield return $"The model knows only {FormatClasses()}. It names one of them for every patient, also for "
-                + "one who belongs to none.";
+            yield return $"The model knows only {FormatClasses()}. It assigns every patient to one of these classes, "
+                + "even a patient who belongs to none.";
         if (Model.Outcome is not (OutcomeKind.Real or OutcomeKind.Nothing))
-            yield return "The predictions reflect how frequent the outcome was in the training. Check their "
+            yield return "The predictions reflect how common the outcome was in the training data. Check their "
                 + "calibration before you use them in another population.";
         if (Model.Design.Columns.Any(input => StudyPlan.IsHospital(input.Name)))
             yield return "The hospital is an input, so the model predicts only for the hospitals that trained it.";
         if (Result.SmallCounts.Minimum > 1)
             yield return Result.SmallCounts.Explanation;
         if (HasNoise)
-            yield return "The weights contain noise for privacy. The same job would give another model each time.";
+            yield return "The weights contain noise for privacy, so the same job would produce a different model each "
+                + "time.";
     }
 
     private IEnumerable<string> ListValidationLimitations()
     {
         if (Result.Metrics is null)
-            yield return "The job that trained the model did not test it.";
+            yield return "The job that trained the model did not evaluate it.";
         else if (Result.Evaluation is { HeldOut: false })
-            yield return "The job tested the model on its training patients, so these figures are too good.";
+            yield return "The job evaluated the model on its training patients, so these figures are optimistic.";
         else
-            yield return "The job’s own test is an internal validation: its patients come from the hospitals that "
-                + "trained the model. The model can be worse at another hospital.";
+            yield return "The job’s own evaluation is an internal validation, because its patients come from the "
+                + "hospitals that trained the model. The model may perform worse at another hospital.";
         if (card.LaterEvaluations.IsEmpty)
-            yield return "This card has no external validation of this model.";
+            yield return "This card includes no external validation of the model.";
     }
 
     private static string DescribeImage(ImageColumn image)

@@ -25,8 +25,8 @@ public static class AdaptationText
                 WriteRow("Adapted", summary.Adapted),
             ])
         {
-            Note = $"Brackets hold a 95 % confidence interval.{observed} The own model is a ridge regression on these "
-                + $"patients alone. {DescribeMethod(summary)}",
+            Note = $"95% confidence intervals are in brackets.{observed} The hospital's own model is a ridge "
+                + $"regression on these patients alone. {DescribeMethod(summary)}",
         };
 
         string[] WriteRow(string name, EvaluatedMetrics figures)
@@ -54,12 +54,12 @@ public static class AdaptationText
     public static string Recommend(AdaptationSummary summary) => summary.Recommended switch
     {
         null => "Use the adapted model for this hospital's patients, and the federated model for patients from "
-            + "elsewhere. The models were not compared, because the federated one has trained on these patients.",
+            + "elsewhere. The models were not compared, because the federated one was trained on these patients.",
         RecommendedModel.Federated =>
-            "Recommended: the federated model. Neither other model predicts these patients clearly better.",
+            "Recommended: the federated model. Neither of the other models predicts these patients clearly better.",
         RecommendedModel.Adapted =>
             "Recommended: the adapted model. The federated model predicts these patients clearly worse than the best.",
-        _ => "Recommended: the own model. It predicts these patients clearly better than both others. Check that the "
-            + "columns have the units and the meaning that the federated model expects.",
+        _ => "Recommended: the hospital's own model. It predicts these patients clearly better than the other two, so "
+            + "check that the columns have the units and meaning that the federated model expects.",
     };
 }

@@ -73,15 +73,15 @@ public static class HospitalGains
 
     private static IEnumerable<string> ListNotes(RunSummary run, AloneSummary adapted)
     {
-        yield return "A hospital gets its local and its adapted model from 'fedactors adapt --participant'. Both "
+        yield return "A hospital can obtain its local and adapted models with 'fedactors adapt --participant'. Both "
             + "contain its patient data. The mean covers the hospitals that have all three figures.";
         if (adapted.LeftOut > 0)
             yield return Invariant(
                 $"{adapted.LeftOut:#,0} of {adapted.ByHospital.Length:#,0} hospitals could not adapt the ")
-                + "model, and summary.json says why.";
+                + "model; see summary.json for the reasons.";
         if (run.Patients.HeldOut == 0)
-            yield return "The federated model has trained on the test patients, so it and the adapted models look too "
-                + "good.";
+            yield return "The federated model was trained on the test patients, so its figures and those of the "
+                + "adapted models are optimistic.";
     }
 
     /// <param name="Own">The local, the federated and the adapted model on the hospital's own test patients.</param>

@@ -206,7 +206,7 @@ public sealed record PrivacySummary(
             .. ListLimits(Shares),
             .. Caveat.Length > 0 ? (string[])[Caveat] : [],
             "The comparison with single hospitals and pooled data, the table by hospital, and the simulation's own "
-            + "test: they were made without any privacy protection. Only a simulation may do this.",
+            + "evaluation. These were computed without any privacy protection, which is allowed only in a simulation.",
         ];
 
     /// <summary>What the bound does not cover in any federation.</summary>
@@ -215,10 +215,10 @@ public sealed record PrivacySummary(
     {
         yield return "Patients treated in several hospitals: their privacy losses add up.";
         yield return "Facts about a whole population or family.";
-        yield return "The fact that a hospital took part, and its public, rounded number of patients.";
+        yield return "The fact that a hospital took part, and its public, rounded patient count.";
         yield return "Insiders at a hospital, faulty or malicious training, and the duration of a step.";
         if (shares > 1)
-            yield return "Too many hospitals that collude with the hub: the hospitals share the noise, and the bound "
+            yield return "Too many hospitals colluding with the hub: the hospitals share the noise, and the bound "
                 + $"holds only if each sum includes {shares} honest hospitals.";
         yield return "The choice of settings: epsilon does not include a search for settings on patient data.";
     }

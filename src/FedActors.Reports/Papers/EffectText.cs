@@ -9,7 +9,7 @@ internal static class EffectText
 {
     /// <summary>The head of a column of <see cref="Write(JobResult, JobResult.Term, string)"/>.</summary>
     public static string GetColumnHeader(JobResult result) =>
-        $"{ResultText.Capitalize(result.Ratio ?? "estimate")} (95 % CI)";
+        $"{ResultText.Capitalize(result.Ratio ?? "estimate")} (95% CI)";
 
     /// <summary>On the scale of the terms, or as a ratio if the result has ratios.</summary>
     public static string Write(JobResult result, JobResult.Term term, string opening = ResultText.PlainInterval) =>
@@ -69,10 +69,11 @@ internal static class EffectText
         if (!rows.SelectMany(row => row.Skip(1)).Any(cell => cell.Contains(ResultText.Dash)))
             return "";
         if (result.Privacy.Epsilon is not null)
-            return "A dash: the noise hides the figure. ";
+            return "A dash marks a figure that is hidden by the noise. ";
         return result.MinimumCount > 1
-            ? $"A dash: the figure cannot be estimated, or its group has fewer than {result.MinimumCount} patients. "
-            : "A dash: the figure cannot be estimated. ";
+            ? $"A dash marks a figure that cannot be estimated or whose group has fewer than {result.MinimumCount} "
+                + "patients. "
+            : "A dash marks a figure that cannot be estimated. ";
     }
 
     // Uses three significant digits, or two below 1. A narrow interval, as for one year or one mmHg, gets more.

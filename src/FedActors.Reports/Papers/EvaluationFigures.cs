@@ -33,9 +33,9 @@ internal static class EvaluationFigures
             .Where(row => row is { Sensitivity: >= 0, Specificity: >= 0 })
             .Select(row =>
                 new Dot(
-                    1 - row.Specificity, row.Sensitivity, Note: $"from {ResultText.ExactPercent(row.Threshold)} on"));
+                    1 - row.Specificity, row.Sensitivity, Note: $"{ResultText.ExactPercent(row.Threshold)} or more"));
         const string Caption = "The ROC curve. Each point is a decision threshold, which trades sensitivity for "
-            + "specificity. A coin toss follows the dashed line.";
+            + "specificity. The dashed line represents chance.";
         return new Chart("roc", Caption, x, x with { Name = "Sensitivity" }, [DrawDiagonal(x), line])
         {
             Dots = [.. chosen],
@@ -53,13 +53,13 @@ internal static class EvaluationFigures
         from row in RiskCalibrationRow.Table.Read(result)
         where row.Group != RiskCalibrationRow.Everybody
         group new CalibrationPoint(row.Predicted, row.Observed, row.Low, row.High) by NumberText.Of(row.Time) into time
-        select DrawCalibration($"calibration-{time.Key}", $"Predicted until time {time.Key}", [.. time], isRisk: true);
+        select DrawCalibration($"calibration-{time.Key}", $"Predicted by time {time.Key}", [.. time], isRisk: true);
 
     private static Chart DrawCalibration(string name, string axis, IReadOnlyList<CalibrationPoint> groups, bool isRisk)
     {
         var values = groups.SelectMany(group => (double[])[group.Predicted, group.Observed, group.Low, group.High]);
         var x = isRisk ? Axis.Around(axis, values.Append(0), 0, 1, isShare: true) : Axis.Around(axis, values);
-        return new Chart(name, "Each dot is a group of patients with similar predictions, with its 95 % "
+        return new Chart(name, "Each dot is a group of patients with similar predictions, with its 95% "
             + "interval. On the dashed line, predictions are right on average.", x, x with { Name = "Observed" },
             [DrawDiagonal(x)])
         {
@@ -84,8 +84,8 @@ internal static class EvaluationFigures
             new(all.Where(point => point.Y >= y.From), "alone", "treat all"),
             new(predicted.Where(point => point.Y >= y.From), "federated", "prediction"),
         ];
-        return new Chart("net-benefit", "The decision curve. The prediction helps at thresholds where it lies above "
-            + "both treating all and treating nobody (dashed).", x, y, lines);
+        return new Chart("net-benefit", "The decision curve. The model is useful at thresholds where its curve is "
+            + "above both treating everyone and treating no one (dashed).", x, y, lines);
     }
 
     private static Chart? DrawRiskGroups(JobResult result, ModelMetadata? model)
@@ -98,8 +98,8 @@ internal static class EvaluationFigures
         var time = (model ?? result.ModelMetadata)?.Design.Target.Time ?? "Time";
         var x = Axis.Between(time, 0, groups.Max(group => group.Points[^1].Time));
         var y = Axis.Between("Without the event", 0, 1, isShare: true);
-        const string Caption = "Kaplan-Meier curves of the patients in thirds by their predicted risk. Equal risks "
-            + "stay in one group. The further the lines are apart, the better the model tells high risk from low risk.";
+        const string Caption = "Kaplan-Meier curves by tertile of predicted risk, with tied risks kept in one group. "
+            + "The further apart the curves are, the better the model separates high-risk from low-risk patients.";
         var lines = groups.Select(group => group.Trace(x.To));
         return new Chart("risk-groups", result.ExplainCounts(Caption), x, y, [.. lines])
         {

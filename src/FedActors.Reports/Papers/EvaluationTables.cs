@@ -28,10 +28,11 @@ internal static class EvaluationTables
             ResultText.WithInterval(row.Observed, new(row.Low, row.High), WritePercent),
             ResultText.Ratio(row.ObservedOverExpected),
         ]);
-        string[] head = ["Predicted risk", "Time", "Patients", "Predicted, %", "Observed, % (95 % CI)", "O/E"];
+        string[] head = ["Predicted risk", "Time", "Patients", "Predicted, %", "Observed, % (95% CI)", "O/E"];
         return new TextTable("risks", "Predicted and observed risks", [.. head], [.. rows])
         {
-            Note = result.ExplainCounts("The risk of the event until each time. O/E: observed over expected."),
+            Note = result.ExplainCounts("The risk of the event by each time point. O/E: ratio of observed to "
+                + "expected."),
         };
 
         static string WritePercent(double risk) => ResultText.Fixed(100 * risk, 1);
@@ -47,7 +48,7 @@ internal static class EvaluationTables
         string[] head = ["Threshold", "Sensitivity", "Specificity", "Positive predictive value"];
         return new TextTable("thresholds", "Decision thresholds", [.. head], [.. rows])
         {
-            Note = result.Formula is null ? "Choose another number with evaluation.threshold." : "",
+            Note = result.Formula is null ? "To use a different threshold, set evaluation.threshold." : "",
         };
     }
 
@@ -60,9 +61,9 @@ internal static class EvaluationTables
             ResultText.Percent(row.Sensitivity), ResultText.Percent(row.Specificity),
         ]);
         return new TextTable(
-            "labels", "Each label", ["Label", "AUROC (95 % CI)", "Sensitivity", "Specificity"], [.. rows])
+            "labels", "Performance by label", ["Label", "AUROC (95% CI)", "Sensitivity", "Specificity"], [.. rows])
         {
-            Note = "A label counts as found from a probability of 50 %.",
+            Note = "A label counts as detected at a probability of 50% or more.",
         };
     }
 
@@ -72,9 +73,9 @@ internal static class EvaluationTables
         var rows = classes.Select(
             string[] (row) => [row.Truth, .. row.Predicted.Select(count => result.FormatCount(count.Value))]);
         return new TextTable(
-            "confusion", "The confusion matrix", ["Truth", .. classes.Select(row => row.Truth)], [.. rows])
+            "confusion", "Confusion matrix", ["Truth", .. classes.Select(row => row.Truth)], [.. rows])
         {
-            Note = result.ExplainCounts("Each row is a true class. The columns tell what the model says."),
+            Note = result.ExplainCounts("Rows are true classes and columns are predicted classes."),
         };
     }
 }

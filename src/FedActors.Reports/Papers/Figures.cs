@@ -51,7 +51,7 @@ public static class Figures
             return null;
         rows[^1] = rows[^1] with { IsSummary = true };
         var caption = $"The effect of “{effects.Treatment}” on “{result.FindRole(ResultRoles.Outcome)}” in subgroups, "
-            + $"with 95 % intervals. The arms show {effects.SubgroupCounts}.";
+            + $"with 95% intervals. The arms show {effects.SubgroupCounts}.";
 
         // No job says whether its outcome is wanted, so the caption says what the labels assume.
         var hasEvents = result.Ratio is not null && effects.HasEventCounts;
@@ -72,7 +72,7 @@ public static class Figures
         if (result.Formula is null || terms.Count is 0 or > MaxRows
             || (terms.Count == 1 && result.Effects is not null))
             return null;
-        var caption = $"The model of “{result.FindRole(ResultRoles.Outcome)}”, with 95 % intervals.";
+        var caption = $"The model of “{result.FindRole(ResultRoles.Outcome)}”, with 95% intervals.";
         return CreateForest(
             result, "forest", caption, terms.Select(term => CreateRow(result, result.Label(term.Name), term)));
     }
@@ -89,7 +89,7 @@ public static class Figures
             var rows = byTerm[pooled.Term]
                 .Select(row => CreateRow(result, row.Hospital, row.Estimate, row.Low, row.High));
             var summary = CreateRow(result, "Random effects", pooled.Estimate, pooled.Low, pooled.High);
-            var caption = $"“{result.Label(pooled.Term)}” at each hospital, with 95 % intervals. tau² = "
+            var caption = $"“{result.Label(pooled.Term)}” at each hospital, with 95% intervals. tau² = "
                 + $"{ResultText.Significant(pooled.Tau2)}, I² = {ResultText.Percent(pooled.I2Percent / 100)}.";
             var forest = CreateForest(
                 result, $"by-hospital-{k + 1}", caption, [.. rows, summary with { IsSummary = true }]);
@@ -135,13 +135,13 @@ public static class Figures
             GetCssClass(result, curves, curve), time => curve.WriteRemaining(result, time), result.Label(curve.Group)));
         // Many bands would hide the lines.
         var hasBands = curves.Count <= MaxBands;
-        var bandNote = hasBands ? " The shaded bands are pointwise 95 % confidence intervals." : "";
+        var bandNote = hasBands ? " The shaded bands are pointwise 95% confidence intervals." : "";
         // A curve that skips events would lie too high between its points if it were drawn in steps.
         var isStep = result.MinimumCount <= 1 && result.Privacy.Epsilon is null;
         var interpolationNote = isStep ? "" : " Straight lines join the published points.";
         var caption =
             $"{GetCurveTitle(result, curves[0])}.{interpolationNote}{bandNote} "
-            + "The numbers below count the patients who are still observed after each time.";
+            + "The numbers below show how many patients are still under observation after each time point.";
         return new Chart(curves[0].Kind, result.ExplainCounts(caption), x, y, [.. curves.Select(CreateLine)])
         {
             Width = 680,

@@ -38,7 +38,7 @@ internal static class Headline
         var events =
             hasOutcome ? $", {result.FormatRoundedCount(result.Patients!.Events!.Value)} with {outcome}" : "";
         var hospitals = ResultText.Plural(result.CountHospitals(), "hospital");
-        return $"{ResultText.Capitalize(ResultText.DescribePatients(result))} of {hospitals}{events}.";
+        return $"{ResultText.Capitalize(ResultText.DescribePatients(result))} from {hospitals}{events}.";
     }
 
     /// <summary>As <see cref="DescribePatientCount"/>. If the result describes its patients, the sentence also has
@@ -54,7 +54,7 @@ internal static class Headline
             : $" with {ResultText.Count(statistics.Records)} records";
         var hospitals = ResultText.Plural(result.CountHospitals(), "hospital");
         var cases = CaseNouns.Choose(description, model: null, result.Label).Case;
-        return $"{count} {cases}{records} of {hospitals}{DescribeGroups(result, statistics, description)}.";
+        return $"{count} {cases}{records} from {hospitals}{DescribeGroups(result, statistics, description)}.";
     }
 
     /// <summary>Whom the job's filter selects, as a sentence; empty without a filter.</summary>
@@ -89,7 +89,8 @@ internal static class Headline
         if (result.Terms.FirstOrDefault(term => term.Name == name) is not { Low: not null } leadTerm)
             return null;
         var effect = EffectText.Write(result, leadTerm, ResultText.NamedInterval);
-        var condition = isInInteraction ? ", where the terms that interact with it are 0 or at their reference" : "";
+        var condition = isInInteraction ? ", where the terms that interact with it are 0 or at their reference "
+            + "level" : "";
         return $"{ResultText.Capitalize(result.Ratio ?? "coefficient")} {effect} for "
             + $"“{result.Label(leadTerm.Name)}”{condition}";
     }

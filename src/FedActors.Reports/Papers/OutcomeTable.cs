@@ -50,13 +50,13 @@ internal sealed class OutcomeTable(JobResult result, ImmutableArray<ArmRow> arms
                 EffectText.FormatRatio(_effects.Find("logRatio", arm.Arm)),
                 ResultText.PValue(Fisher?.P ?? _effects.Find("logRatio", arm.Arm).P),
             ]);
-            rows.Add(["  95 % CI of the risk, %", WriteInterval(arm), WriteInterval(Reference), "", "", ""]);
+            rows.Add(["  95% CI of the risk, %", WriteInterval(arm), WriteInterval(Reference), "", "", ""]);
         }
         ImmutableArray<string> head =
         [
             HasTwoArms ? "Outcome" : "Arm", $"{(HasTwoArms ? _effects.GetArmLabel(arms[1].Arm) : "This arm")}, n/N (%)",
-            $"{_effects.GetArmLabel(Reference.Arm)}, n/N (%)", "Risk difference, points (95 % CI)",
-            "Risk ratio (95 % CI)",
+            $"{_effects.GetArmLabel(Reference.Arm)}, n/N (%)", "Risk difference, points (95% CI)",
+            "Risk ratio (95% CI)",
             "p",
         ];
         var title = $"{ResultText.Capitalize(outcome)} by “{_effects.Treatment}”";
@@ -65,11 +65,11 @@ internal sealed class OutcomeTable(JobResult result, ImmutableArray<ArmRow> arms
 
     private string WriteNote(List<string[]> rows)
     {
-        var note = "The intervals of the risks are exact (Clopper-Pearson), and those of difference and ratio are "
-            + $"Wald’s. p is that of {(Fisher is null ? "the risk ratio" : "Fisher’s exact test")}. ";
+        var note = "Risks have exact (Clopper-Pearson) intervals, and the difference and ratio have Wald intervals. "
+            + $"The p-value is for {(Fisher is null ? "the risk ratio" : "Fisher’s exact test")}. ";
         if (!_effects.AreRisksCrude)
-            note += "Difference and ratio come from the model, and are standardised to all analysed patients. Counts, "
-                + $"risks{(Fisher is null ? " and their intervals" : " and p")} are unadjusted. ";
+            note += "The difference and ratio come from the model and are standardised to all analysed patients. "
+                + $"Counts, risks{(Fisher is null ? " and their intervals" : " and p")} are unadjusted. ";
         if (HasTwoArms && EffectText.FormatNumberNeededToTreat(_effects.Find("difference", arms[1].Arm)) is var needed
             && needed != ResultText.Dash)
             note += $"Number needed to treat: {needed}. ";

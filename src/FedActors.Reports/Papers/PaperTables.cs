@@ -27,12 +27,12 @@ public static class PaperTables
     private static readonly Dictionary<string, string> StatisticLabels = new()
     {
         ["deviance"] = "Deviance",
-        ["nullDeviance"] = "Deviance without terms",
+        ["nullDeviance"] = "Null deviance",
         ["residualDf"] = "Residual degrees of freedom",
         ["dispersion"] = "Dispersion",
         ["theta"] = "Theta",
         ["logLikelihood"] = "Log-likelihood",
-        ["nullLogLikelihood"] = "Log-likelihood without terms",
+        ["nullLogLikelihood"] = "Null log-likelihood",
         ["aic"] = "AIC",
         ["bic"] = "BIC",
         ["events"] = "Events",
@@ -82,7 +82,7 @@ public static class PaperTables
         var rows = table.ConvertCells(label => label, WritePlainly);
         return new TextTable($"{table.Name}-table", ResultText.Capitalize(table.Name), table.Columns, [.. rows])
         {
-            Note = "A dash stands for a number that is hidden or does not exist.",
+            Note = "A dash marks a number that is hidden or does not exist.",
         };
     }
 
@@ -116,13 +116,13 @@ public static class PaperTables
         var method = DescribeMethod(result);
         var hasBaseline = result.Ratio is not null && result.ListSlopes().Count() < result.Terms.Length;
         var hasDash = result.Terms.Any(term => term.P is null);
-        var dashMeaning = result.Privacy.Epsilon is null ? "does not exist" : "the noise hides";
+        var dashMeaning = result.Privacy.Epsilon is null ? "does not exist" : "is hidden by the noise";
         string[] notes =
         [
-            "A number’s estimate is for one unit, unless its row names another step.",
-            hasBaseline ? "A row of the baseline, such as an intercept, is no ratio." : "",
+            "Estimates for numeric variables are per unit, unless the row states a different increment.",
+            hasBaseline ? "Baseline rows, such as the intercept, are not ratios." : "",
             result.Privacy.Epsilon is null ? "" : "Intervals and p-values include the noise.",
-            hasDash ? $"A dash stands for a number that {dashMeaning}." : "",
+            hasDash ? $"A dash marks a number that {dashMeaning}." : "",
             "CI: confidence interval.",
         ];
         return new TextTable(Estimates, title + method, ["Term", EffectText.GetColumnHeader(result), "p"], [.. rows])
@@ -167,7 +167,7 @@ public static class PaperTables
         {
             Note = result.Terms.IsEmpty
                 ? ""
-                : "A test with a term's name tests all coefficients of that term together.",
+                : "A test named after a term tests all of that term's coefficients jointly.",
         };
     }
 
@@ -208,7 +208,7 @@ public static class PaperTables
         {
             rows.Add(["Mean predicted risk", ResultText.Percent(predicted)]);
             rows.Add(["Observed risk", ResultText.Percent(observed)]);
-            rows.Add(["Observed over expected", ResultText.Ratio(observed / predicted)]);
+            rows.Add(["Observed/expected ratio", ResultText.Ratio(observed / predicted)]);
         }
         if (metrics.RSquared is { } rSquared)
             rows.Add(["R²", ResultText.ThreeDecimals(rSquared)]);
@@ -216,10 +216,10 @@ public static class PaperTables
         var title = result switch
         {
             { Formula: null } => $"Performance{location}",
-            { Evaluation: null } => "Apparent performance, on the patients of the fit",
-            _ => "Performance at a hospital that was left out",
+            { Evaluation: null } => "Apparent performance on the patients used for fitting",
+            _ => "Performance at a held-out hospital",
         };
-        return new TextTable("performance", title, ["Metric", "Value (95 % CI)"], [.. rows]);
+        return new TextTable("performance", title, ["Metric", "Value (95% CI)"], [.. rows]);
     }
 
     private static TextTable? CreateCurvesTable(JobResult result)
@@ -238,7 +238,7 @@ public static class PaperTables
             $"{curves[0].Kind}-table", title,
             [Figures.GetTimeLabel(result), .. curves.Select(curve => result.NameParts(curve.Name))], [.. rows])
         {
-            Note = "In percent, with 95 % intervals.",
+            Note = "In percent, with 95% intervals.",
         };
 
         static string FormatPoint(GroupCurve curve, int k)
@@ -253,11 +253,11 @@ public static class PaperTables
     private static TextTable? CreateMediansTable(JobResult result)
     {
         var table = CreateTable(
-            result, MedianRow.Table, "Median time to the event", ["Group", $"{Figures.GetTimeLabel(result)} (95 % CI)"],
+            result, MedianRow.Table, "Median time to event", ["Group", $"{Figures.GetTimeLabel(result)} (95% CI)"],
             row => [result.NameParts(row.Group),
                 $"{FormatTime(row.Median)} ({FormatTime(row.Lower)} to {FormatTime(row.Upper)})"]);
         var isReached = MedianRow.Table.Read(result).Any(row => !double.IsNaN(row.Lower));
-        var note = "A dash stands for a time that is not reached, or for a group that is too small.";
+        var note = "A dash means that the time was not reached or the group is too small.";
         return isReached ? table! with { Note = note } : null;
 
         static string FormatTime(double time) =>
@@ -299,8 +299,8 @@ public static class PaperTables
             .Select(arm => $"{result.FormatCount(arm.EffectiveSize)} of {result.FormatCount(arm.Rows)} {arm.Group}");
         return table with
         {
-            Note = "Means, and standardised mean differences (SMD) of treated minus untreated. The effective size is "
-                + $"{string.Join(", and ", sizes)}. {result.ExplainCounts()}".TrimEnd(),
+            Note = "Means, and standardised mean differences (SMD) of treated minus untreated. The effective sample "
+                + $"size is {string.Join(", and ", sizes)}. {result.ExplainCounts()}".TrimEnd(),
         };
     }
 
@@ -317,7 +317,7 @@ public static class PaperTables
     private static TextTable? CreateFitTable(JobResult result)
     {
         var note = StatisticRow.Fit.Read(result).Any(IsCount) ? result.ExplainCounts() : "";
-        return CreateTable(result, StatisticRow.Fit, "The fit", ["Statistic", "Value"],
+        return CreateTable(result, StatisticRow.Fit, "Model fit", ["Statistic", "Value"],
             row => [StatisticLabels.GetValueOrDefault(row.Statistic, row.Statistic), FormatValue(row)], note);
 
         static bool IsCount(StatisticRow row) => row.Statistic == "events";

@@ -10,11 +10,12 @@ namespace FedActors.Reports.Papers;
 /// both.</summary>
 internal static class PerformanceTables
 {
-    private const string ClassNote = "The AUROC compares one class with all others. The sensitivity is the share of "
-        + "its patients for whom it was the most probable class.";
+    private const string ClassNote = "The AUROC compares one class with all others. The sensitivity is the proportion "
+        + "of its patients for whom it was the most probable class.";
 
     private const string MaskNote = "Each class is named by its labels, and its Dice is the mean over the patients who "
-        + "have it. False findings are the share of the other patients in whom the model marks at least one pixel.";
+        + "have it. False findings are the proportion of the other patients in whom the model marks at least one "
+        + "pixel.";
 
     /// <summary>Returns the non-empty tables. Each omits the columns that have no value.</summary>
     public static IEnumerable<TextTable> CreateAll(JobResult result)
@@ -41,7 +42,8 @@ internal static class PerformanceTables
     {
         var columns = ListColumns(result, rows, "AUROC");
         var lines = rows.Select(row => CreateRow(row.Class, row, columns));
-        return new TextTable("classes", "Each class", ["Class", .. columns.Select(column => column.Head)], [.. lines])
+        return new TextTable("classes", "Performance by "
+            + "class", ["Class", .. columns.Select(column => column.Head)], [.. lines])
         {
             Note = $"{(IsMask(result) ? MaskNote : ClassNote)} {ExplainMetrics(result)}",
         };
@@ -63,9 +65,10 @@ internal static class PerformanceTables
         }
         var macroNote = hasClasses ? " The macro AUROC leaves out a class that no patient of the group has." : "";
         var note = IsMask(result)
-            ? "A group has a mean Dice only if each class has enough patients in it."
+            ? "A group has a mean Dice only if each class has enough patients in that group."
             : $"An AUROC is also lower in a group whose patients are more alike.{macroNote}";
-        return new TextTable("by-subgroup", "Each subgroup", ["", .. columns.Select(column => column.Head)], [.. lines])
+        return new TextTable("by-subgroup", "Performance by "
+            + "subgroup", ["", .. columns.Select(column => column.Head)], [.. lines])
         {
             Note = $"Small groups differ by chance, so compare their intervals. {note} {ExplainMetrics(result)}",
         };
@@ -81,7 +84,7 @@ internal static class PerformanceTables
             lines.AddRange(classes.Select(row => CreateRow($"  {row.Class}", row, columns)));
         }
         string[] head = ["", .. columns.Select(column => column.Head)];
-        return new TextTable("classes-by-subgroup", "Each class in each subgroup", [.. head], [.. lines])
+        return new TextTable("classes-by-subgroup", "Performance by class and subgroup", [.. head], [.. lines])
         {
             Note = ExplainMetrics(result),
         };
@@ -91,10 +94,10 @@ internal static class PerformanceTables
         result.Labels?.GetValueOrDefault($"{row.Subgroup}={row.Level}") ?? row.Level;
 
     private static string ExplainMetrics(JobResult result) => result.Privacy.Epsilon is null
-        ? result.ExplainCounts("Brackets hold 95 % confidence intervals. A dash stands for a figure that does not "
-            + "exist, or whose group is too small.")
-        : "The figures contain noise, and the 95 % confidence intervals in brackets include it. A dash stands for a "
-            + "figure that the noise leaves unknown.";
+        ? result.ExplainCounts("95% confidence intervals are in brackets. A dash marks a figure that does not exist or "
+            + "whose group is too small.")
+        : "The figures contain noise, which the 95% confidence intervals in brackets account for. A dash marks a "
+            + "figure that is hidden by the noise.";
 
     private static string[] CreateHeadingRow(string title, List<Column> columns) => [title, .. columns.Select(_ => "")];
 

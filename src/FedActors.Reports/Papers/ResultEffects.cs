@@ -114,11 +114,11 @@ internal sealed class ResultEffects
             ? $"Restricted mean time without “{outcome}”, up to {_result.NameTime(Horizon)}"
             : $"Absolute effects on “{outcome}”";
         var unit = _result.FindRole(ResultRoles.TimeUnit) is { Length: > 0 } time ? $", {time}" : "";
-        return new TextTable("effects-table", title, ["Measure", $"Estimate{unit} (95 % CI)", "p"], [.. rows])
+        return new TextTable("effects-table", title, ["Measure", $"Estimate{unit} (95% CI)", "p"], [.. rows])
         {
             Note = (IsAdjusted ? "Standardised to the other characteristics of all analysed patients. " : "")
                 + ExplainOffset()
-                + (AreRisksCrude && ArmRow.Table.IsIn(_result) ? "The intervals of the risks are exact. " : "")
+                + (AreRisksCrude && ArmRow.Table.IsIn(_result) ? "The risks have exact intervals. " : "")
                 + EffectText.ExplainDash(_result, rows)
                 + (_result.Privacy.Epsilon is null ? "" : "Intervals and p-values include the noise. ")
                 + "CI: confidence interval.",
@@ -146,8 +146,8 @@ internal sealed class ResultEffects
             [.. rows])
         {
             Note = $"The arms show {SubgroupCounts}, and the estimates are adjusted as in the main model. "
-                + "Judge a subgroup by its test of interaction, and not by its own interval. No p-value is adjusted "
-                + $"for multiple tests. {EffectText.ExplainDash(_result, rows)}"
+                + "Judge a subgroup by its interaction test rather than by its own interval. No p-value is adjusted "
+                + $"for multiple testing. {EffectText.ExplainDash(_result, rows)}"
                 + _result.ExplainCounts("CI: confidence interval."),
         };
     }
@@ -173,7 +173,7 @@ internal sealed class ResultEffects
     {
         if (ListDifferences().FirstOrDefault() is not ({ } level, { Estimate: not null } difference))
             return SummariseSubgroups();
-        var unit = IsRisk ? " %" : $" {_result.FindRole(ResultRoles.TimeUnit)}".TrimEnd();
+        var unit = IsRisk ? "%" : $" {_result.FindRole(ResultRoles.TimeUnit)}".TrimEnd();
         var changeUnit = IsRisk ? " percentage points" : unit;
         var change = EffectText.FormatMean(difference, IsRisk ? 100 : 1, changeUnit + ResultText.NamedInterval);
         return $"{ResultText.Capitalize(MeanWithOffset)} {FormatArm(level)} vs {FormatArm(ReferenceArm)}, "
@@ -185,7 +185,7 @@ internal sealed class ResultEffects
 
     private string ExplainOffset() => Offset.Length == 0
         ? ""
-        : $"Each patient keeps her own {Offset}. So a mean is for the observed follow-up, and is no rate. ";
+        : $"Each patient keeps their own {Offset}, so a mean refers to the observed follow-up and is not a rate. ";
 
     private string? SummariseSubgroups()
     {

@@ -32,7 +32,7 @@ public sealed record Axis(
         var first = (long)Math.Ceiling(from / step - 1e-9);
         var last = (long)Math.Floor(to / step + 1e-9);
         var format = $"N{decimals}";
-        var unit = isShare ? " %" : "";
+        var unit = isShare ? "%" : "";
         return new Axis(name, from, to, [.. Enumerable.Range(0, (int)(last - first + 1)).Select(i => (first + i) * step)
             .Select(at => (at, (at * factor).ToString(format, CultureInfo.InvariantCulture) + unit))]);
     }

@@ -34,7 +34,7 @@ internal sealed record InputEffect(JobResult.Term Term, string Name, string Per,
     private static InputEffect Describe(JobResult.Term term, ModelDesign design, DesignColumn column, Feature feature)
     {
         if (column.Factors is not [{ Variable: { Spline: null } variable } factor])
-            return new InputEffect(term, column.Name, "a part of an interaction or a spline", feature.Scale);
+            return new InputEffect(term, column.Name, "part of an interaction or a spline", feature.Scale);
         var input = variable.Value.Column?.Name ?? variable.Name;
         if (variable.HasLevels)
             return new InputEffect(term, $"{input} = {variable.Value.Levels[factor.Index]}",

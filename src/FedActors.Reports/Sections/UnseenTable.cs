@@ -17,7 +17,7 @@ public sealed class UnseenTable(RunSummary run, IReadOnlyList<UnseenHospital> ho
     public string MetricName => MetricInfo.Of(Metric).Name;
 
     /// <summary>The heads of the rows' cells.</summary>
-    public string[] Heads => ["Tested on", "Federated (95 % CI)", .. IsCompared ? (string[])["Alone", "Pooled"] : []];
+    public string[] Heads => ["Evaluated on", "Federated (95% CI)", .. IsCompared ? (string[])["Alone", "Pooled"] : []];
 
     /// <summary>The mean of the federated models' metric; NaN if no hospital has it.</summary>
     public double Mean => Average(hospital => hospital.Federated);
@@ -57,23 +57,23 @@ public sealed class UnseenTable(RunSummary run, IReadOnlyList<UnseenHospital> ho
     public IEnumerable<string> ListRemarks()
     {
         if (double.IsFinite(Mean + run.Federated.GetValue(Metric)) && run.Patients.HeldOut > 0)
-            yield return $"The {MetricName} is {Write(Mean)} at an unseen hospital, on average. It is "
-                + $"{Write(run.Federated.GetValue(Metric))} on the mixed held-out patients of hospitals that took "
-                + "part.";
+            yield return $"On average, the {MetricName} is {Write(Mean)} at an unseen hospital. It is "
+                + $"{Write(run.Federated.GetValue(Metric))} on the combined held-out patients of the participating "
+                + "hospitals.";
         if (IsCompared)
-            yield return "Alone: the mean of the models that the other hospitals train alone. Pooled: one model of "
-                + "their data in one place.";
+            yield return "Alone: the mean of the other hospitals' single-hospital models. Pooled: one model trained on "
+                + "their pooled data.";
         foreach (var hospital in _measured.Where(hospital => hospital.Federated.ListClassesWithoutDice().Count > 0))
             yield return MaskText.DescribeOmissions(hospital.Federated, $"The Dice at {hospital.Hospital}");
         var whyUndefined = run.Federated.ByClass is null
-            ? "No two of its patients have outcomes that differ."
+            ? "All its patients have the same outcome."
             : "All its true masks are empty.";
         foreach (var unseenHospital in hospitals.Except(_measured))
-            yield return $"{unseenHospital.Hospital} has no {MetricName}, and is not in the mean. "
+            yield return $"{unseenHospital.Hospital} has no {MetricName} and is excluded from the mean. "
                 + (unseenHospital.Federated.Failed ?? whyUndefined);
         if (run.Privacy.Mode != PrivacySummary.Off)
             yield return "Only the federated models have noise, and each has the job's whole epsilon. No ledger was "
-                + "charged for them, and their tests have no noise. Only a simulation may do this.";
+                + "charged for them, and their evaluations have no noise. This is allowed only in a simulation.";
     }
 
     private static bool HasMain(Metrics metrics) => double.IsFinite(metrics.Main ?? double.NaN);

@@ -46,7 +46,7 @@ internal sealed class DescriptionTable
         if (_result.MinimumCount > 1 && _rows.HasDash)
             sentences.Add($"A group of fewer than {_result.MinimumCount} patients has no estimate.");
         if (_result.MinimumCount > 1)
-            sentences.Add($"{_result.SmallCounts.Explanation} Shares come from the rounded counts.");
+            sentences.Add($"{_result.SmallCounts.Explanation} Percentages are based on the rounded counts.");
         return string.Join(' ', sentences);
     }
 

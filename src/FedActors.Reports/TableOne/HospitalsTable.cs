@@ -32,7 +32,7 @@ public sealed class HospitalsTable
         }
         foreach (var input in design.Columns.Take(MaxInputs))
             table.AddColumnRows(input, input.Name);
-        var note = $"Only a simulation has this table. Its counts are exact. {TableOneRows.Legend}";
+        var note = $"Only a simulation produces this table, and its counts are exact. {TableOneRows.Legend}";
         if (design.Columns.Length > MaxInputs)
             note += $" Columns that are not in this table: {ResultText.Count(design.Columns.Length - MaxInputs)}.";
         var headers = groups.Zip(table._groups, (group, records) => table._rows.NameGroup(group.Name, records.Count));

@@ -21,8 +21,8 @@ internal static class NoisyTable
             "table-1", $"{TableOneRows.NameTable(result)}, with differential privacy", ["Characteristic", .. groups],
             [.. rows])
         {
-            Note = $"{TableOneRows.Legend} All figures contain noise, and the 95 % intervals (CI) include it. A dash "
-                + "stands for a figure that the noise hides.",
+            Note = $"{TableOneRows.Legend} All figures contain noise, which the 95% confidence intervals (CI) account "
+                + "for. A dash marks a figure that is hidden by the noise.",
         };
     }
 

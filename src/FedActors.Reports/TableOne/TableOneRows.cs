@@ -10,7 +10,7 @@ namespace FedActors.Reports.TableOne;
 /// figures has one entry for each column, and all patients come first. NaN stands for a hidden figure.</summary>
 internal sealed class TableOneRows(Func<double, string> writeCount)
 {
-    public const string Legend = "Shares are of the patients with a value. SD: standard deviation.";
+    public const string Legend = "Percentages exclude missing values. SD: standard deviation.";
 
     private readonly List<List<string>> _rows = [];
 

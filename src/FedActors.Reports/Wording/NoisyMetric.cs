@@ -26,7 +26,7 @@ public sealed record NoisyMetric(string Name, string Range, string Note)
         if (metrics.FindInterval(metric) is not { } interval || !double.IsFinite(interval.High - interval.Low))
             return new NoisyMetric(name, "uncertain", "no interval, with differential privacy");
         return new NoisyMetric(
-            name, WriteRange(metric, interval.Low, interval.High), "95 % interval, with differential privacy");
+            name, WriteRange(metric, interval.Low, interval.High), "95% interval, with differential privacy");
     }
 
     public override string ToString() => $"{Name} {Range} ({Note})";

@@ -15,7 +15,7 @@ public static class ResultText
     public const string PlainInterval = " (";
 
     /// <summary>Opens an interval in a sentence.</summary>
-    public const string NamedInterval = " (95 % CI ";
+    public const string NamedInterval = " (95% CI ";
 
     public const string Dash = "–";
 
@@ -122,7 +122,7 @@ public static class ResultText
         : p.ToString(p < 0.0995 ? "0.000" : "0.00", CultureInfo.InvariantCulture);
 
     /// <summary>Formats a proportion from the job's settings as a percentage, without rounding.</summary>
-    public static string ExactPercent(double proportion) => $"{NumberText.Of(100 * proportion, 12)} %";
+    public static string ExactPercent(double proportion) => $"{NumberText.Of(100 * proportion, 12)}%";
 
     /// <summary>Both ends of an interval: <c>0.990 to 0.998</c>. Empty if there is none.</summary>
     public static string FormatInterval(Interval? interval, Func<double, string> text) =>
@@ -151,7 +151,7 @@ public static class ResultText
 
     /// <inheritdoc cref="Percent(double?)"/>
     public static string Percent(double proportion) =>
-        double.IsFinite(proportion) ? (100 * proportion).ToString("0.0", CultureInfo.InvariantCulture) + " %" : Dash;
+        double.IsFinite(proportion) ? (100 * proportion).ToString("0.0", CultureInfo.InvariantCulture) + "%" : Dash;
 
     /// <summary>A metric with its usual number of decimals.</summary>
     public static string FormatMetric(Metric metric, double value)

@@ -20,11 +20,11 @@ public static class EnvironmentSection
         foreach (var name in reader.Keys)
         {
             if (!IsVariableName(name))
-                reader.Report(InputFaults.ValueOutOfRange, "The key is not the name of an environment variable.", name,
+                reader.Report(InputFaults.ValueOutOfRange, "The key is not a valid environment variable name.", name,
                     "Use letters, digits and '_', and do not begin with a digit.");
             else if (OwnVariables.Contains(name) || name.StartsWith("FEDACTORS_", StringComparison.Ordinal))
                 reader.Report(InputFaults.ValueOutOfRange, $"The node sets {name} itself.", name,
-                    "Remove the key. The key gpus gives a job GPUs.");
+                    "Remove the key. To give a job GPUs, set gpus.");
         }
         return reader.Keys.ToImmutableSortedDictionary(
             name => name, name => reader.Text(name, ""), StringComparer.Ordinal);

@@ -66,7 +66,7 @@ public sealed class HospitalTrainers : IAsyncDisposable
         var graph = _settings.LocateFile(job.Context.Terms.Study, file);
         if (!File.Exists(graph))
             throw new FaultException(new Fault(NetworkFaults.NetworkUnfit,
-                "The network's file has not come with the job.", "job.model.file", "Submit the job again."));
+                "The network file did not arrive with the job.", "job.model.file", "Submit the job again."));
         if (NetworkFile.Check(NetworkFile.ReadOutline(graph, file.Sha256), model) is { } untrue)
             throw new FaultException(untrue);
         var task = new RunnerJob(model.Network!, graph, source.Folders)
@@ -83,7 +83,7 @@ public sealed class HospitalTrainers : IAsyncDisposable
         yield return ProcessLimits.Describe(environment);
         if (environment.Gpus == 0 && !GpuPool.FindOnThisMachine().Cards.IsEmpty)
             yield return $"This machine has a GPU, but jobs in the environment '{environment.Name}' see none. To give "
-                + "them one, write gpus = 1 there.";
+                + "them one, set gpus = 1 there.";
         if (Sandbox.DescribeMissingIsolation(environment) is { } gap)
             yield return gap;
     }

@@ -50,7 +50,7 @@ internal sealed class OpenJobs : IAsyncDisposable
                 return _open[name] = open;
         }
         await open.StopAsync();
-        throw new OperationCanceledException("The node stops.");
+        throw new OperationCanceledException("The node is stopping.");
     }
 
     public async ValueTask DisposeAsync()

@@ -50,7 +50,7 @@ internal sealed class WorkFolderSweep : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _settings.Log($"The folders of old jobs cannot be deleted: {e.Message}");
+            _settings.Log($"Could not delete the folders of old jobs: {e.Message}");
         }
     }
 
@@ -67,7 +67,7 @@ internal sealed class WorkFolderSweep : IAsyncDisposable
         if (_settings.ConfirmTime(now).UtcDateTime - lastUse < KeptFor)
             return;
         _settings.Log(await UntrustedFiles.TryDeleteFolderAsync(folder)
-            ? $"The folder of an old job is deleted: {folder}."
-            : $"The folder of an old job cannot be deleted: {folder}. Delete it yourself.");
+            ? $"Deleted the folder of an old job: {folder}."
+            : $"Could not delete the folder of an old job: {folder}. Delete it manually.");
     }
 }

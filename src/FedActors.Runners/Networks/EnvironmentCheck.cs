@@ -35,7 +35,7 @@ public static class EnvironmentCheck
     /// <summary>The refusal of a job whose environment the node file lacks.</summary>
     public static Fault DescribeMissing(string name) => new(NetworkFaults.EnvironmentUnfit,
         $"This hospital has no Python environment '{name}'.", "job.model.environment",
-        $"Its operator declares it once, and restarts the node: node.hospital.environments.{name}.python = PATH.");
+        $"Its operator must declare it and restart the node: node.hospital.environments.{name}.python = PATH.");
 
     /// <exception cref="FaultException">FA-4151.</exception>
     internal static WorkerProcess Start(
@@ -51,7 +51,7 @@ public static class EnvironmentCheck
         catch (Exception e) when (e is Win32Exception or IOException or UnauthorizedAccessException)
         {
             gpus?.Dispose();
-            throw new FaultException(EnvironmentRules.Refuse(environment, $"Its process does not start: {e.Message}"));
+            throw new FaultException(EnvironmentRules.Refuse(environment, $"Its process did not start: {e.Message}"));
         }
     }
 

@@ -55,7 +55,7 @@ internal sealed class ImageReader(PythonEnvironment environment, ImmutableArray<
         if (reply.Error is null)
             return DecodedFile.FromPixels(pixels) with { Grid = reply.Grid };
         if (_logged.Add($"{image.Column} {reply.Error}"))
-            log($"Some rows are skipped because of their file in '{image.Column}'. "
+            log($"Some rows were skipped because of their file in '{image.Column}'. "
                 + $"{UntrustedText.Sanitize(reply.Error)}");
         var isKnown = Enum.TryParse(reply.Defect, out FileDefect defect) && defect != FileDefect.None;
         return DecodedFile.Skip(isKnown ? defect : FileDefect.Unreadable);
@@ -69,7 +69,7 @@ internal sealed class ImageReader(PythonEnvironment environment, ImmutableArray<
         var reply = await AskAsync(request, [probabilities], outputs: null, cancellationToken);
         if (reply.Error is not null)
             throw new FaultException(new Fault(NetworkFaults.RunnerFailed,
-                $"A predicted mask cannot be written. {UntrustedText.Sanitize(reply.Error)}", environment.Where,
+                $"A predicted mask could not be written. {UntrustedText.Sanitize(reply.Error)}", environment.Where,
                 "Check the machine's free memory."));
         return new MaskFile(reply.Body, reply.Extension == ".png" ? ".png" : ".nii.gz");
     }

@@ -247,12 +247,12 @@ public sealed class PythonRunner : INetworkRunner
         }
         // Check the shapes now. Otherwise the first block would fail after privacy budget has been charged.
         if (reply.Error is null && !_job.Network.ListSizes().SequenceEqual(reply.Sizes ?? []))
-            reply = reply with { Error = "Its graph has other inputs or outputs than the job describes." };
+            reply = reply with { Error = "Its graph's inputs or outputs differ from those that the job describes." };
         if (reply.Error is not null)
         {
             await EndProcessAsync();
             throw new FaultException(new Fault(NetworkFaults.NetworkRefused,
-                $"The runner refuses the network: {UntrustedText.Sanitize(reply.Error)}", "job.model.file",
+                $"The runner rejected the network: {UntrustedText.Sanitize(reply.Error)}", "job.model.file",
                 "Use a smaller network or smaller images, or export it with the hospitals' version of FedActors."));
         }
         _encodedLengths = reply.Encoded ?? [];
@@ -275,8 +275,8 @@ public sealed class PythonRunner : INetworkRunner
         }
         catch (WorkerException e)
         {
-            var fault = new Fault(NetworkFaults.RunnerFailed, $"The runner of the network {e.Message}.",
-                _environment.Where, "Check the machine's free memory, and the limits of the environment.");
+            var fault = new Fault(NetworkFaults.RunnerFailed, $"The network runner {e.Message}.",
+                _environment.Where, "Check the machine's free memory and the environment's limits.");
             _log($"{fault}");
             throw new HospitalFailedException(fault with { Where = "job.model" });
         }

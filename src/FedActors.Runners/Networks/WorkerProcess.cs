@@ -157,8 +157,8 @@ internal sealed class WorkerProcess : IAsyncDisposable
         if (_isOverLimit)
             return "used more memory or threads than its environment allows";
         return hasStalled
-            ? Invariant($"gave no answer for {_environment.Timeout.TotalSeconds:0} s")
-            : $"ended with code {_process.ExitCode}";
+            ? Invariant($"did not respond for {_environment.Timeout.TotalSeconds:0} s")
+            : $"exited with code {_process.ExitCode}";
     }
 
     private async Task WatchAsync()

@@ -145,7 +145,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         }
         catch (Exception e)
         {
-            log($"The figures of a model for this hospital's own patients are not kept: {e.GetType().Name}.");
+            log($"Could not save a model's metrics for this hospital's own patients: {e.GetType().Name}.");
         }
     }
 
@@ -156,7 +156,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         if (job.Privacy is { Mode: not PrivacyMode.Off, PatientId: not null } && !snapshot.HasPatientIds)
             throw new FaultException(new Fault(AnalysisFaults.HospitalUnfit,
                 $"The dataset '{job.Settings.Dataset}' does not say which rows belong to one patient.",
-                "job.privacy.patient-id", "Let the hospital's query return the column patient."));
+                "job.privacy.patient-id", "Make the hospital's query return the column patient."));
         var filter = RowFilter.Parse(job);
         var table = HospitalColumn.Add(snapshot.Table, run, [snapshot.HoldOut(share: 0) with { Hospital = hospital }]);
         // A pattern also declares columns that the query does not return.
@@ -194,7 +194,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            log($"Job {job.Name}: {finding.Text} The details are not kept: {e.GetType().Name}.");
+            log($"Job {job.Name}: {finding.Text} The details could not be saved: {e.GetType().Name}.");
         }
     }
 
@@ -208,7 +208,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            log($"The figures of {job} for this hospital's own patients are not kept: {e.GetType().Name}.");
+            log($"Could not save the metrics of {job} for this hospital's own patients: {e.GetType().Name}.");
         }
     }
 }

@@ -15,10 +15,12 @@ public static class EnvironmentRules
     internal static Fault? FindObstacle(PythonEnvironment environment, GpuPool gpus)
     {
         if (environment.FindPython() is null)
-            return Refuse(environment, "Its interpreter does not exist.", "Give the full path of a Python.");
+            return Refuse(environment, "Its interpreter does not exist.", "Specify the full path to a Python "
+                + "interpreter.");
         if (environment.RequiresSandbox && !Sandbox.IsAvailable)
             return Refuse(environment, "The machine has no working sandbox.",
-                "On Linux, install bubblewrap and allow user namespaces. Or set sandbox = optional there.");
+                "On Linux, install bubblewrap and allow user namespaces, or set sandbox = optional for this "
+                    + "environment.");
         var cards = gpus.Cards.Length;
         return environment.Gpus > cards
             ? Refuse(environment, $"It needs {environment.Gpus} GPUs, but the machine has {cards}.", "Lower gpus.")

@@ -38,16 +38,16 @@ internal static class ProcessLimits
     public static string Describe(PythonEnvironment environment)
     {
         if (!OperatingSystem.IsLinux())
-            return $"The node does not limit the memory and the processes of the environment '{environment.Name}'. "
-                + "It can do so only on Linux.";
-        var limits = $"The node ends a job's program in the environment '{environment.Name}' if it has more than "
+            return $"The node does not limit memory or processes in the environment '{environment.Name}', because it "
+                + "can do so only on Linux.";
+        var limits = $"The node stops a job's program in the environment '{environment.Name}' if it uses more than "
             + Invariant(
                 $"{ChooseMemory(environment) >> 20:#,0} MB of memory or {environment.Processes:#,0} processes and ")
             + "threads. It checks once a second, and does not limit disk space or GPU memory.";
         if (Sandbox.IsAvailable && File.Exists(Limiter) && !Environment.IsPrivilegedProcess)
             return limits;
-        return $"{limits} Between two checks, nothing limits the processes. For that, the node needs bubblewrap, "
-            + "prlimit and another user than root.";
+        return $"{limits} Between checks, nothing limits the number of processes; that would require bubblewrap, "
+            + "prlimit and a user other than root.";
     }
 
     /// <summary>FA-4057 if these processes exceed a limit; otherwise null.</summary>
@@ -62,8 +62,8 @@ internal static class ProcessLimits
         return null;
 
         Fault Report(string limit, string key) => new(DataFaults.TrainerOverLimit,
-            $"The node ended the script, because it had more than {limit}.", program.Where,
-            $"Let the script use smaller batches or fewer workers, or raise the environment's setting {key}.");
+            $"The node stopped the script because it used more than {limit}.", program.Where,
+            $"Use smaller batches or fewer workers in the script, or raise the environment's setting {key}.");
     }
 
     // The workers of a data loader share most of their memory. Mapped files do not count: the kernel can drop them.

@@ -44,12 +44,12 @@ internal static class Sandbox
     {
         if (!IsAvailable && !environment.RequiresSandbox)
             return $"Jobs in the environment '{environment.Name}' are not isolated, because bubblewrap (bwrap) is "
-                + "missing or does not work here. A script can use the network, and can read and change all that the "
-                + "node's user can: keys, privacy ledger, other patients.";
+                + "missing or does not work here. A script can use the network, and can read and change everything "
+                + "that the node's user can, including keys, the privacy ledger and other patients' data.";
         if (!IsAvailable || CanFilterSystemCalls.Value)
             return null;
-        var gap = $"The sandbox of the environment '{environment.Name}' filters no system calls, because seccomp does "
-            + "not work here.";
+        var gap = $"The sandbox of the environment '{environment.Name}' does not filter system calls, because seccomp "
+            + "does not work here.";
         return CanDisableNamespaces.Value ? gap : $"{gap} A script can also create user namespaces.";
     }
 

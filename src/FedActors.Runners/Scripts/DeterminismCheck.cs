@@ -80,10 +80,10 @@ public sealed class DeterminismCheck(ScriptTrainer trainer, int round, Action<st
             ? "The script remembers earlier tasks, for example in an optimizer, a scheduler or a generator that it "
                 + "creates before its loop. A node may restart a script between rounds, so the model would depend on "
                 + "other jobs. Create them in the loop, from task.round and task.seed, or save them in task.folder."
-            : "Two new processes differ too, so the script uses random numbers that task.seed does not decide. Seed "
+            : "Two new processes differ too, so the script uses random numbers that task.seed does not determine. Seed "
                 + "each generator with it. Until then, this check cannot tell whether it remembers earlier tasks.";
         warn(Invariant(
-            $"In a new process, the update of round {round} differed by {100 * difference / length:0.#} %. {cause}"));
+            $"In a new process, the update of round {round} differed by {100 * difference / length:0.#}%. {cause}"));
     }
 
     private async Task<double[]> RepeatAsync(TrainingTask task, CancellationToken cancellationToken)

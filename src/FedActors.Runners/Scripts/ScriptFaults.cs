@@ -26,8 +26,8 @@ internal sealed class ScriptFaults(ScriptWorkspace workspace, bool mayQuote)
         var what = $"The script {end} before it called fa.init.";
         if (mayQuote || Sandbox.IsAvailable)
             return new(AnalysisFaults.ScriptCannotStart, $"{what} {QuoteOutput(folder)}", Where,
-                "Correct the script, or list a missing file in model.files. A script has no network, and gets "
-                    + "patients only with a task. Packages come from the environment.");
+                "Correct the script, or list a missing file in model.files. A script has no network access and "
+                    + "receives patients only with a task. Packages come from the environment.");
         return new(AnalysisFaults.ScriptCannotStart, $"{what} Without a sandbox, its output stays at the hospital.",
             Where, "Ask its operator which packages the environment has.");
     }
@@ -35,16 +35,16 @@ internal sealed class ScriptFaults(ScriptWorkspace workspace, bool mayQuote)
     /// <summary>What the job's author learns of a failed task.</summary>
     public Fault DescribeForAuthor(Fault cause, ScriptTask task)
     {
-        var what = $"The script failed {(task.Round > 0 ? $"in round {task.Round}" : "in a test of the model")}.";
+        var what = $"The script failed {(task.Round > 0 ? $"in round {task.Round}" : "while evaluating the model")}.";
         return mayQuote
             ? cause with { What = $"{what} {cause.What}" }
             : new(cause.Number, $"{what} The details stay in this hospital's log.", Where,
-                "Ask its operator. 'fedactors simulate' shows the error, if your own data cause it too.");
+                "Ask its operator. 'fedactors simulate' shows the error if your own data cause it too.");
     }
 
     public Fault DescribeUnusableFolder(Exception cause) => new(DataFaults.TrainerFolderUnusable,
-        $"The folder of the script cannot be used: {cause.Message}", workspace.Folder,
-        "Check the space on the disk and the rights of the node's user. The file system must support Unix sockets.");
+        $"The script's folder cannot be used: {cause.Message}", workspace.Folder,
+        "Check the free disk space and the permissions of the node's user. The file system must support Unix sockets.");
 
     public Fault DescribeUnfitResult(Exception cause)
     {
@@ -52,14 +52,14 @@ internal sealed class ScriptFaults(ScriptWorkspace workspace, bool mayQuote)
             return new(DataFaults.TrainerResultUnfit, $"Its result does not fit. {cause.Message}", Where,
                 "Correct the script.");
         return new(DataFaults.TrainerResultUnfit,
-            "The script's weights have other names or shapes than the model, or are not finite, "
+            "The script's weights differ from the model's in name or shape or are not finite, "
                 + "or its predictions or metrics do not fit the job.",
             Where, "'fedactors simulate' says what does not fit.");
     }
 
     public Fault DescribeEarlyEnd(ScriptProcess process)
     {
-        var what = $"The script {process.ExitDescription} before it had a result.";
+        var what = $"The script {process.ExitDescription} before it produced a result.";
         return new(
             DataFaults.TrainerFailed, mayQuote ? $"{what} {QuoteOutput(workspace.Folder)}" : what, Where, ReadLog);
     }

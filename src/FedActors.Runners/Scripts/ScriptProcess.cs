@@ -59,7 +59,7 @@ internal sealed class ScriptProcess
         {
             try
             {
-                return $"ended with code {_process.ExitCode}";
+                return $"exited with code {_process.ExitCode}";
             }
             catch (InvalidOperationException)
             {

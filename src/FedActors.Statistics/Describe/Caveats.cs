@@ -7,9 +7,9 @@ namespace FedActors.Statistics.Describe;
 internal static class Caveats
 {
     private const string SeveralRecords =
-        "Some patients have several records. In a column of numbers, each patient counts once, with the mean of the "
-        + "records. In another column, a patient counts once for each value that the patient has, so shares can add up "
-        + "to more than 100 %.";
+        "Some patients have several records. In a numeric column, each patient counts once, with the mean of their "
+        + "records. In other columns, a patient counts once for each value that they have, so percentages can add up "
+        + "to more than 100%.";
 
     public static JobResult AddTo(JobResult result, PatientStatistics statistics)
     {
@@ -18,8 +18,8 @@ internal static class Caveats
         if (statistics.GroupsOverlap)
             result = result.Warn(DescribeFaults.DescriptionCaveat,
                 $"'{statistics.Target}' changes between the records of a "
-                + "patient, so a patient can be in several groups. A group with more records for each patient gets "
-                + "higher shares. To compare the groups, use one record of each patient.", statistics.Target);
+                + "patient, so a patient can be in several groups. A group with more records per patient gets "
+                + "higher percentages. To compare the groups, use one record per patient.", statistics.Target);
         if (statistics.LeftOut != 0)
             result = result.Warn(DescribeFaults.DescriptionCaveat,
                 "Some patients are not counted, because they have no usable value in "

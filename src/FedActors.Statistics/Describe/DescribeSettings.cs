@@ -10,13 +10,13 @@ namespace FedActors.Statistics.Describe;
 /// <summary>The keys of <c>analysis = describe</c>.</summary>
 public sealed record DescribeSettings : IListsColumns
 {
-    [Setting("The columns and variables to describe. Left out, or \"*\": all declared columns but the target.",
+    [Setting("The columns and variables to describe. If omitted or \"*\": all declared columns except the target.",
         Example = "[age, sex]", MayBeSection = true)]
     [Caption("Described columns", SettingText.Column)]
     public ImmutableArray<string> Inputs { get; init; } = [];
 
     [Setting("The column that divides the patients into groups: a boolean, a category with up to eight values, or "
-        + "hospital. Give either this or target.", Example = "arm")]
+        + "hospital. Specify either this or target.", Example = "arm")]
     [Caption("Grouped by", SettingText.Column)]
     public string? By { get; init; }
 
@@ -42,7 +42,7 @@ public sealed record DescribeSettings : IListsColumns
                 "Remove one of them.");
         if (by.Length == 0)
             throw SettingFault.Refuse(
-                InputFaults.ValueOutOfRange, "by", "The name of the column is empty.", "Name a column of the query.");
+                InputFaults.ValueOutOfRange, "by", "The column name is empty.", "Specify a column from the query.");
         return new TargetPlan { Column = by };
     }
 }

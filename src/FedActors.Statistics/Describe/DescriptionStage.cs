@@ -80,7 +80,7 @@ internal sealed class DescriptionStage(DescribedColumns inputs) : IAnalysis
         if (!counts.Losses.Any(loss => loss.Patients > 0 && loss.Rule.Reason == TargetRows.DescribeMissing(by)))
             return result;
         return result.Warn(AnalysisFaults.InputsChanged, $"Some patients have no value in '{by}'. They are left out "
-            + "of the whole table, also of its column for all patients. To describe them too, run the job without by "
+            + "of the whole table, including its column for all patients. To describe them too, run the job without by "
             + "or target.", by);
     }
 

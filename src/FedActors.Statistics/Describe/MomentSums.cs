@@ -40,7 +40,7 @@ public static class MomentSums
     {
         var parts = MultiWordEncoding.ReadExactly(totals[..Length]) ?? throw new FaultException(new Fault(
             AnalysisFaults.ScaleUnusable, "The values of a column are too large for an exact sum.", "job.inputs",
-            "Give the column a larger unit."));
+            "Express the column in a larger unit."));
         var sum = parts[0] + parts[1];
         var squares = (parts[2] + parts[3]) << MultiWordEncoding.FractionBits;
         var difference = count * squares - sum * sum;

@@ -35,7 +35,8 @@ internal sealed class NoisyDescription
         var dictionary = inputs.Context.Columns;
         _columns = [.. listed.Select(input => Bind(dictionary, input.Name))];
         if (_columns.IsEmpty)
-            throw SettingFault.Refuse(InputFaults.MissingKey, "inputs", "The job describes no column.", "List one.");
+            throw SettingFault.Refuse(InputFaults.MissingKey, "inputs", "The job describes no columns.", "List at "
+                + "least one.");
         _variables = inputs.Limits.Variables;
         var selection = inputs.SelectRows();
         selection.Event = null;
@@ -87,7 +88,7 @@ internal sealed class NoisyDescription
         by.Kind != ValueKind.Number && by.Levels.Length <= PatientStatistics.FindMaxClasses(by.Name)
             ? new NoisyColumn(by, Range: null)
             : throw SettingFault.Forbid(
-                "by", $"'{by.Name}' is no boolean, and no category of up to eight values");
+                "by", $"'{by.Name}' is neither a boolean nor a category with up to eight values");
 
     private RequiredSampleSize GetRequiredSampleSize(double noise)
     {
@@ -95,7 +96,7 @@ internal sealed class NoisyDescription
         var variance = noise * noise * _columns.Length;
         var patientsPerGroup = Math.Max(variance * (hasNumbers ? PatientsPerVariance : 2), 10 * Math.Sqrt(variance));
         return new RequiredSampleSize(
-            "for a noise that is smaller than the sampling error", Groups * patientsPerGroup, Events: 0);
+            "for the noise to be smaller than the sampling error", Groups * patientsPerGroup, Events: 0);
     }
 
     private JobResult Publish(AnalysisState state, JobResult result)
@@ -108,8 +109,8 @@ internal sealed class NoisyDescription
 
         result = _cohort.AddPatients(result, groups[0].Patients, events: null, groups[0].NoiseOfPatients)
             .Add(PatientsRow.Table.Write(table.Rows))
-            .Explain("Means, standard deviations and shares come from noisy sums, without rounding any value. Shares "
-                + "are of the patients with a value. Their 95 % intervals (delta method) include the noise. With "
+            .Explain("Means, standard deviations and percentages come from noisy sums, without rounding any value. "
+                + "Percentages exclude missing values. Their 95% intervals (delta method) include the noise. With "
                 + "differential privacy, there are no quartiles, and the groups were not tested.")
             .WithUnits(_columns.Select(
                 noisyColumn => KeyValuePair.Create(noisyColumn.Value.Column!.Name, noisyColumn.Value.Column.Unit)));

@@ -69,23 +69,25 @@ public sealed class TableOne(
     {
         result = AddRowsTo(result);
         var rounding = smallCounts.Minimum > 1 ? ", and come from the rounded counts" : "";
-        result = result.Explain("Means and standard deviations are exact. Shares are of the patients with a "
+        result = result.Explain("Means and standard deviations are exact. Percentages refer to the patients with a "
             + $"value{rounding}. {DescribeQuartiles()}");
         if (statistics.Records != statistics.Patients)
             result = result.Explain("A patient with several records counts once, with the mean of each number.");
         if (statistics.Groups.IsEmpty)
             return result;
         if (!HasTests)
-            return result.Explain("The groups were not tested: that needs two groups, and one row for each patient.");
+            return result.Explain("The groups were not tested, because that requires two groups and one row per "
+                + "patient.");
         foreach (var test in _comparisons.SelectMany(comparison => comparison.Tests))
             result = result.Add(test);
         var differences = DifferenceRow.Table.Write(_comparisons.Select(comparison => comparison.Difference));
         return WarnOfSparseTables(result).Add(differences)
             .Explain("Means were compared by Welch's test, and ranks by the Kruskal-Wallis test, in which values "
-                + "within a narrow range (a tenth of a standard deviation near the mean) count as tied. Shares were "
-                + "compared by the chi-square test; two by two with Yates's correction, and also by Fisher's exact "
+                + "within a narrow range (a tenth of a standard deviation near the mean) count as tied. Proportions "
+                + "were compared by the chi-square test; two-by-two tables with Yates's correction, and also by "
+                + "Fisher's exact "
                 + "test. Standardised differences (SMD) are absolute, and averaged over the pairs of groups. "
-                + "No p-value is adjusted for multiple tests.");
+                + "No p-value is adjusted for multiple testing.");
     }
 
     private JobResult WarnOfSparseTables(JobResult result)
@@ -95,7 +97,7 @@ public sealed class TableOne(
         if (sparse.Count == 0)
             return result;
         return result.Warn(AnalysisFaults.AssumptionDoubtful, "The chi-square test is only approximate for "
-            + Invariant($"'{string.Join("', '", sparse)}': a cell expects fewer than {MinExpected} patients."), sparse);
+            + Invariant($"'{string.Join("', '", sparse)}': a cell has an expected count below {MinExpected}."), sparse);
     }
 
     private string DescribeQuartiles()

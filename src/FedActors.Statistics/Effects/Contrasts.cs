@@ -26,8 +26,8 @@ internal sealed class Contrasts
 {
     private const int MaxContrasts = 50, CellsOfContrast = 5;
 
-    private const string Usage = "Add or subtract coefficients, each perhaps times a number: armB + 0.5 * armB:sexM. "
-        + "Put an unusual name between backticks.";
+    private const string Usage = "Add or subtract coefficients, each optionally multiplied by a number: armB + 0.5 * "
+        + "armB:sexM. Put an unusual name between backticks.";
 
     private readonly List<(string Name, List<Part> Parts)> _contrasts;
 
@@ -39,8 +39,8 @@ internal sealed class Contrasts
         if (contrasts.Length > MaxContrasts || !hasValidNames
             || contrasts.DistinctBy(contrast => contrast.Name).Count() < contrasts.Length)
             throw SettingFault.Refuse(
-                InputFaults.ValueOutOfRange, "contrasts", "The contrasts need other names, or are too many.",
-                $"Give up to {MaxContrasts} of them a name of letters, digits, '-' and '_'. The name all is taken.");
+                InputFaults.ValueOutOfRange, "contrasts", "The contrasts have invalid names, or there are too many.",
+                $"Give up to {MaxContrasts} of them a name of letters, digits, '-' and '_'. The name all is reserved.");
         _contrasts = [.. contrasts.Select(
             contrast => (contrast.Name,
                 ParseLinearCombination(
@@ -90,7 +90,7 @@ internal sealed class Contrasts
                 ("*", [var left, var right]) when ReadNumber(right) is { } multiplier =>
                     Expand(left, factor * multiplier),
                 ("/", [var left, var right]) when ReadNumber(right) is { } divisor => Expand(left, factor / divisor),
-                _ => throw source.Refuse(syntax, $"'{name}' is no coefficient.",
+                _ => throw source.Refuse(syntax, $"'{name}' is not a coefficient.",
                     $"{Usage} The coefficients are {TruncatedList.Quote([.. names])}."),
             };
         }

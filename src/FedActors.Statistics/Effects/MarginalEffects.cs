@@ -77,7 +77,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
             .Explain($"For each value of {Labels.Quote(treatment.Variable.Value)}, "
                 + "we averaged the model's predictions as if all "
                 + "patients had that value (standardisation). The intervals of means, differences and ratios come from "
-                + "the delta method, with the patients' other values as fixed.");
+                + "the delta method, with the patients' other values held fixed.");
     }
 
     private JobResult ExplainOffset(JobResult result)
@@ -86,7 +86,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
             return result;
         var offset = string.Join(" + ", main.Model.Formula.Offsets.Select(expression => expression.Name));
         return result.AddLabel(ResultRoles.Offset, offset).Explain("The mean of each arm keeps each patient's own "
-            + $"offset, {offset}. So it is no rate per unit of follow-up.");
+            + $"offset, {offset}, so it is not a rate per unit of follow-up.");
     }
 
     // A hospital without events has the risk 0 in every arm.

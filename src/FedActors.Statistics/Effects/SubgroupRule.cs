@@ -44,7 +44,7 @@ internal sealed class SubgroupRule(
     }
 
     private static ModelChanges LeaveOut(ModelChanges changes, Subgroup subgroup, string finding) => changes.Add(
-        new LeftOutTerm(Key, [subgroup.Name]), $"{finding} So '{subgroup.Name}' is left out of job.{Key}.");
+        new LeftOutTerm(Key, [subgroup.Name]), $"{finding} As a result, '{subgroup.Name}' is left out of job.{Key}.");
 
     // Null if no level has a small arm.
     private ModelChanges? LeaveOutLevels(ModelChanges changes, Subgroup subgroup, CohortCounts counts, int minimum)
@@ -59,10 +59,10 @@ internal sealed class SubgroupRule(
             + $"{TruncatedList.Quote(smallLevels)}.";
         if (smallLevels.Count == nonEmptyLevels.Count)
             return changes.Add(new LeftOutTerm(Key, [subgroup.Name]),
-                $"{finding} So '{subgroup.Name}' is left out of job.{Key}. {SmallCounts.Remedies}");
+                $"{finding} As a result, '{subgroup.Name}' is left out of job.{Key}. {SmallCounts.Remedies}");
         return changes.Add(
             new LeftOutLevels(Key, subgroup.Name, [.. smallLevels], nonEmptyLevels.Count - smallLevels.Count < 2),
-            $"{finding} So they have no estimate, and that subgroup's model and test leave their patients out. "
+            $"{finding} They therefore have no estimate, and that subgroup's model and test leave their patients out. "
             + SmallCounts.Remedies);
     }
 
@@ -82,7 +82,7 @@ internal sealed class SubgroupRule(
                 changes = changes.Add(
                     new LeftOutTerm(subgroup.OmittedTermsKey, [.. term.Variables.Select(variable => variable.Name)]),
                     $"In the model of '{subgroup.Name}', '{term.Name}' has a group of fewer than "
-                    + $"{minimum}. So the effects in that subgroup are not adjusted for it. {SmallCounts.Remedies}");
+                    + $"{minimum}, so the effects in that subgroup are not adjusted for it. {SmallCounts.Remedies}");
         }
         return changes;
     }

@@ -30,7 +30,7 @@ internal sealed class Subgroups
     public Subgroups(FormulaModel model, Treatment treatment, ImmutableArray<string> texts)
     {
         if (model.Formula.Terms.Any(term => term.Variables.Length > 1 && term.Variables.Contains(treatment.Variable)))
-            throw SettingFault.Forbid(Key, $"the formula has an interaction with '{treatment.Variable.Name}' already");
+            throw SettingFault.Forbid(Key, $"the formula already has an interaction with '{treatment.Variable.Name}'");
         if (!model.Formula.HasIntercept)
             throw SettingFault.Forbid(Key, "the formula has no intercept, so it does not compare the arms");
         if (texts.Length > MaxSubgroups)
@@ -68,8 +68,8 @@ internal sealed class Subgroups
     {
         if (_treatment.ListArms(counts).Length != 2)
             throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, Key,
-                $"Subgroups compare two arms, but '{_treatment.Arms.Name}' has another number of values.",
-                "Select two arms with a population, or join arms in a variable.");
+                $"Subgroups compare two arms, but '{_treatment.Arms.Name}' does not have exactly two values.",
+                "Select two arms with a population, or merge arms in a variable.");
     }
 
     /// <param name="usesLikelihoodRatio">Whether likelihood ratios test the interactions, and not Wald's tests.</param>
@@ -143,8 +143,8 @@ internal sealed class Subgroups
         return result.Add(SubgroupRow.Table.Write(rows)).Explain(
             $"For each subgroup, we added it and its interaction with {Labels.Quote(_treatment.Variable.Value)} "
             + "to the model. Each such model used the analysed patients who have a value in its subgroup. "
-            + $"The interactions have {(hasReducedFits ? "likelihood-ratio" : "Wald")} tests, without a correction for "
-            + "their number.");
+            + $"The interactions have {(hasReducedFits ? "likelihood-ratio" : "Wald")} tests, without correction for "
+            + "multiple testing.");
 
         JobResult.Term Estimate(Estimates fit, int column, string name)
         {
@@ -162,7 +162,7 @@ internal sealed class Subgroups
         if (lacksEstimate)
             result = result.Warn(AnalysisFaults.EstimateMissing,
                 $"A level of '{variable.Name}' has no estimate. One "
-                + "of its arms has no patients or no events, or only events. Join that level with another.",
+                + "of its arms has no patients or no events, or only events. Merge that level with another.",
                 variable.Name);
         return result;
     }

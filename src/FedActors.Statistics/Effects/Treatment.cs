@@ -24,7 +24,7 @@ internal sealed class Treatment
         var formula = model.Formula;
         Variable = formula.Variables.FirstOrDefault(variable => IsNamed(variable, name) && variable.Spline is null)
             ?? throw SettingFault.Refuse(
-                InputFaults.UnknownName, Key, UntrustedText.Sanitize($"'{name}' is no term of the formula."),
+                InputFaults.UnknownName, Key, UntrustedText.Sanitize($"'{name}' is not a term of the formula."),
                 $"Write one of: {string.Join(", ", formula.Variables.Select(variable => variable.Name))}.");
         var others = formula.Inputs.Where(input => !ReferenceEquals(input, Variable.Value));
         if (others.FirstOrDefault(input => input.Columns.Intersect(Variable.Value.Columns).Any()) is { } other)

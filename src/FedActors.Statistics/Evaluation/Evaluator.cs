@@ -205,9 +205,10 @@ public abstract class Evaluator
     private static void RequireFinite(Predictions rows)
     {
         if (!TensorPrimitives.IsFiniteAll(rows.Values.Span))
-            throw new FaultException(new Fault(JobFaults.NotFinite, "The model's answers are not finite.", "job.model",
+            throw new FaultException(new Fault(JobFaults.NotFinite, "The model's predictions are not "
+                + "finite.", "job.model",
                 "Its weights or inputs are too large. Check the scale of the inputs, and declare placeholders such as "
-                    + "999999 as missing. If a training has diverged, take shorter steps."));
+                    + "999999 as missing. If training diverged, take smaller steps."));
     }
 
     /// <param name="Predicted">The mean prediction.</param>

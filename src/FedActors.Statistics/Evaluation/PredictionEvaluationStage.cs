@@ -32,7 +32,7 @@ public sealed class PredictionEvaluationStage(
     public MaxVectorLengths MaxVectorLengths { get; init; } = EvaluationQuestion.GetMaxVectorLengths(new TargetPlan());
 
     /// <summary>Begins the warning if there is an obstacle.</summary>
-    public string Refusal { get; init; } = "The model was not tested.";
+    public string Refusal { get; init; } = "The model was not evaluated.";
 
     /// <summary>Advice if an outcome has no patient.</summary>
     public string MorePatients { get; init; } = "Select more patients.";
@@ -71,8 +71,8 @@ public sealed class PredictionEvaluationStage(
         if (evaluator.RankedOutputs > 0)
             result = AddPairs(result, CreateQuestion(state).ReadPairs(sums));
         if (!model.IsHeldOut)
-            result = result.Warn(AnalysisFaults.MetricsTooGood, "No hospital holds patients out. "
-                + "The hospitals' own test uses training patients, so it looks too good.");
+            result = result.Warn(AnalysisFaults.MetricsTooGood, "No hospital holds patients out, "
+                + "so the hospitals' own evaluation uses training patients and is optimistic.");
         result = InvertedScoreCheck.Report(result, sums, model.Goal);
         if (sums.OtherOutcomes > 0)
             result = result.Warn(AnalysisFaults.ModelDoubtful, "The outcomes that the script sent are not the values "
@@ -85,17 +85,18 @@ public sealed class PredictionEvaluationStage(
     {
         var metrics = result.Metrics!;
         result = result.WithMetrics(metrics with { AurocWithinHospitals = pairs.Auroc }).Explain(
-            "The AUROC within hospitals compares only patients of the same hospital. It is the mean of the "
+            "The AUROC within hospitals compares only patients at the same hospital. It is the mean of the "
             + "hospitals' AUROCs, weighted by their cases.");
         var mixed = (metrics.Auroc ?? metrics.MacroAuroc)!.Value;
         if (double.IsNaN(pairs.Auroc))
             return result.Warn(EvaluationFaults.AurocRewardsHospitals, "No hospital has test patients with different "
-                + "outcomes. So the AUROC only measures how well the model tells the hospitals apart.");
+                + "outcomes, so the AUROC only measures how well the model tells the hospitals apart.");
         if (!pairs.IsFarBelow(mixed))
             return result;
         return result.Warn(EvaluationFaults.AurocRewardsHospitals, "The AUROC over all hospitals is much higher than "
-            + "the AUROC within hospitals. A part of it comes from telling the hospitals apart, which helps no doctor "
-            + "at one of them. Report the AUROC within hospitals, and test the model at a hospital that took no part.");
+            + "the AUROC within hospitals. Part of it comes from telling the hospitals apart, which does not help a "
+            + "doctor at any one of them. Report the AUROC within hospitals, and evaluate the model at a hospital that "
+            + "did not take part.");
     }
 
     private EvaluationQuestion CreateQuestion(AnalysisState state)

@@ -25,7 +25,7 @@ public sealed class CoxFamily : RegressionFamily
         var outcome = SurvivalOutcome.Bind(formula);
         if (outcome.Event.Levels.Length > 2)
             throw formula.Refuse($"'{outcome.Event.Name}' has several causes, but the model has one event.",
-                $"For the hazard of one cause, write {outcome.Event.Name} == VALUE in Surv(). Or set family = "
+                $"For the hazard of one cause, write {outcome.Event.Name} == VALUE in Surv(), or set family = "
                     + "fine-gray.");
         return outcome;
     }

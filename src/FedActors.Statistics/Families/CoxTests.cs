@@ -50,7 +50,7 @@ internal sealed class CoxTests(FinishedFit finished)
         var trend = TimeTrend.Read(Estimates.Fit.Final!.Diagnostics, Method.Columns);
         if (trend.EventsAtZero > 0)
             return result.Warn(AnalysisFaults.EstimateMissing, "Proportional hazards were not tested, because some "
-                + "events have the time 0, which has no logarithm. Add 1 to all times. A formula can say "
+                + "events have time 0, which has no logarithm. Add 1 to all times. A formula can say "
                 + "Surv(days + 1, died).");
         return AddProportionalHazards(result, trend);
     }
@@ -91,7 +91,7 @@ internal sealed class CoxTests(FinishedFit finished)
             return result;
         return result.Warn(AnalysisFaults.AssumptionDoubtful, "The hazards do not look proportional (p = "
             + $"{NumberText.Of(overall.P, 2)}). A hazard ratio is then an average over time. The tests name the terms. "
-            + "A formula can put such a term into strata().");
+            + "You can put such a term into strata() in the formula.");
 
         ResultTest Test(string name, int[] columns) =>
             Significance.TestAllZero(

@@ -35,7 +35,7 @@ internal sealed class FamilyCatalog
             return family;
 
         // An officer reads this fault. A stranger must not write sentences into it.
-        var quoted = HospitalId.IsPlain(name) ? $"'{name}'" : "that the job names";
+        var quoted = HospitalId.IsPlain(name) ? $"'{name}'" : "that the job specifies";
         throw SettingFault.Refuse(InputFaults.UnknownKey, "family", $"This node does not know the family {quoted}.",
             $"Update the node, or write one of: {string.Join(", ", Names)}.");
     }

@@ -34,7 +34,7 @@ internal sealed class FineGrayFamily : RegressionFamily
         var cause = status.Levels.IndexOf(keys.Etype ?? "");
         if (cause < 1)
             throw SettingFault.Refuse(keys.Etype is null ? InputFaults.MissingKey : InputFaults.UnknownName, "etype",
-                $"The job names no cause of '{status.Name}'. Its first value means censored.",
+                $"The job specifies no cause of '{status.Name}'. Its first value means censored.",
                 $"Write etype with one of: {string.Join(", ", status.Levels.Skip(1))}.");
         var name = $"{status.Name} == {Syntax.QuoteText(keys.Etype!)}";
         var causeOutcome = outcome with { Event = status.ToCondition(level => level == cause) with { Name = name } };
@@ -74,7 +74,7 @@ internal sealed class Subdistribution(
     public override IEnumerable<string> Describe(Design design) =>
     [
         $"The event is the value {status.Levels[cause]} of {Labels.Quote(status)}. The value {status.Levels[0]} means "
-            + "censored, and all other values compete. Each hospital estimated its own distribution of censoring.",
+            + "censored, and all other values compete. Each hospital estimated its own censoring distribution.",
         .. base.Describe(design),
     ];
 

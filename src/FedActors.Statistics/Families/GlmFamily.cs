@@ -9,11 +9,12 @@ namespace FedActors.Statistics.Families;
 public sealed record OutcomeRule(Func<double, bool> Allows, string Complaint, string Fix)
 {
     /// <summary>0 and 1, a condition, or a category of two values. The mean is a risk.</summary>
-    public static OutcomeRule Binary { get; } = new(value => value is 0 or 1, "has other values than 0 and 1",
-        "Say which values count, as in I(stage >= 3), or choose another family.");
+    public static OutcomeRule Binary { get; } = new(value => value is 0 or 1, "has values other than 0 and 1",
+        "Specify which values count, as in I(stage >= 3), or choose another family.");
 
     public static OutcomeRule Counts { get; } = new(value => value >= 0 && double.IsInteger(value),
-        "is not a count for every patient", "Counts are whole numbers from 0 on. For a rate, add offset(log(time)).");
+        "is not a count for every patient", "Counts are non-negative whole numbers. For a rate, add "
+            + "offset(log(time)).");
 }
 
 /// <summary>A generalised linear model. A distribution and a few words make a family with all usual options.</summary>

@@ -45,8 +45,8 @@ internal sealed class NegativeBinomialFamily : GlmFamily
         public override IEnumerable<string> ListConcerns(FinishedFit finished)
         {
             if (FindTheta(finished) is null)
-                yield return "The counts vary no more than Poisson's, so theta is infinite. The result is that of a "
-                    + "Poisson regression.";
+                yield return "The counts vary no more than Poisson counts, so theta is infinite. The result is that of "
+                    + "a Poisson regression.";
         }
 
         protected override IEnumerable<StatisticRow> ListDeviances(FinishedFit finished) =>

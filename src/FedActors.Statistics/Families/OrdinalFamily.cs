@@ -60,8 +60,7 @@ internal sealed class OrdinalSpec(Formula formula) : CategoricalSpec(formula, is
     [
         $"The order of the outcome is "
             + $"{string.Join(" < ", ListClasses(design).Select(level => Outcome.Levels[level]))}. An odds ratio above "
-            + "1 means a later value. The model assumes the same odds ratio at each threshold, and nothing has tested "
-            + "that.",
+            + "1 means a later value. The model assumes the same odds ratio at each threshold, which was not tested.",
         .. base.Describe(design),
     ];
 

@@ -33,7 +33,7 @@ internal sealed class PoissonFamily : GlmFamily, IProvenWithNoise
     {
         var range = NoisyCohort.RequireRange(model.Outcome, "formula");
         if (range.Low < 0)
-            throw model.Formula.Refuse($"The outcome '{model.Outcome.Name}' can be below 0, so it is no count.",
+            throw model.Formula.Refuse($"The outcome '{model.Outcome.Name}' can be below 0, so it is not a count.",
                 "Declare its minimum as 0, or choose another family.");
         return new NoisyGlm.Counts(range);
     }
@@ -48,7 +48,8 @@ internal sealed class PoissonFamily : GlmFamily, IProvenWithNoise
         var unit = finished.Method.Weights == WeightKind.Frequency ? 1 : finished.Fit.Moments!.MeanWeight;
         var dispersion = GlmTotals.Read(finished.Fit.Final!).Pearson / unit / degreesOfFreedom;
         return dispersion > MaxDispersion
-            ? $"The counts vary {NumberText.Of(dispersion, 3)} times as much as Poisson's, so the errors are too small."
+            ? $"The counts vary {NumberText.Of(dispersion, 3)} times as much as Poisson counts, so the standard errors "
+                + "are too small."
             : null;
     }
 
@@ -57,7 +58,7 @@ internal sealed class PoissonFamily : GlmFamily, IProvenWithNoise
         var degreesOfFreedom = finished.Estimates.ResidualDf - finished.Estimates.HospitalDf;
         return DescribeDispersion(finished, degreesOfFreedom) is { } concern
             ? $"{concern} A random intercept does not allow for that. For a term that varies within hospitals, a "
-                + "negative binomial model with own intercepts does."
+                + "negative binomial model with an intercept for each hospital does."
             : null;
     }
 

@@ -76,7 +76,7 @@ internal sealed class LinearMixedSpec(GlmFamily family, Formula formula, bool is
     [
         .. base.Describe(design),
         $"The variances were estimated by {(isRestricted ? "restricted " : "")}maximum likelihood. The degrees of "
-            + "freedom count hospitals for a term that varies within none, and else patients (between-within).",
+            + "freedom count hospitals for a term that varies within none, and patients otherwise (between-within).",
     ];
 
     protected override double EstimateInterceptSd(FinishedFit finished) =>
@@ -117,7 +117,7 @@ internal sealed class QuadratureSpec(
     [
         .. base.Describe(design),
         $"The likelihood was integrated by adaptive Gauss-Hermite quadrature with nAGQ = {Points}. A ratio compares "
-            + "patients of the same hospital.",
+            + "patients at the same hospital.",
     ];
 
     protected override double EstimateInterceptSd(FinishedFit finished) =>

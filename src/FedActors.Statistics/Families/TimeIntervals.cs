@@ -97,7 +97,7 @@ internal sealed class TimeIntervals
     {
         if (counts.Read(Variable).Last(patients => patients > 0) >= minimum)
             return before;
-        return before.Add(new LeftOutTerm(Key, [Name]), $"Fewer than {minimum} patients reach the last '{Name}'. So "
+        return before.Add(new LeftOutTerm(Key, [Name]), $"Fewer than {minimum} patients reach the last '{Name}', so "
             + "the baseline hazard has only one interval. List fewer late times, or ask for minimum-count = 1 in the "
             + "study.");
     }

@@ -18,6 +18,6 @@ public static class EventsPerVariableRule
             return;
         throw new FaultException(new Fault(JobFaults.TableTooLarge,
             $"The model has {coefficients} coefficients, but the job has fewer than {patientsPerCoefficient} "
-            + "patients for each.", where, "Use fewer terms, or select more patients."));
+            + "patients per coefficient.", where, "Use fewer terms, or select more patients."));
     }
 }

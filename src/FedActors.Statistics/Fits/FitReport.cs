@@ -49,7 +49,7 @@ internal sealed class FitReport(Estimates estimates, string[] names, FitRemedies
     private IEnumerable<string> DescribePenalty()
     {
         if (estimates.IsPenalised)
-            yield return $"A ridge penalty (l2 = {NumberText.Of(Method.L2)}) pulls the coefficients towards 0. So "
+            yield return $"A ridge penalty (l2 = {NumberText.Of(Method.L2)}) pulls the coefficients towards 0, so "
                 + "there are no p-values, and intervals are approximate. To turn the penalty off, "
                 + $"set {remedies.PenaltyKey} = 0.";
     }
@@ -57,7 +57,7 @@ internal sealed class FitReport(Estimates estimates, string[] names, FitRemedies
     private IEnumerable<string> DescribeErrors()
     {
         if (estimates.Converged is null)
-            yield return "Nothing has shown that the model is the best fit, so the coefficients have no intervals.";
+            yield return "The model was not shown to be the best fit, so the coefficients have no intervals.";
         else if (Method.Objective.IsWide)
             yield return $"A model with more than {Derivatives.MaxForHessian} parameters has no standard errors.";
         if (!estimates.HasStandardErrors)
@@ -75,8 +75,8 @@ internal sealed class FitReport(Estimates estimates, string[] names, FitRemedies
             yield break;
         var hasPValues = Status != FitStatus.Given || estimates.IsConverged;
         var subject = hasPValues && !estimates.IsPenalised ? "intervals and two-sided p-values" : "intervals";
-        var reference = Method.Likelihood.HasDispersion ? "use Student's t" : "are Wald's";
-        yield return $"The 95 % {subject} {reference}.";
+        var reference = Method.Likelihood.HasDispersion ? "use Student's t" : "use the Wald method";
+        yield return $"The 95% {subject} {reference}.";
     }
 
     private JobResult WarnOfConvergence(JobResult result)
@@ -92,17 +92,17 @@ internal sealed class FitReport(Estimates estimates, string[] names, FitRemedies
                 + $"patients is predicted perfectly. {remedies.Separation}", ListTerms(estimates.IsInfinite));
         if (Status == FitStatus.Unfinished)
             return result.Warn(RegressionFaults.NotConverged,
-                $"The fit has not converged in {estimates.Search.Sums} steps, so it has no estimates. "
+                $"The fit did not converge in {estimates.Search.Sums} steps, so it has no estimates. "
                 + remedies.Unfinished);
         if (estimates.Converged is null)
             return result.Warn(RegressionFaults.ConvergenceUnknown,
-                "Nothing has shown that the training has converged. An unfinished fit can give a large coefficient to "
-                + "an input without any effect, above all with a rare outcome or skewed inputs. Do not publish the "
-                + "coefficients as effects. That needs training.algorithm = newton, without differential privacy.");
+                "Training was not shown to have converged. An unfinished fit can give a large coefficient to "
+                + "an input without any effect, especially with a rare outcome or skewed inputs. Do not publish the "
+                + "coefficients as effects; that requires training.algorithm = newton, without differential privacy.");
         if (estimates.IsConverged)
             return result;
         return result.Warn(RegressionFaults.NotConverged,
-            $"The training has not converged: a coefficient lies about {NumberText.Of(estimates.Distance, 2)} "
+            $"Training did not converge: a coefficient is about {NumberText.Of(estimates.Distance, 2)} "
             + "standard errors from the best fit. To publish coefficients, set training.algorithm = newton.");
     }
 
@@ -113,26 +113,26 @@ internal sealed class FitReport(Estimates estimates, string[] names, FitRemedies
         if (estimates is { IsPenalised: true, IsConverged: true }
             && estimates.ListBoundedOnlyByPenalty() is [_, ..] penaltyBound)
             result = result.Warn(RegressionFaults.PenaltyDecides,
-                $"The penalty decides the size of {QuoteTerms(penaltyBound.Contains)}. "
+                $"The penalty determines the size of {QuoteTerms(penaltyBound.Contains)}. "
                 + "Possible causes are separation, few "
                 + "patients, or inputs that resemble each other. Do not publish these coefficients as effects.",
                 ListTerms(penaltyBound.Contains));
         if (Method.Objective.IsWide && !estimates.IsPenalised)
             result = result.Warn(RegressionFaults.TooWideToCheck,
-                $"The model has more than {Derivatives.MaxForHessian} parameters and no penalty. Nothing has checked "
-                + "whether several inputs together repeat another one or predict the outcome perfectly. Use fewer "
-                + $"inputs, or set {remedies.PenaltyKey} above 0.");
+                $"The model has more than {Derivatives.MaxForHessian} parameters and no penalty, and was not checked "
+                + "for inputs that together duplicate another one or predict the outcome perfectly. Use fewer inputs, "
+                + $"or set {remedies.PenaltyKey} above 0.");
         return result;
     }
 
     private string ExplainAliased()
     {
         var hasStrata = Method.Likelihood.Intercept == InterceptKind.EachHospital;
-        var constantClause = hasStrata ? "varies within no stratum" : "never varies";
+        var constantClause = hasStrata ? "does not vary within any stratum" : "never varies";
         var consequence = estimates.IsPenalised || Status == FitStatus.Given
-            ? "Terms that repeat each other share their effect."
+            ? "Terms that duplicate each other share their effect."
             : "The fit leaves such a term out.";
-        return $"These terms are aliased: {QuoteTerms(estimates.IsAliased)}. Each follows from earlier ones, "
+        return $"These terms are aliased: {QuoteTerms(estimates.IsAliased)}. Each is determined by earlier ones, "
             + $"or {constantClause}. "
             + consequence;
     }

@@ -65,7 +65,7 @@ public sealed class Minimiser(Objective objective, int maxSums)
         if (sums is null)
             throw CreateScaleFault("large");
         if (sums.Rows == 0)
-            throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "No patient is left to train on.",
+            throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "No patients are left to train on.",
                 "job.target", "Check the job's filter, and that the target has values."));
         double[] curvatures = [.. state.Point.Select((_, i) => sums.ReadCurvature(i, i))];
         if (curvatures.Append(sums.Loss).Any(number => number > 0 && number < MultiWordEncoding.MinExact))
@@ -212,5 +212,5 @@ public sealed class Minimiser(Objective objective, int maxSums)
     /// <summary>FA-4063.</summary>
     public static FaultException CreateScaleFault(string size) => new(new Fault(AnalysisFaults.ScaleUnusable,
         $"After scaling, an input or the target is too {size} for an exact sum.", "job.inputs",
-        "Use other units, as in I(count / 1e9). Check the offset, and any centre and scale of the target."));
+        "Use different units, as in I(count / 1e9). Check the offset, and any centre and scale of the target."));
 }

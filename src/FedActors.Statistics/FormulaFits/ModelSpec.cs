@@ -105,7 +105,7 @@ public abstract class ModelSpec(Formula formula)
         selection.Count(new Grouping(key, new Variable(Outcome))
         {
             Role = IsMain ? GroupRole.Outcome : GroupRole.Term,
-            Consequence = $"So the job does without job.{key}.",
+            Consequence = $"The job therefore ignores job.{key}.",
         });
     }
 
@@ -152,7 +152,7 @@ public abstract class ModelSpec(Formula formula)
         if (Survival?.Start is { } start)
             yield return $"A row is at risk only after {Labels.Quote(start)}.";
         if (Formula.HasHospitalStrata && !Allows(ModelOptions.Strata))
-            yield return "Each hospital has a fixed intercept of its own, which stayed at that hospital.";
+            yield return "Each hospital has its own fixed intercept, which stayed at that hospital.";
     }
 
     /// <summary>Sentences about the outcome, for the methods of any fit.</summary>

@@ -186,8 +186,8 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
         if (searches[0].Sums < MaxCategoricalIterations)
             return chains with { Searches = searches };
         throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "mice",
-            $"The model that imputes '{plan.GetTargetName(column)}' has not converged.",
-            "Look for extreme values in the other columns. Or add this column to the list mice.complete.");
+            $"The model that imputes '{plan.GetTargetName(column)}' did not converge.",
+            "Look for extreme values in the other columns, or add this column to the list mice.complete.");
     }
 
     private SumStep CreateMomentsStep(AnalysisState state)

@@ -99,7 +99,7 @@ internal sealed class ImputationPlan
     public static ImputationPlan Bind(FormulaModel model, MiceSettings settings)
     {
         if (model.Survival?.Start is not null)
-            throw SettingFault.Forbid(Key, "the imputation knows no entry times");
+            throw SettingFault.Forbid(Key, "the imputation does not support entry times");
         var plan = new ImputationPlan(model, settings);
         if (plan.Targets.IsEmpty && plan.IsOriginalJob && settings.Complete.IsEmpty)
             throw SettingFault.Forbid(Key, "the formula has no column to impute");
@@ -138,7 +138,7 @@ internal sealed class ImputationPlan
         {
             var grouping = new Grouping(Key, new Variable(value))
             {
-                Consequence = $"So job.{Key} neither imputes '{value.Name}', nor predicts from it.",
+                Consequence = $"As a result, job.{Key} neither imputes '{value.Name}' nor predicts from it.",
             };
             // Only a level of the model itself loses its patients: no stratum, auxiliary column or joined level.
             if (Model.Formula.Terms.SelectMany(term => term.Variables).Any(variable => variable.Name == value.Name))

@@ -39,8 +39,8 @@ internal sealed class ImputationWarnings(
     {
         var losses = counts.Losses.Where(loss => loss.Patients > 0).Select(loss => loss.Rule).ToList();
         if (Incomplete.Count == 0)
-            yield return "Nothing was imputed, because no analysed patient has a missing value. So this is an analysis "
-                + "of complete cases.";
+            yield return "Nothing was imputed, because no analysed patient has a missing value. This is therefore a "
+                + "complete-case analysis.";
         if (losses.Count == 0)
             yield break;
         var reasons = string.Join("; ", losses.Select(rule => rule.Reason));
@@ -53,7 +53,7 @@ internal sealed class ImputationWarnings(
     private string AdviseOnOutcome()
     {
         if (plan.Model.Survival is not null)
-            return " The job imputes no time and no event. Censor a lost patient at her last visit.";
+            return " The job does not impute times or events. Censor a patient lost to follow-up at their last visit.";
         return plan.Settings.Auxiliary.IsEmpty
             ? " To impute the outcome too, list columns that predict it in mice.auxiliary, such as an earlier visit."
             : "";
@@ -68,8 +68,8 @@ internal sealed class ImputationWarnings(
             .Where(term => term.Variables.SelectMany(item => item.Value.Columns).Intersect(incomplete).Any())
             .Where(term => term.Variables.Length > 1 || IsCurved(term.Variables[0]));
         if (curved.Select(term => term.Name).ToArray() is [_, ..] terms)
-            yield return $"The imputation knows no interactions and no curves. So it weakens those of "
-                + $"{TruncatedList.Quote(terms)}. Compare the result with that of the complete cases.";
+            yield return $"The imputation does not model interactions or curves, so it weakens those of "
+                + $"{TruncatedList.Quote(terms)}. Compare the result with a complete-case analysis.";
 
         bool IsCurved(Variable variable)
         {
@@ -92,7 +92,7 @@ internal sealed class ImputationWarnings(
             var value = plan.FindScale(target)?.Value ?? plan.Targets[target];
             var advice = skewness > 0 && ProposeLogarithm(value) is { } logarithm
                 ? $"If its logarithm suits the question, write {logarithm} in its place."
-                : "Compare the result with that of the complete cases.";
+                : "Compare the result with a complete-case analysis.";
             yield return Invariant($"'{value.Name}' is skewed (skewness beyond {MaxSkewness}), but its imputed values ")
                 + $"have normal errors. This can bias the result. {advice}";
         }
@@ -102,17 +102,18 @@ internal sealed class ImputationWarnings(
     {
         if (aliased.Length > 0)
             yield return $"Among the patients who have {TruncatedList.Quote([.. aliased.Select(plan.GetTargetName)])}, "
-                + "a predictor never varies or repeats others. If that is not so for those with a missing value, "
+                + "a predictor never varies or duplicates others. If that is not so for those with a missing value, "
                 + "nothing in the data says what it is.";
         var donors = Incomplete.Where(plan.UsesPredictiveMeanMatching).Select(k => counts.Used - _missing[k]);
         if (donors.Any(patients => patients < EnoughDonors * counts.HospitalsWithPatients))
             yield return $"The hospitals have fewer than {EnoughDonors} patients with an outcome on average. A missing "
-                + "count is that of a similar patient at the same hospital, so the imputation can weaken the effects.";
+                + "count is taken from a similar patient at the same hospital, so the imputation can weaken the "
+                + "effects.";
         if (Incomplete.Count > 1 && plan.Settings.Maxit < EnoughCycles)
-            yield return $"The imputation may not have settled. Raise mice.maxit to at least {EnoughCycles}.";
+            yield return $"The imputation may not have converged. Raise mice.maxit to at least {EnoughCycles}.";
         if (plan.Settings.M < ImputationsForAll * largestShare)
             yield return Invariant(
-                $"Missing values cause up to {100 * largestShare:0} % of a coefficient's variance, so chance ")
+                $"Missing values cause up to {100 * largestShare:0}% of a coefficient's variance, so chance ")
                 + Invariant(
                     $"affects the result. Raise mice.m to at least {Math.Ceiling(ImputationsForAll * largestShare)}.");
     }

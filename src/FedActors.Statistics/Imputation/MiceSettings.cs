@@ -11,12 +11,13 @@ public sealed record MiceSettings
     [Caption("Imputations")]
     public int M { get; init; } = 50;
 
-    [Setting("The cycles through the columns with missing values. One such column needs only one.", Minimum =
+    [Setting("The number of cycles through the columns with missing values. With only one such column, one is "
+        + "enough.", Minimum =
         1, Maximum = 50)]
     [Caption("Cycles per imputation")]
     public int Maxit { get; init; } = 10;
 
-    [Setting("Further columns that help to predict the missing values. With them, the job also imputes the outcome, "
+    [Setting("Additional columns that help to predict the missing values. With them, the job also imputes the outcome, "
         + "unless that is a survival time.", Example = "[crp]")]
     [Caption("The imputation also reads", SettingText.Expression)]
     public ImmutableArray<string> Auxiliary { get; init; } = [];

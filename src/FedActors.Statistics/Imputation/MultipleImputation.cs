@@ -113,21 +113,21 @@ internal sealed class MultipleImputation
         var outcome = _plan.Model.Survival is null ? "the outcome" : "the event, each hospital's Nelson-Aalen estimate";
         var auxiliary = _plan.Settings.Auxiliary.IsEmpty ? "" : $", with {string.Join(", ", _plan.Settings.Auxiliary)}";
         yield return $"Missing values were imputed {Imputations} times by chained equations, in {cycles} "
-            + $"{(cycles == 1 ? "cycle" : "cycles")}, assuming that they are missing at random. Any number had a "
-            + $"Bayesian linear model, and any category a logistic one. The predictors were {outcome} and all columns "
-            + $"of the formula{auxiliary}. Imputed values stayed at their hospital.";
+            + $"{(cycles == 1 ? "cycle" : "cycles")}, assuming that they are missing at random. Numeric columns used a "
+            + $"Bayesian linear model, and categories a logistic one. The predictors were {outcome} and all columns of "
+            + $"the formula{auxiliary}. Imputed values stayed at their hospital.";
         if (_plan.HasHospitalIntercepts)
-            yield return "In these models, each hospital had an intercept of its own, with a weak normal prior.";
+            yield return "In these models, each hospital had its own intercept, with a weak normal prior.";
         if (incomplete.Select(_plan.FindScale).OfType<InvertibleTransform>().ToList() is [_, ..] scales)
             yield return $"We imputed on these scales: "
                 + $"{string.Join(", ", scales.Select(transform => transform.Value.Name))}.";
         yield return incomplete.Exists(_plan.IsOutcome)
             ? "We imputed the outcome too. Any count of events includes only observed ones."
-            : "We imputed no outcome.";
+            : "We did not impute the outcome.";
         if (incomplete.Exists(_plan.UsesPredictiveMeanMatching))
             yield return "The outcome was imputed by predictive mean matching, with donors from the same hospital. A "
                 + $"hospital with fewer than {MatchingDonors.Min} donors rounded the draws of the linear model.";
-        yield return "Rubin's rules pooled the estimates. The 95 % intervals and two-sided p-values use Student's t, "
-            + "with the degrees of freedom of Barnard and Rubin. Each term has the joint test D1.";
+        yield return "Estimates were pooled by Rubin's rules. The 95% intervals and two-sided p-values use Student's "
+            + "t, with the degrees of freedom of Barnard and Rubin. Each term has the joint test D1.";
     }
 }

@@ -115,7 +115,7 @@ internal sealed class NoisyCoefficients
         if (!(instability <= MaxInstability))
             return "The noise moves the predictions too far.";
         if (!(median <= MaxUncertainty))
-            return "The noise outweighs what the patients say about most coefficients.";
-        return drift <= MaxDrift ? null : "The fit has not settled within its sums.";
+            return "The noise outweighs what the data say about most coefficients.";
+        return drift <= MaxDrift ? null : "The fit did not converge within its sums.";
     }
 }

@@ -26,5 +26,5 @@ public static class NoiseFaults
     /// <param name="alternative">What the user can do with differential privacy instead, in a sentence.</param>
     public static FaultException RefuseUnproven(string key, string part, string alternative) => SettingFault.Refuse(
         InputFaults.NotAllowedTogether, key, $"Differential privacy is not supported for {part}.",
-        $"{alternative} Or remove the privacy settings.");
+        $"{alternative} Alternatively, remove the privacy settings.");
 }

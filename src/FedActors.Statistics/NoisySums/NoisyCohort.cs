@@ -69,9 +69,9 @@ public sealed class NoisyCohort : IAnalysis
         value.Range is { IsBounded: true, Width: > 0 }
         ? value.Range
         : throw SettingFault.Refuse(InputFaults.NotAllowedTogether, key,
-            $"The job has noise, but no range of '{value.Name}' follows from the dictionary.",
-            "Declare minimum and maximum of its columns. A logarithm or a quotient has no range if its input can be 0, "
-            + "whatever job.where says. You can bound it in the job, as in pmin(visits, 20) or "
+            $"The job adds noise, but no range of '{value.Name}' follows from the dictionary.",
+            "Declare a minimum and maximum for its columns. A logarithm or a quotient has no range if its input can be "
+            + "0, whatever job.where says. You can bound it in the job, as in pmin(visits, 20) or "
             + "log(pmax(crp, 1)).");
 
     /// <summary>The noise of sums that take so many parts of the budget each.</summary>
@@ -127,14 +127,14 @@ public sealed class NoisyCohort : IAnalysis
     {
         var rows = MaxRows == 1
             ? "Patients with more than one row were left out."
-            : $"A patient with up to {MaxRows} rows counted once, with the mean of her rows. Patients with more were "
+            : $"A patient with up to {MaxRows} rows counted once, with the mean of their rows. Patients with more were "
                 + "left out. The intervals allow for any correlation between the rows of a patient.";
         result = CohortCountStage.AddFilter(Context, result.Explain(DescribeGuarantee())).Explain(rows);
         if (Selection.RowRules.Count > 0)
             result = result.Explain("Rows without a usable value in a needed variable were left out.");
         return result.Explain(
-            "With differential privacy, the checks of the data do not run. The hospitals have not compared their "
-            + "columns, and nothing has checked whether the hospital is a confounder, or the unit of an exposure.");
+            "With differential privacy, the data checks do not run. The hospitals did not compare their columns, and "
+            + "the job did not check whether the hospital is a confounder or the unit of an exposure.");
     }
 
     private static void RequireOnlyEpsilon(PrivacyPlan privacy)

@@ -61,8 +61,8 @@ public sealed class BaselineHazardStage(
 
         var baseline = Read(state);
         if (times[(baseline?.Times.Length ?? 0)..] is [var unreached, ..])
-            result = result.Warn(AnalysisFaults.EstimateMissing, "The model predicts no risk from time "
-                + $"{NumberText.Of(unreached)} on. A risk needs follow-up from time 0 until its time.");
+            result = result.Warn(AnalysisFaults.EstimateMissing, "The model predicts no risk at or after time "
+                + $"{NumberText.Of(unreached)}. A risk needs follow-up from time 0 until its time.");
         if (baseline is null)
             return result;
         if (baseline.Times.Where((_, k) => sums.Patients[k] < sums.Fitted).ToList() is [var partial, ..])

@@ -43,8 +43,8 @@ internal sealed class ConcordanceStage(JobContext job, CohortCountStage cohort, 
             return result;
         var counts = cohort.Read(state);
         return result.WithMetrics(Concordance.ReadMetrics(result.RoundTotal(counts.Rows), pairs, counts.WithEvent))
-            .Explain("Harrell's C-index compares patients of the same stratum. It is apparent: these patients have "
-                + "also fitted the model.");
+            .Explain("Harrell's C-index compares patients in the same stratum. It is an apparent value, because these "
+                + "patients were also used to fit the model.");
     }
 
     private static double[] CountPairs(PatientTable rows, double[] scores)

@@ -77,8 +77,8 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
         if (names.Length == 0)
             return result;
         var text =
-            $"Each hospital has only one value of {TruncatedList.Quote(names)}. So the units of this comparison are "
-            + $"the {moments.Hospitals} hospitals, and not their patients. {ExplainExposure()}";
+            $"Each hospital has only one value of {TruncatedList.Quote(names)}, so the units of this comparison are "
+            + $"the {moments.Hospitals} hospitals rather than their patients. {ExplainExposure()}";
         // The checks of the columns say the same, but know less than the fit.
         return result.ReplaceWarning(CheckFaults.ExposureOfHospitals, text, names);
 
@@ -92,20 +92,20 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
     private string ExplainExposure()
     {
         var degreesOfFreedom = Estimates.HospitalDf;
-        var oneRow = HasSeveralRows ? " That model needs one row of each patient." : "";
+        var oneRow = HasSeveralRows ? " That model needs one row per patient." : "";
         var hasOwnTerm = model.Formula.Terms.Any(term => term is { HasHospital: true, Variables.Length: 1 });
         if (hasOwnTerm || finished.Method.Likelihood.Intercept == InterceptKind.EachHospital)
             return "This model compares patients only within their hospital, so it cannot estimate that. "
                 + $"{remedies.AdviseOnHospitalLevelTerm()}{oneRow}";
         if (degreesOfFreedom < 1)
-            return "They are too few to tell this effect from their other differences. Do not publish it.";
+            return "There are too few of them to tell this effect from their other differences. Do not publish it.";
         if (!finished.Method.IsMixed)
             return $"The standard errors count patients, and can be far too small. "
                 + $"{remedies.AdviseOnHospitalLevelTerm()}{oneRow}";
         if (Estimates.DegreesOfFreedom is not null)
             return $"Its intervals and p-values have {degreesOfFreedom} degrees of freedom.";
         var widening = Significance.Describe("", 0, 1, degreesOfFreedom).High!.Value / Interval.Z975;
-        return $"Wald's intervals assume many hospitals. Student's t with {degreesOfFreedom} degrees of freedom would "
+        return $"Wald intervals assume many hospitals. Student's t with {degreesOfFreedom} degrees of freedom would "
             + $"make them {NumberText.Of(widening, 3)} times as wide.";
     }
 
@@ -118,7 +118,7 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
                 + "errors treat all rows as independent. They are probably too small."
                 + finished.Advise(("errors", "cluster")));
         if (method is { Weights: WeightKind.Precision, Likelihood.HasDispersion: false, Errors: StandardErrors.Model })
-            result = result.Warn(AnalysisFaults.AssumptionDoubtful, "The standard errors take each weight for a number "
+            result = result.Warn(AnalysisFaults.AssumptionDoubtful, "The standard errors treat each weight as a number "
                 + $"of patients, so they depend on the unit of the weights.{finished.Advise(("errors", "hc0"))}");
         if (HasSeveralRows && model.Survival is { Start: null })
             result = result.Warn(AnalysisFaults.EntryTimesMissing,

@@ -65,9 +65,9 @@ internal sealed class HospitalBalance(double[] totals)
     /// <param name="hasStrata">Whether the propensity model has <c>strata(hospital)</c>.</param>
     public JobResult AddTo(JobResult result, double maxBalancedSmd, bool hasStrata)
     {
-        result = result.Explain("The difference of the hospital is that of each hospital's share of treated patients.");
+        result = result.Explain("The difference for the hospital refers to each hospital's share of treated patients.");
         if (hasStrata)
-            result = result.Explain("In the propensity model, each hospital has a fixed intercept of its own.");
+            result = result.Explain("In the propensity model, each hospital has its own fixed intercept.");
         if (hasStrata && totals[OneArmOffset] > 0)
             return result.Warn(RegressionFaults.HospitalConfounds, "At some hospitals, all patients are in one arm. No "
                 + "weight can balance these hospitals. Set estimand = overlap, which gives their patients no weight.");

@@ -55,14 +55,14 @@ public sealed class InterceptCheckStage(JobContext job, Func<AnalysisState, Chec
         if (!CanBeConfounded(fitted.Input.Method))
             return result;
         if (state.Find<WithinHospitals>() is not { } within)
-            return result.Explain("Nothing has checked whether the hospital is a confounder, because the model is "
+            return result.Explain("The job did not check whether the hospital is a confounder, because the model is "
                 + "too large or has no estimates.");
         var moved = ListCoefficientShifts(fitted, within.Numbers).Where(move => move.Errors > 1).ToList();
         var moves = moved.ConvertAll(move => $"'{move.Name}' by about {NumberText.Of(move.Errors, 2)}");
         if (moved.Count == 0)
             return result;
         return result.Warn(RegressionFaults.HospitalConfounds,
-            "The hospital may be a confounder. An own intercept for each "
+            "The hospital may be a confounder. A separate intercept for each "
             + $"hospital would move {TruncatedList.Of(moves, MaxNamed)} standard errors. To compare patients only "
             + $"within their hospital, {advise()}.", moved.Select(move => move.Name));
     }

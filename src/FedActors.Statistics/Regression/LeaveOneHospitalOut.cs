@@ -34,7 +34,7 @@ internal sealed class LeaveOneHospitalOut(RegressionJob regression)
 
     private JobResult Explain(JobResult result) => result.Explain(
         "The metrics come from leave-one-hospital-out validation. Each hospital removed its own part from the total "
-        + "derivatives, took one Newton step, and tested that model on its own patients. "
+        + "derivatives, took one Newton step, and evaluated that model on its own patients. "
         + (IsLinear ? "This equals a refit." : "This approximates a refit.")
         + " The predictions of all hospitals were pooled, without weights.");
 
@@ -43,7 +43,7 @@ internal sealed class LeaveOneHospitalOut(RegressionJob regression)
         if (regression.MainFit.Fitting.Read(state).Search!.Status != FitStatus.Converged)
             return "It has no finite fit.";
         return PredictionEvaluationStage.DescribeFailures(sums?.Failures,
-            "Only such a hospital has the patients for one of the terms. Join rare values, or leave the term out.");
+            "Only such a hospital has the patients for one of the terms. Merge rare values, or leave the term out.");
     }
 
     private EvaluatedModel CreateModel(AnalysisState state)

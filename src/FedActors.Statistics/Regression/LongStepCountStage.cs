@@ -45,8 +45,9 @@ internal sealed class LongStepCountStage(RegressionJob regression) : IAnalysis
     {
         if (state.Find<LongSteps>() is not { Share: > HarmlessShare })
             return result;
-        return result.Warn(AnalysisFaults.AssumptionDoubtful, "The model changes much without some hospital. So the "
-            + "metrics of leave-one-hospital-out can be far from those of a refit, in either direction.");
+        return result.Warn(AnalysisFaults.AssumptionDoubtful, "The model changes considerably when one of the "
+            + "hospitals is left out, so the leave-one-hospital-out metrics can be far from those of a refit, in "
+            + "either direction.");
     }
 
     private static double[] Count(FitMethod method, Fit fit, PatientTable rows)

@@ -38,7 +38,7 @@ internal sealed class LongTails(FormulaModel model, Design slopes, INoisyFamily 
 
         var capped = AddCaps(ExpressionText.Parse(model.Formula.Binder.Source.Text), caps);
         return result.Warn(NoiseFaults.LongTail,
-            $"Most values of {TruncatedList.Quote([.. caps.Keys])} lie at the low end of the declared range, which is "
+            $"Most values of {TruncatedList.Quote([.. caps.Keys])} are at the low end of the declared range, which is "
             + "a sign of a long tail. Clipping can then shift a slope by a third, and its confidence interval does not "
             + $"show that. If no patient has high values, declare a lower maximum. Otherwise write: {capped}",
             caps.Keys);

@@ -41,7 +41,7 @@ internal sealed class NoisyEffects
         if (only.Name != treatment && only.Name != Syntax.QuoteName(treatment))
             throw SettingFault.Forbid("effects", $"the formula's term is '{only.Name}'");
         if (only.Value.Kind == ValueKind.Number)
-            throw SettingFault.Forbid("effects", $"'{only.Name}' is a number, and no category");
+            throw SettingFault.Forbid("effects", $"'{only.Name}' is a number, not a category");
         _plan = plan;
         _arm = formula.Binder.MakeCategory(only.Value, only.At);
         var selection = NoisyRegression.SelectRows(plan.Model, family);
@@ -108,7 +108,7 @@ internal sealed class NoisyEffects
 
     // The variance of a count is that count plus the noise's.
     private RequiredSampleSize GetRequiredSampleSize(double noise) => new(
-        "for a noise that is smaller than the sampling error",
+        "for the noise to be smaller than the sampling error",
         Arms * Math.Max(PatientsPerNoise * noise, 2 * noise * noise), Arms * noise * noise);
 
     private JobResult Publish(AnalysisState state, JobResult result)
@@ -118,7 +118,7 @@ internal sealed class NoisyEffects
         result = _cohort.AddPatients(result, totals.Sum(), arms.Sum(arm => arm[1]), noise * Math.Sqrt(totals.Length));
         result = Treatment.AddNames(Model.WithLabels(result, Model.WidestDesign), _arm, Model.Labels);
         result = result.Explain($"We compared the risk of {Model.Outcome.Name} between the values of {_arm.Name}, from "
-            + "noisy counts. Differences and odds ratios have 95 % Wald intervals, and risk ratios have Fieller's "
+            + "noisy counts. Differences and odds ratios have 95% Wald intervals, and risk ratios have Fieller's "
             + "intervals. All intervals and two-sided p-values include the noise.");
         result = result with { Methods = [.. result.Methods, .. Model.DescribeTerms(FormulaModel.ListAllLevels)] };
 
@@ -150,7 +150,7 @@ internal sealed class NoisyEffects
             effects.Add(isShown ? ComputeLogRiskRatio(name, risk!.Value, risks[0]!.Value) : JobResult.Term.Hide(name));
             if (isShown && effects[^1] is { Low: null } or { High: null })
                 result = result.Warn(NoiseFaults.HiddenByNoise, $"The interval of the risk ratio of {_arm.Name} = "
-                    + $"{level} lacks an end, because the noise could explain all events of an arm. Report the "
+                    + $"{level} is unbounded, because the noise could explain all events of an arm. Report the "
                     + "difference.", _arm.Name);
         }
         return NoisyEstimate.AddNoiseTable(result with { Effects = [.. effects] }, publishedEstimates);

@@ -109,7 +109,7 @@ internal sealed class NoisyRegression
         if (settings is { Effects: not null, Contrasts.IsEmpty: false })
             throw SettingFault.Forbid("contrasts", "with differential privacy, a job has either effects or contrasts");
         if (settings.Firth)
-            throw NoiseFaults.RefuseUnproven("firth", "Firth's correction", "Remove the key, and join rare values.");
+            throw NoiseFaults.RefuseUnproven("firth", "Firth's correction", "Remove the key, and merge rare values.");
         if (settings.Weights is not null)
             throw NoiseFaults.RefuseUnproven("weights", "weights", Remove);
         if (settings.Propensity is not null)
@@ -122,14 +122,14 @@ internal sealed class NoisyRegression
             throw NoiseFaults.RefuseUnproven(
                 "by-hospital", "a fit at each hospital", "Remove the key, and write an interaction with hospital.");
         if (settings.LeaveOneHospitalOut)
-            throw NoiseFaults.RefuseUnproven("leave-one-hospital-out", "a test at single hospitals", Remove);
+            throw NoiseFaults.RefuseUnproven("leave-one-hospital-out", "an evaluation at individual hospitals", Remove);
     }
 
     private static void RequireProvenTerms(FormulaModel model)
     {
         if (model.Formula.HasHospitalStrata)
             throw NoiseFaults.RefuseUnproven(
-                Key, "strata(hospital), because one patient changes her hospital's intercept",
+                Key, "strata(hospital), because one patient changes their hospital's intercept",
                 "Write hospital as a term.");
         if (model.Formula.HasRandomIntercept)
             throw NoiseFaults.RefuseUnproven(Key, "a random intercept", "Write hospital as a term.");
@@ -247,19 +247,20 @@ internal sealed class NoisyRegression
                 + $"{TruncatedList.Quote(numbers)}. Such a number fills only a small part of its range, or resembles "
                 + $"another term. Declare a narrower range, or cap it with pmin() and pmax(). {More}";
         return $"The noise hides {TruncatedList.Quote([.. hiddenEstimates.Select(estimate => estimate.Name)])}. "
-            + $"Such a term is rare, has few events, or resembles another term. Join or remove rare values. {More}";
+            + $"Such a term is rare, has few events, or resembles another term. Merge or remove rare values. {More}";
     }
 
     private IEnumerable<string> DescribeMethod()
     {
         yield return $"We fitted {Model.Spec.Title}, {Formula.Text}, by a noisy Newton method (after Avella-Medina, "
-            + "Bradshaw and Loh 2023). Each patient's score was clipped, at a length that a noisy histogram gave.";
+            + "Bradshaw and Loh 2023). Each patient's score was clipped, at a length chosen from a noisy histogram.";
         foreach (var sentence in Model.DescribeTerms(ListLevels))
             yield return sentence;
         var dispersion = _noisy.Family.OutcomeRange is null ? "" : ", with one estimated dispersion";
         yield return $"Standard errors are model-based{dispersion}, and were raised where the sandwich estimate was "
-            + "larger. They include the noise. So do the 95 % Wald intervals and the two-sided p-values.";
+            + "larger. They include the noise, as do the 95% Wald intervals and the two-sided p-values.";
         yield return "A rule on the noisy sums hid coefficients that the noise made unreliable. If a few patients have "
-            + "extreme values, clipping can shift an estimate from the ordinary one, and the rule does not see that.";
+            + "extreme values, clipping can shift an estimate from the ordinary one, and the rule does not detect "
+            + "that.";
     }
 }

@@ -72,7 +72,7 @@ internal static class OptionRules
         if (!job.Times.IsEmpty && model.Formula.Strata is [var stratum, ..])
             throw SettingFault.Refuse(InputFaults.NotAllowedTogether, "times",
                 $"Risks need one baseline hazard, but each value of '{stratum.Name}' has its own.",
-                $"Remove times. Or write {stratum.Name} as a term, without strata().");
+                $"Remove times, or write {stratum.Name} as a term, without strata().");
         if (job.L2 > 0 && model.Spec.Intercept == InterceptKind.None)
             throw SettingFault.Forbid("l2", "the formula has no intercept, so its columns cannot be standardised");
 

@@ -76,7 +76,7 @@ internal sealed class PerHospitalFitStage(FormulaFit main, int patientsPerCoeffi
         }
         if (!omitted.IsEmpty)
             result = result.Warn(AnalysisFaults.EstimateMissing, "The table by hospital omits "
-                + $"{TruncatedList.Quote(omitted)}. The hospitals without an own estimate together hold a group "
+                + $"{TruncatedList.Quote(omitted)}. The hospitals without their own estimate together hold a group "
                 + $"of fewer than {SmallCountRule.Minimum} patients, which the other estimates would reveal. "
                 + $"The job's where can leave out a tiny hospital. {SmallCounts.Remedies}", omitted);
         return WarnOfMissing(result, hospitalRows)
@@ -96,7 +96,7 @@ internal sealed class PerHospitalFitStage(FormulaFit main, int patientsPerCoeffi
             return result;
         var small = result.MinimumCount > 1 ? $"a group of fewer than {result.MinimumCount} patients, " : "";
         return result.Warn(AnalysisFaults.EstimateMissing,
-            $"These centres lack an own estimate: {TruncatedList.Quote(names)}. "
+            $"These centres lack their own estimate: {TruncatedList.Quote(names)}. "
             + $"Such a centre has {small}too few patients "
             + "for the model, or no finite estimate. The heterogeneity leaves it out. The main model includes all "
             + "hospitals.");

@@ -62,7 +62,7 @@ internal sealed class PropensityWeights : IAnalysis
             return before;
         throw new FaultException(new Fault(RegressionFaults.Separation,
             "The propensity model has no finite fit: some kinds of patients always get the same treatment.",
-            "job.propensity.formula", "Leave those patients out with job.where, or join rare values of a term."));
+            "job.propensity.formula", "Leave those patients out with job.where, or merge rare values of a term."));
     }
 
     public Step? NextStep(AnalysisState state)
@@ -100,7 +100,8 @@ internal sealed class PropensityWeights : IAnalysis
             .Add(ArmSizeRow.Table.Write(sizes))
             .Explain($"Propensity scores came from the logistic regression {_model.Formula.Text}. Rows were weighted "
                 + $"for {DescribeEstimand()}, without trimming. The standard errors treat the weights as known. A "
-                + "standardised mean difference divides by the root of the mean of both arms' unweighted variances.");
+                + "standardised mean difference divides by the square root of the mean of both arms' unweighted "
+                + "variances.");
         if (_model.Outcome is { Column.Values: [_, var treated] })
             result = result.Explain($"Treated means {_model.Outcome.Name} = {treated}.");
         string[] unbalanced = [.. rows.Where(row => Math.Abs(row.SmdAfter) > MaxBalancedSmd).Select(row => row.Term)];

@@ -31,7 +31,7 @@ internal sealed class ReferenceHospital(FormulaModel model, Variable hospital)
             return before;
         var names = hospital.Value.Levels;
         var note = new ChangeNote(
-            $"'{names[levels[0]]}' has no event, or only events. So the reference hospital is '{names[reference]}'.",
+            $"'{names[levels[0]]}' has no event, or only events, so the reference hospital is '{names[reference]}'.",
             [hospital.Name]);
         return before with { ReferenceHospital = names[reference], Notes = before.Notes.Add(note) };
 

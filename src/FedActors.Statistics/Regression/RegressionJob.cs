@@ -225,7 +225,7 @@ internal sealed class RegressionJob
     }
 
     private JobResult WarnOfEmptyModel(JobResult result) => (result with { Formula = Plan.Model.Formula.Text })
-        .Warn(AnalysisFaults.EstimateMissing, "No term is left, so nothing was fitted.");
+        .Warn(AnalysisFaults.EstimateMissing, "No terms are left, so nothing was fitted.");
 
     private JobResult WarnOfLostTreatment(AnalysisState state, JobResult result) => result.ExpectEffects().Warn(
         AnalysisFaults.EstimateMissing, $"The result has no effects, because '{Settings.Effects}' has a small group.",
@@ -255,7 +255,7 @@ internal sealed class RegressionJob
             + "some patients.", "Correct the weights, or leave these patients out with job.where.");
         if (Plan.Model.Weights == WeightKind.Frequency)
             Selection.AddValueRule(weights.ToCondition(weight => !double.IsInteger(weight)), "weights-are",
-                $"The weight '{weights.Name}' is not a whole number for some patients, so it is no frequency.",
+                $"The weight '{weights.Name}' is not a whole number for some patients, so it is not a frequency.",
                 "Write weights-are = sampling or precision.");
     }
 
@@ -276,8 +276,8 @@ internal sealed class RegressionJob
         var needsSingleRows = Imputation is not null || Plan.Model.Spec.NeedsSingleRows;
         if (needsSingleRows && counts.HasSeveralRows)
             throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "where",
-                "Some patients have several rows, but this method takes each row for another patient.",
-                "Select one row of each patient.");
+                "Some patients have several rows, but this method treats each row as a separate patient.",
+                "Select one row per patient.");
         _subgroups?.Check(counts);
     }
 }

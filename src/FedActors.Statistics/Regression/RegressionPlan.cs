@@ -130,6 +130,6 @@ internal sealed class RegressionPlan
             throw SettingFault.Forbid("errors", "sampling weights need robust errors, so write hc0 or cluster");
         if (Model is { Survival: not null, Weights: WeightKind.Frequency } && Model.Errors == Model.Spec.RobustErrors)
             throw SettingFault.Forbid(
-                "errors", "a survival model would take each row for one patient, whatever its frequency");
+                "errors", "a survival model would treat each row as one patient, whatever its frequency");
     }
 }

@@ -42,7 +42,7 @@ internal sealed class RegressionReport(RegressionJob job, AnalysisState state)
         result = job.Imputation?.AddTo(result, state) ?? report.AddTests(result, job.Settings.Test == TestMethod.Wald);
         if (Model.Formula.Terms.Any(term => term.Variables.Length > 1))
             result = result.Explain("A term that is part of an interaction describes patients whose other variables "
-                + "are at their reference, or 0.");
+                + "are at their reference level or 0.");
         if (!finished.Estimates.IsConverged)
             return result;
         var values = job.ReadCoefficients(state).Values.Select(value => double.IsNaN(value) ? (double?)null : value);
@@ -75,9 +75,10 @@ internal sealed class RegressionReport(RegressionJob job, AnalysisState state)
     private FitRemedies ListRemedies(FinishedFit finished)
     {
         var isSeparated = finished.Estimates.Search.Status == FitStatus.Separated;
-        var firth = isSeparated && job.Advice.Propose("firth", "on") is { } change ? $" Or set {change}." : "";
+        var firth = isSeparated && job.Advice.Propose("firth", "on") is { } change ? " Alternatively, set "
+            + $"{change}." : "";
         return new FitRemedies(
-            Separation: $"Join rare values, or leave the term out.{firth}",
+            Separation: $"Merge rare values, or leave the term out.{firth}",
             Unfinished: "Look for separation, and for extreme values of the terms.",
             EntryTimes: "If the rows are periods of one follow-up, write Surv(start, stop, event).",
             PenaltyKey: "l2")

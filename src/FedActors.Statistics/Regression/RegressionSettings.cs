@@ -45,7 +45,7 @@ public sealed record RegressionSettings(
     [Caption("Model", SettingText.Formula)]
     string Formula)
 {
-    [Setting("cox: the model predicts the risk of the event until each of these times. piecewise-exponential: the "
+    [Setting("cox: the model predicts the risk of the event by each of these times. piecewise-exponential: the "
         + "ends of the intervals with a hazard of their own. Follow-up ends at the last one. The smallest time comes "
         + "first, and each is a multiple of the column's step.", Example = "[7, 30, 90]")]
     [Caption("Times")]
@@ -82,7 +82,7 @@ public sealed record RegressionSettings(
     [Caption("Restricted maximum likelihood")]
     public bool Reml { get; init; } = true;
 
-    [Setting("A column or an expression that weighs each row. It needs weights-are.", Example = "weight")]
+    [Setting("A column or an expression that weights each row. It needs weights-are.", Example = "weight")]
     [Caption("Rows are weighted by", SettingText.Expression)]
     public string? Weights { get; init; }
 
@@ -92,7 +92,7 @@ public sealed record RegressionSettings(
     public WeightMeaning? WeightsAre { get; init; }
 
     [Setting("The standard errors: model, hc0, or cluster by the dataset's column patient. auto: hc0 for fine-gray, "
-        + "with propensity, with sampling weights, and with precision weights outside gaussian. Else model.",
+        + "with propensity, with sampling weights, and with precision weights outside gaussian; otherwise model.",
         IsAutomatic = true)]
     [Caption("Standard errors")]
     public ErrorMethod? Errors { get; init; }
@@ -105,9 +105,9 @@ public sealed record RegressionSettings(
     [Caption("Firth's correction")]
     public bool Firth { get; init; }
 
-    [Setting("The strength of a ridge penalty, as training.l2 of a training: l2 / 2 times the sum of the squared "
+    [Setting("The strength of a ridge penalty, like training.l2 in a training job: l2 / 2 times the sum of the squared "
         + "coefficients. It takes numbers in standard deviations, and columns of 0 and 1 as they are. The intercept "
-        + "has none. A result with a penalty has no p-values of terms.", Key = "l2", Maximum = 1e12)]
+        + "has none. A result with a penalty has no p-values for its terms.", Key = "l2", Maximum = 1e12)]
     [Caption("Ridge penalty")]
     public double L2 { get; init; }
 
@@ -115,11 +115,11 @@ public sealed record RegressionSettings(
     [Caption("Estimates by hospital")]
     public bool ByHospital { get; init; }
 
-    [Setting("gaussian, binomial: tests how well the model predicts at a hospital that took no part.")]
+    [Setting("gaussian, binomial: evaluates how well the model predicts at a hospital that was left out.")]
     [Caption("Leave-one-hospital-out evaluation")]
     public bool LeaveOneHospitalOut { get; init; }
 
-    [Setting("The job ends unless all hospitals together have this many patients for each coefficient. A hospital "
+    [Setting("The job stops unless all hospitals together have this many patients for each coefficient. A hospital "
         + "refuses a number below the patients-per-coefficient of its policy.", Minimum = 1, Maximum = 1_000_000)]
     [Caption("Minimum patients per coefficient")]
     public int PatientsPerCoefficient { get; init; } = EventsPerVariableRule.DefaultPatients;

@@ -175,8 +175,8 @@ internal sealed class CurveReport
         var shown = ListPrintedTimes(curve).Count;
         if (shown == _times.Length || (_survival.Grid is null && shown > 0))
             return result;
-        return result.Warn(AnalysisFaults.EstimateMissing, $"The curve of {GetGroupName(curve)} has no point from time "
-            + $"{NumberText.Of(_times[shown])} on. None of its patients was observed for so long.",
+        return result.Warn(AnalysisFaults.EstimateMissing, $"The curve of {GetGroupName(curve)} has no point at or "
+            + $"after time {NumberText.Of(_times[shown])}, because none of its patients was observed for that long.",
             _survival.ListTerms());
     }
 
@@ -198,7 +198,7 @@ internal sealed class CurveReport
             return result;
         return result.Warn(AnalysisFaults.AssumptionDoubtful, "The curves are not exact, because the patients "
             + Invariant(
-                $"have more than about {TimeSearch.MaxExactTimes:#,0} different times. Near times count as one. ")
+                $"have more than about {TimeSearch.MaxExactTimes:#,0} different times. Nearby times count as one. ")
             + "Round the times for an exact curve.");
     }
 
@@ -208,11 +208,11 @@ internal sealed class CurveReport
             ? "Survival was estimated by Kaplan-Meier, with Greenwood's standard errors"
             : "The cumulative incidence of each cause was estimated by Aalen-Johansen, "
                 + "with delta-method standard errors";
-        yield return $"{estimator} and pointwise 95 % intervals on the logarithmic scale. The curves pool the patients "
+        yield return $"{estimator} and pointwise 95% intervals on the logarithmic scale. The curves pool the patients "
             + "of all hospitals.";
         var subject = _survival.Causes == 1 ? "survival" : "time to the first event of any cause";
         yield return $"The median {subject} and its interval are the times at which the Kaplan-Meier curve and its "
-            + "band reach one half.";
+            + "band reach 0.5.";
     }
 
     private sealed record Curve(int Group, GroupSteps Steps, LifeTable Table);

@@ -98,13 +98,13 @@ internal sealed class NoisyCurves
         (curve[k..].Max(point => point.Value) + curve[..(k + 1)].Min(point => point.Value)) / 2;
 
     private static JobResult WarnOfRounding(JobResult result, double bias) => bias > VisibleBias
-        ? result.Warn(AnalysisFaults.AssumptionDoubtful, "Many patients are censored between two times of the grid. So "
+        ? result.Warn(AnalysisFaults.AssumptionDoubtful, "Many patients are censored between two times of the grid, so "
             + $"the survival can be too high by up to {NumberText.RoundUp(100 * bias, 2)} percentage points. List more "
             + "times.")
         : result;
 
     private RequiredSampleSize GetRequiredSampleSize(double noise) => new(
-        "for a noise that is smaller than the sampling error at the last time",
+        "for the noise to be smaller than the sampling error at the last time",
         _survival.Groups * Math.Max(2 * _grid.Intervals * noise * noise, 2 * MinSignalToNoise * noise),
         _survival.Groups * _grid.Intervals * noise * noise);
 
@@ -128,16 +128,17 @@ internal sealed class NoisyCurves
             medians.Add(FindMedian(name, points));
             bias = Math.Max(bias, BoundDiscretisationBias(cells, curve));
             if (curve.Count < _grid.Intervals)
-                result = result.Warn(NoiseFaults.HiddenByNoise, $"The noise hides the curve of {name} from time "
-                    + $"{FormatTime(curve.Count)} on. Too few of its patients were observed for so long. List fewer or "
+                result = result.Warn(NoiseFaults.HiddenByNoise, $"The noise hides the curve of {name} at and after "
+                    + $"time {FormatTime(curve.Count)}, because too few of its patients were observed for that long. "
+                    + "List fewer or "
                     + "earlier times, include more patients, or raise privacy.epsilon.");
         }
         result = result.Add(MedianRow.Table.Write(medians));
         return WarnOfRounding(NoisyEstimate.AddNoiseTable(result, estimates), bias).Explain(
             $"Survival was estimated by Kaplan-Meier from noisy counts. Each time was rounded up to a grid of "
-            + $"{_grid.Intervals} times, and the curves were made monotone. The pointwise 95 % intervals (delta "
+            + $"{_grid.Intervals} times, and the curves were made monotone. The pointwise 95% intervals (delta "
             + "method) include the noise. The numbers at risk contain noise, and the groups were not tested. A "
-            + "median is the first time of the grid at which its curve has reached one half.");
+            + "median is the first grid time at which its curve reaches 0.5.");
     }
 
     private string FormatTime(int interval) => NumberText.Of(_grid.Times[interval]);

@@ -42,7 +42,7 @@ internal sealed class RestrictedMeans(SurvivalJob survival, double end)
 
         if (groups is [var first, _, ..] && all[..first].Exists(steps => steps.Patients > 0))
             result = result.Warn(AnalysisFaults.InputsChanged,
-                $"The first group is small. So the restricted means are compared with {survival.GetGroupName(first)}.",
+                $"The first group is small, so the restricted means are compared with {survival.GetGroupName(first)}.",
                 survival.ListTerms());
         // A curve that has reached 0 needs no further follow-up.
         var early =

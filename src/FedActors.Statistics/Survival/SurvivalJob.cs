@@ -95,7 +95,7 @@ internal sealed class SurvivalJob
             var groups = search.Read(state);
             result = new CurveReport(this, groups).AddTo(result);
             if (Groups > 1)
-                result = result.Explain("Nothing has checked whether the hospital is a confounder of the curves' "
+                result = result.Explain("The job did not check whether the hospital is a confounder of the curves' "
                     + "differences.");
             return means?.AddTo(result, groups) ?? result;
         }
@@ -177,7 +177,8 @@ internal sealed class SurvivalJob
     private Variable BindGroup(Variable variable)
     {
         if (variable.Spline is not null)
-            throw Formula.Refuse("A spline makes no groups.", "Compare the column with a value: age >= 80 in I().");
+            throw Formula.Refuse("A spline does not define groups.", "Compare the column with a value: age >= 80 in "
+                + "I().");
         return new Variable(Formula.Binder.MakeCategory(variable.Value, variable.At));
     }
 
@@ -201,7 +202,7 @@ internal sealed class SurvivalJob
         if (counts.HasSeveralRows)
             throw new FaultException(new Fault(AnalysisFaults.EntryTimesMissing,
                 "Some patients have several rows, but a survival curve needs one row for each patient.", "job.where",
-                "Select one row of each patient. Or use analysis = regression, family = cox, with Surv(start, stop, "
+                "Select one row per patient, or use analysis = regression, family = cox, with Surv(start, stop, "
                     + "event)."));
     }
 

@@ -10,10 +10,9 @@ public sealed record SurvivalSettings(
     [Caption("Curves", SettingText.Formula)]
     string Formula)
 {
-    [Setting("The times at which the result prints the curves, the smallest first. They are multiples of the "
-        + "column's step. Left out: the job chooses them. With differential privacy they are required, and are also "
-        + "the curves' "
-        + "steps.", Example = "[30, 90, 180]")]
+    [Setting("The times at which the result prints the curves, in ascending order and as multiples of the column's "
+        + "step. If omitted, the job chooses them. With differential privacy they are required, and are also the "
+        + "curves' steps.", Example = "[30, 90, 180]")]
     [Caption("Times")]
     public ImmutableArray<double> Times { get; init; } = [];
 

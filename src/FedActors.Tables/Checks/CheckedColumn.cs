@@ -77,7 +77,7 @@ internal sealed class CheckedColumn
         if (IsEmpty(localCompleteness, otherCompleteness, data.Significance))
             yield return new DataFinding(DataDiscrepancy.Empty,
                 $"{localCompleteness} of the patients here have a value, "
-                + $"and {otherCompleteness} at the other hospitals.");
+                + $"compared with {otherCompleteness} at the other hospitals.");
         if (_totals.Used.Others == 0)
         {
             yield return new LevelShares(local.Used, _totals.Used).Compare(data.Significance);

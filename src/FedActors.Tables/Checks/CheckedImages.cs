@@ -51,7 +51,8 @@ internal sealed record CheckedImages(WatchedImages Column, bool IsCompared)
         var measure = Column.IsMask ? $"{maskName} covers on average" : "The mean brightness is";
         var whole = Column.IsMask ? "its image" : "white";
         return new DataFinding(Kind,
-            $"{measure} {FormatMean(local)} of {whole} here, and {FormatMean(others)} at the other hospitals.");
+            $"{measure} {FormatMean(local)} of {whole} here, compared with {FormatMean(others)} at the other "
+                + "hospitals.");
     }
 
     /// <summary>Says for the methods which checks ran.</summary>

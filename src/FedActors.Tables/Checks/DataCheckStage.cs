@@ -64,7 +64,7 @@ public sealed class DataCheckStage(JobContext job, CohortCountStage cohort) : IA
         if (HasEnoughData(state))
             return result.Warn(CheckFaults.ColumnDoubtful, "Some numbers are so large that the hospitals could not "
                 + "compare their data. Declare the range of each column in the dictionary.");
-        return result.Explain("The hospitals did not compare their data. That needs columns of at least "
+        return result.Explain("The hospitals did not compare their data, which requires columns with at least "
             + $"{CheckedColumn.MinPatients} patients.");
     }
 

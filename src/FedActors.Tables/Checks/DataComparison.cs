@@ -144,8 +144,8 @@ internal sealed class DataComparison
     // so an officer's review cannot dismiss this warning.
     private static JobResult WarnOfExposures(JobResult result, List<string> columns) => columns.Count == 0
         ? result
-        : result.Warn(CheckFaults.ExposureOfHospitals, $"Each hospital has only one value of {Quote(columns)}. So the "
-            + "units of a comparison by such a column are the hospitals, and not their patients.", columns);
+        : result.Warn(CheckFaults.ExposureOfHospitals, $"Each hospital has only one value of {Quote(columns)}, so a "
+            + "comparison by such a column compares hospitals rather than patients.", columns);
 
     private static string Quote(IEnumerable<string> columns) => TruncatedList.Quote(columns, MaxNamed);
 
@@ -271,29 +271,31 @@ internal sealed class DataComparison
     {
         if (Totals.HospitalsWithPatients == 1)
         {
-            yield return "The checks that compare hospitals did not run, because only one hospital gave patients.";
+            yield return "The checks that compare hospitals did not run, because only one hospital contributed "
+                + "patients.";
             yield break;
         }
         if (_columns.Count == 0)
         {
             if (!_selection.Watched.IsEmpty)
-                yield return $"The other columns were not compared, which needs {CheckedColumn.MinPatients} patients.";
+                yield return $"The other columns were not compared, because that requires {CheckedColumn.MinPatients} "
+                    + "patients.";
             yield break;
         }
         var columns = _selection.WatchedFiles.IsEmpty ? "columns" : "other columns";
         var relations = _relations.Length > 0 ? ", and their relation to the outcome," : "";
         yield return $"Each hospital compared its {columns}{relations} with those of the other hospitals. These checks "
-            + "changed no number.";
+            + "did not affect the results.";
         if (_columns.Where(column => column.LacksMoments).Select(column => column.Name)
             .ToList() is [_, ..] skippedColumns)
             yield return "The checks of units and of the relation to an outcome did not run for "
                 + $"{Quote(skippedColumns)}. "
                 + $"They need {CheckedColumn.MinPatients} patients with a value, and no small group.";
         if (_relations.LacksOutcome)
-            yield return "The check of the columns' relation to the outcome did not run. It needs an outcome with at "
-                + $"most {OutcomeRelations.MaxClasses} classes, and no small one.";
+            yield return "The check of the columns' relation to the outcome did not run, because it needs an outcome "
+                + $"with at most {OutcomeRelations.MaxClasses} classes, and no small one.";
         if (_selection.Time is not null && _times is null)
-            yield return "The check of event and censoring did not run. It needs at least "
+            yield return "The check of events and censoring did not run, because it needs at least "
                 + $"{EventTimes.MinPatients} patients with each, and no small group.";
     }
 

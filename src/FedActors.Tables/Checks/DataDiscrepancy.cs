@@ -11,33 +11,33 @@ namespace FedActors.Tables.Checks;
 /// <param name="Cause">What usually causes it, as a sentence.</param>
 public sealed record DataDiscrepancy(string Says, string Cause)
 {
-    public static DataDiscrepancy Empty { get; } = new("is empty, or nearly empty",
-        "The column may be unmeasured there, or the query may lose its values.");
+    public static DataDiscrepancy Empty { get; } = new("is empty or nearly empty",
+        "The column may not be measured there, or the query may lose its values.");
 
     public static DataDiscrepancy Constant { get; } = new("is constant",
-        "That value may be a default, or a code for missing that the dictionary does not declare.");
+        "That value may be a default, or a missing-value code that the dictionary does not declare.");
 
-    public static DataDiscrepancy Heap { get; } = new("has a heap at one value",
-        "That value may be a default, or a code for missing that the dictionary does not declare.");
+    public static DataDiscrepancy Heap { get; } = new("has a spike at one value",
+        "That value may be a default, or a missing-value code that the dictionary does not declare.");
 
-    public static DataDiscrepancy Far { get; } = new("lies far from the values of the other hospitals",
-        "The patients may differ, or the column may have another unit or meaning there.");
+    public static DataDiscrepancy Far { get; } = new("is far from the values at the other hospitals",
+        "The patients may differ, or the column may have a different unit or meaning there.");
 
     public static DataDiscrepancy Mirrored { get; } =
-        new("differs from the other hospitals in the shares of its values",
-        "The patients may differ, or the codes may have another meaning there.");
+        new("differs from the other hospitals in the distribution of its values",
+        "The patients may differ, or the codes may have a different meaning there.");
 
     /// <summary>Both sides of such a difference notice it, so the number of hospitals says nothing.</summary>
     public static DataDiscrepancy Shares { get; } =
-        new("has values that are frequent at some hospitals, and rare at others",
-        "The patients may differ. Or some hospitals may have a default value, or use other codes.");
+        new("has values that are frequent at some hospitals and rare at others",
+        "The patients may differ, or some hospitals may use a default value or different codes.");
 
     /// <summary>This compares a hospital's values only with each other.</summary>
-    public static DataDiscrepancy Outliers { get; } = new("has values that lie far from the rest",
-        "They count as they are. They may be errors, codes for missing, or of another unit.");
+    public static DataDiscrepancy Outliers { get; } = new("has values that are far from the rest",
+        "They are used unchanged, but may be errors, missing-value codes or values in a different unit.");
 
-    public static DataDiscrepancy Relation { get; } = new("does not go with {0} as it does at the other hospitals",
-        "The codes of this column or of the outcome may have another meaning there, or rows may be mixed up.");
+    public static DataDiscrepancy Relation { get; } = new("does not relate to {0} as it does at the other hospitals",
+        "The codes of this column or of the outcome may have a different meaning there, or rows may be mixed up.");
 
     public static DataDiscrepancy Contradiction { get; } = new("contradicts the model of the other hospitals",
         "Its values may be swapped.");
@@ -48,13 +48,14 @@ public sealed record DataDiscrepancy(string Says, string Cause)
         Cause = "Its values may be swapped, or that hospital's images may be inverted or scaled differently.",
     };
 
-    public static DataDiscrepancy Timing { get; } = new("has its events at other times than at the other hospitals",
-        "The codes of event and censoring, or of two causes, may be swapped there.");
+    public static DataDiscrepancy Timing { get; } = new("has different event times from the other hospitals",
+        "The codes for event and censoring, or for two causes, may be swapped there.");
 
     /// <summary>As <see cref="Far"/>, for images.</summary>
     public static DataDiscrepancy Brightness { get; } =
         new("has images that are much darker or brighter than those of the other hospitals",
-        "They may be inverted or have another scale, such as 12-bit values in 16-bit files, and need a new export.");
+        "They may be inverted or have a different scale, such as 12-bit values in 16-bit files, and need a new "
+            + "export.");
 
     /// <summary>As <see cref="Far"/>, for masks.</summary>
     public static DataDiscrepancy MaskArea { get; } =

@@ -84,16 +84,17 @@ internal sealed class EventTimes
             var hasBetterFit = alternatives.Any(rival => rival.Mismatch < MaxMismatchFraction * early.Mismatch);
             if (IsLargeMismatch(early) && early.IsSignificant(data.Significance) && hasBetterFit)
                 return new DataFinding(
-                    DataDiscrepancy.Timing, "Up to the other hospitals' median time of an event, there "
-                    + $"are about {FormatCount(early.Observed)} events here. "
-                    + $"The others' hazard predicts {FormatCount(early.Expected)}.");
+                    DataDiscrepancy.Timing, "Up to the other hospitals' median event time, there are about "
+                    + $"{FormatCount(early.Observed)} events here, whereas their hazard predicts "
+                    + $"{FormatCount(early.Expected)}.");
         }
         var isReversed = local.Order.IsSignificant(data.Significance) && local.Order.Value * others.Order.Value < 0;
         if (!isReversed || HasDifferentFollowUp(local, others, RatioAffectingOrder)
             || !local.Order.Contradicts(others.Order, data.Significance))
             return null;
         return new DataFinding(DataDiscrepancy.Timing,
-            $"The correlation of event and time is {local.Order} here, and {others.Order} at the other hospitals.");
+            $"The correlation of event and time is {local.Order} here, compared with {others.Order} at the other "
+                + "hospitals.");
     }
 
     /// <summary>Gives a test of whether this hospital's follow-up explains a finding in a column.</summary>

@@ -92,6 +92,6 @@ internal sealed class LevelShares
     private sealed record Level(string Name, Proportion Own, Proportion Others)
     {
         public override string ToString() =>
-            $"{Own} of the patients here have '{Name}', and {Others} at the other hospitals.";
+            $"{Own} of the patients here have '{Name}', compared with {Others} at the other hospitals.";
     }
 }

@@ -88,12 +88,12 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Pro
                 DataDiscrepancy.Heap, $"{Mode} of the patients here have the value {Write(MostFrequent)}.");
         if (LiesFar(others, chance))
             yield return new DataFinding(DataDiscrepancy.Far,
-                $"The mean is {NumberText.Of(NumberText.Round(Values.Mean, DataFinding.Digits))} here, and "
+                $"The mean is {NumberText.Of(NumberText.Round(Values.Mean, DataFinding.Digits))} here, compared with "
                 + $"{NumberText.Of(NumberText.Round(others.Values.Mean, DataFinding.Digits))} at the other hospitals.");
         // If most hospitals have the heap, only those without it notice.
         if (!isConstant && chance.GetLowerBound(others.Heap) > Peak * Math.Max(MinHeap, chance.GetUpperBound(Mode)))
             yield return new DataFinding(
-                DataDiscrepancy.Shares, "Other hospitals have a heap at one value, and this one has none.");
+                DataDiscrepancy.Shares, "Other hospitals have a spike at one value, but this one does not.");
     }
 
     /// <summary>Whether the means lie far apart, as they are or as logarithms.</summary>

@@ -65,7 +65,8 @@ internal sealed class OutcomeRelations
         from item in _features.Zip(outcome.First, outcome.Second)
         where item.Second.Contradicts(item.Third, chance)
         select (item.First.Column, new DataFinding(DataDiscrepancy.Relation,
-            $"Its correlation with the outcome is {item.Second} here, and {item.Third} at the other hospitals."));
+            $"Its correlation with the outcome is {item.Second} here, compared with {item.Third} at the other "
+                + "hospitals."));
 
     /// <summary>Tests the others' model on this hospital's patients; null if they agree with it.</summary>
     /// <inheritdoc cref="CompareColumns" path="/param[@name='others']"/>

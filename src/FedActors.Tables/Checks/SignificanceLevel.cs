@@ -21,7 +21,7 @@ public readonly record struct Proportion(double Count, double Total)
     {
         ( > 0 and < Few, _) => "a few",
         (_, > 0 and < Few) => "nearly all",
-        _ => $"{NumberText.Of(NumberText.Round(100 * Value, DataFinding.Digits))} %",
+        _ => $"{NumberText.Of(NumberText.Round(100 * Value, DataFinding.Digits))}%",
     };
 }
 

@@ -93,9 +93,9 @@ public static class DataIndependentDefaults
     {
         if (!range.IsBounded)
             throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
-                $"The job has noise, but the dictionary gives '{name}' no range.", "job.dictionary",
-                "Declare minimum and maximum of its columns, or bound it as in log(pmax(crp, 1)). Means over all "
-                    + "patients would reveal more than epsilon says."));
+                $"The job adds noise, but the dictionary declares no range for '{name}'.", "job.dictionary",
+                "Declare a minimum and maximum for its columns, or bound it as in log(pmax(crp, 1)). Means over all "
+                    + "patients would reveal more than epsilon accounts for."));
         var middle = centre ?? (range.Low + range.High) / 2;
         var farthest = Math.Max(range.High - middle, middle - range.Low);
         return new Feature(name, middle, farthest > 0 ? farthest / MaxScaledValue : 1) { Fill = middle };

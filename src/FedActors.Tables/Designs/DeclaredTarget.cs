@@ -21,8 +21,9 @@ public static class DeclaredTarget
         var columns = target.Columns.Select(column => dictionary.Require(column, Key)).ToList();
         if (columns.Find(column => column.Type == ColumnType.File) is { } files)
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
-                $"The target '{files.Name}' names files.",
-                Key, "Remove the target. A script gets all files. Declare its metrics in evaluation.metrics."));
+                $"The target '{files.Name}' is a file column.",
+                Key, "Remove the target. A script receives all files, and you declare its metrics in "
+                    + "evaluation.metrics."));
         if (target.Kind == OutcomeKind.Labels)
         {
             columns.ForEach(RequireBoolean);
@@ -74,9 +75,9 @@ public static class DeclaredTarget
     {
         if (declared is not ({ Type: ColumnType.Boolean } or { Minimum: 0, Maximum: 1 }))
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
-                $"The target '{declared.Name}' has other values than true and false, or 1 and 0: "
+                $"The target '{declared.Name}' has values other than true and false, or 1 and 0: "
                     + $"it is a {EnumText.Of(declared.Type)}.",
-                Key, "Say in the query what is true, and declare the column as a boolean: "
+                Key, "Define the condition in the query, and declare the column as a boolean: "
                     + $"SELECT * REPLACE (\"{declared.Name}\" = VALUE AS \"{declared.Name}\")."));
     }
 
@@ -84,8 +85,8 @@ public static class DeclaredTarget
     {
         if (declared.Type is ColumnType.Category or ColumnType.File)
             throw new FaultException(new Fault(AnalysisFaults.NotANumber,
-                $"The target '{declared.Name}' is not a number, but a {EnumText.Of(declared.Type)}.", Key,
-                "Let the query return plain numbers. If the words are classes, choose the model softmax."));
+                $"The target '{declared.Name}' is a {EnumText.Of(declared.Type)}, not a number.", Key,
+                "Make the query return plain numbers. If the words are classes, choose the model softmax."));
     }
 
     private static ImmutableArray<string> ListClasses(TargetPlan target, DeclaredColumn declared)
@@ -99,7 +100,7 @@ public static class DeclaredTarget
         if (!target.Classes.ToHashSet().SetEquals(declared.Values))
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"The job's classes are not the declared values of '{declared.Name}'.", Key,
-                $"Remove the key classes, or list in any order: {string.Join(", ", declared.Values)}."));
+                $"Remove the key classes, or list these in any order: {string.Join(", ", declared.Values)}."));
         return target.Classes;
     }
 }

@@ -23,11 +23,12 @@ public sealed class InputNotes(ModelDesign design, PatientRecords records)
             var substitute = Matrix.HasMissingIndicator(input) ? "missing" : $"'{Matrix.GetReferenceLevelName(input)}'";
             var empty = input.Value.Evaluate(records).Count(double.IsNaN);
             if (empty > 0 && !Matrix.HasMissingIndicator(input))
-                yield return Invariant($"Empty cells in '{name}': {empty:#,0}. They count as {substitute}.");
+                yield return Invariant($"Empty cells in '{name}': {empty:#,0}. They are treated as {substitute}.");
             if (Matrix.CreateMissingIndicator(input).Evaluate(records).Sum() - empty is > 0 and var unknown)
                 yield return
                     Invariant(
-                        $"Words in '{name}' that the model does not know: {unknown:#,0}. They count as {substitute}.");
+                        $"Words in '{name}' that the model does not know: {unknown:#,0}. They are treated as "
+                            + $"{substitute}.");
         }
     }
 
@@ -47,13 +48,13 @@ public sealed class InputNotes(ModelDesign design, PatientRecords records)
         var feature = design.Features.First(item => item.Name == input.Name);
         var values = input.Value.Evaluate(records);
         if (values.Count(IsFar) is > 0 and var far)
-            yield return Invariant($"Values of '{name}' that lie far from those of the training: {far:#,0}. They ")
-                + "count as they are. Check their unit. If they mean unknown, make them NULL with --query.";
+            yield return Invariant($"Values of '{name}' that are far from the training data: {far:#,0}. They ")
+                + "are used unchanged, so check their unit. If they mean unknown, make them NULL with --query.";
 
         var empty = values.Count(double.IsNaN);
         if (empty > 0 && !Matrix.HasMissingIndicator(input))
-            yield return Invariant($"Empty cells in '{name}': {empty:#,0}. The model has no mark for them. ")
-                + "They count as the mean."
+            yield return Invariant($"Empty cells in '{name}': {empty:#,0}. The model has no missing-value indicator, ")
+                + "so they are treated as the mean."
                 + (feature.Share is null ? "" : $" {ColumnChecks.GetCheckboxAdvice(name, "0", "1")}");
         else if (empty == values.Length && empty >= EnoughRows)
             yield return $"'{name}' is empty in every row.";

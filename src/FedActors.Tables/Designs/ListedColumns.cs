@@ -92,7 +92,8 @@ public sealed record ListedColumns(ImmutableArray<string> Inputs, TargetPlan Tar
         var named = DeclareNamed(dictionary);
         if (named.FirstOrDefault(column => column.Type == ColumnType.File) is { } files)
             throw new FaultException(new Fault(AnalysisFaults.InputUnusable,
-                $"'{files.Name}' names files, which only a network or a script reads.", Key, "Leave the column out."));
+                $"'{files.Name}' is a file column, which only a network or a script can read.", Key, "Leave the column "
+                    + "out."));
         if (!TakesAllColumns)
             return named;
 
@@ -100,7 +101,7 @@ public sealed record ListedColumns(ImmutableArray<string> Inputs, TargetPlan Tar
         if (entries.FirstOrDefault(entry => entry.IsPattern) is { } pattern)
             throw new FaultException(new Fault(JobFaults.JobNotForFederation,
                 $"The job takes all columns, but no node can know which ones '{pattern.Name}' stands for.", Key,
-                "List the inputs, or name the dictionary that 'fedactors simulate' writes. It has no patterns."));
+                "List the inputs, or use the dictionary that 'fedactors simulate' writes, which has no patterns."));
         return [.. entries.ExceptBy(Target.Columns, entry => entry.Name, StringComparer.OrdinalIgnoreCase)];
 
         bool NeedsNaming(DeclaredColumn entry) => (entry is DerivedColumn || StudyPlan.IsHospital(entry.Name))

@@ -126,7 +126,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
         var values = expression.PossibleValues ?? CutPoints.ListValues(expression.Column, MaxLevels)
             ?? throw source.Refuse(index,
             $"'{expression.Name}' is a number, but a category is needed here.",
-            "Write I(age >= 80) or cut(age, c(0, 60, 120)). Or declare it with a range of at most "
+            "Write I(age >= 80) or cut(age, c(0, 60, 120)). Alternatively, declare it with a range of at most "
             + $"{MaxLevels} steps, or as a category.");
         return expression.AsCategory(values);
     }
@@ -134,7 +134,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
     public DeclaredColumn BindColumn(Syntax syntax)
     {
         if (!syntax.IsName)
-            throw source.Refuse(syntax, $"The text needs a column here, but has '{syntax}'.");
+            throw source.Refuse(syntax, $"Expected a column here, but found '{syntax}'.");
         var name = syntax.Token.Text;
         if (dictionary.Find(name) is DerivedColumn { Spline: not null })
             throw source.Refuse(syntax, $"'{name}' is a spline, so it can only be a term of a formula.");
@@ -159,8 +159,8 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
     // Reads ns(column, knots = c(...), Boundary.knots = c(low, high)).
     private (Expression Input, NaturalSpline Spline) BindSpline(Syntax call)
     {
-        const string Form = "Write ns(age, knots = c(60, 75), Boundary.knots = c(40, 90)). Knots cannot follow from "
-            + "the patients, so df is not supported.";
+        const string Form = "Write ns(age, knots = c(60, 75), Boundary.knots = c(40, 90)). Knots cannot be derived "
+            + "from the data, so df is not supported.";
         var labels = call.Arguments.Select(argument => argument.Label).ToList();
         if (labels is not (["", "knots", "Boundary.knots"] or ["", "Boundary.knots", "knots"]))
             throw source.Refuse(call, "A spline needs a column, knots and Boundary.knots.", Form);
@@ -168,9 +168,9 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
         var knots = ReadKnots(call.Arguments[labels.IndexOf("knots")]);
         var boundaryKnots = ReadKnots(call.Arguments[labels.IndexOf("Boundary.knots")]);
         if (boundaryKnots is not [var low, var high] || knots[0] <= low || knots[^1] >= high)
-            throw source.Refuse(call, "The knots must lie between two different Boundary.knots.", Form);
+            throw source.Refuse(call, "The knots must be between two different Boundary.knots.", Form);
         if (knots.Length > NaturalSpline.MaxKnots || knots.Distinct().Count() < knots.Length)
-            throw source.Refuse(call, $"A spline has up to {NaturalSpline.MaxKnots} different knots.", Form);
+            throw source.Refuse(call, $"A spline can have up to {NaturalSpline.MaxKnots} different knots.", Form);
         return (Expression.FromColumn(column) with { HasArithmetic = true }, new NaturalSpline(low, knots, high));
 
         double[] ReadKnots(Syntax list) => [.. ListItems(list).Select(knot => ParseCutPoint(column, knot)).Order()];
@@ -235,7 +235,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
         "pmax" => BindFunction(call, 2, x => Math.Max(x[0], x[1]), selectsArgument: true),
         var name when Functions.TryGetValue(name, out var function) => BindFunction(call, 1, x => function(x[0])),
         var other => throw source.Refuse(call.Token.At, $"'{other}' cannot be used here.",
-            "Functions of a row are: I, factor, relevel, cut, is.na, ifelse, pmin, pmax, "
+            "The available functions are: I, factor, relevel, cut, is.na, ifelse, pmin, pmax, "
             + $"{string.Join(", ", Functions.Keys)}. In a formula, ns, offset and strata are terms of their own."),
     };
 
@@ -374,7 +374,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
             return ParseBoolean(value);
         var text = ReadText(value);
         if (value.IsName)
-            throw source.Refuse(value, $"The text needs a value in quotes here, but has '{text}'.");
+            throw source.Refuse(value, $"Expected a value in quotes here, but found '{text}'.");
         if (column.Values.Contains(text))
             return column.Values.IndexOf(text);
         var what = $"'{text}' is not a declared value of '{column.Name}'.";
@@ -388,7 +388,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
     {
         "TRUE" or "true" or "1" => 1,
         "FALSE" or "false" or "0" => 0,
-        var text => throw source.Refuse(value, $"The text needs TRUE or FALSE here, but has '{text}'."),
+        var text => throw source.Refuse(value, $"Expected TRUE or FALSE here, but found '{text}'."),
     };
 
     /// <summary>Parses a cut point, which must be a multiple of the declared step of the column.</summary>
@@ -397,7 +397,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
         var isNegative = value.Calls("-") && value.Arguments.Length == 1;
         var digits = isNegative ? value.Arguments[0] : value;
         if (digits.Token.Kind != TokenKind.Number)
-            throw source.Refuse(value, $"The text needs a number here, but has '{value with { Label = "" }}'.");
+            throw source.Refuse(value, $"Expected a number here, but found '{value with { Label = "" }}'.");
         var text = isNegative ? $"-{digits.Token.Text}" : digits.Token.Text;
         if (CutPoints.Check(column, text) is { } refusal)
             throw source.Refuse(value, refusal.What, refusal.Fix);

@@ -31,8 +31,8 @@ internal sealed class CategoryBinder(Binder binder)
             [.. binder.ListItems(list).Select(syntax => ReadInfinity(syntax) ?? binder.ParseCutPoint(column, syntax))
                 .Order()];
         if (breaks.Length is < 3 or > Binder.MaxLevels || breaks.Distinct().Count() < breaks.Length)
-            throw Source.Refuse(list, $"cut() needs 3 to {Binder.MaxLevels} different breaks. They cannot follow "
-                + "from the patients.", CutUsage);
+            throw Source.Refuse(list, $"cut() needs 3 to {Binder.MaxLevels} different breaks, which cannot be derived "
+                + "from the data.", CutUsage);
 
         var intervals =
             new CutIntervals(breaks, ParseOptionalBoolean(right) ?? true, ParseOptionalBoolean(lowest) ?? false);
@@ -118,7 +118,7 @@ internal sealed class CategoryBinder(Binder binder)
             return choice with { Levels = levels, HasArithmetic = true };
         }
         if (!ReturnsString(syntax) && $"{syntax}" != "NA")
-            throw Source.Refuse(syntax, $"The text needs a value in quotes here, but has '{syntax}'.");
+            throw Source.Refuse(syntax, $"Expected a value in quotes here, but found '{syntax}'.");
         var level = ReturnsString(syntax) ? levels.IndexOf(syntax.Token.Text) : double.NaN;
         return Expression.Combine(ValueKind.Category, _ => level);
     }

@@ -17,7 +17,7 @@ internal static class CutPoints
                 "Add step = 1, or another step, to its definition.");
         if (ToDecimal(Invariant($"{column.Step:R}")) is not (> 0 and var step))
             return new Fault(FormulaFaults.ExpressionRefused,
-                $"The dictionary gives '{column.Name}' no step, so a job cannot cut this column.", "",
+                $"The dictionary declares no step for '{column.Name}', so a job cannot cut this column.", "",
                 "Agree on a step with the hospitals, and add it to the dictionary.");
         if (ToDecimal(number) is not { } cut || cut % step != 0)
             return new Fault(FormulaFaults.ExpressionRefused,

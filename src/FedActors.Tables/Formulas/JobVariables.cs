@@ -102,7 +102,7 @@ public static partial class JobVariables
         var isReserved = name.AsSpan().ContainsAny("*`") || name == "NA" || variable.HasName("Inf");
         if (name.Length is 0 or > StudyRules.MaxColumnLength || isReserved || !isUnambiguous)
             throw SettingFault.Refuse(InputFaults.ValueOutOfRange, key, "No variable can have this name.",
-                "Define it in the section variables, with a short name: a letter, and then letters, digits and '_'.");
+                "Define it in the section variables, with a short name: a letter followed by letters, digits and '_'.");
         if (DataDictionary.IsReserved(name) || dictionary.Find(name) is not null)
             throw SettingFault.Refuse(InputFaults.DuplicateName, key,
                 UntrustedText.Sanitize($"'{name}' is already the name of a column or a variable."),

@@ -10,9 +10,8 @@ public enum GuessedLevels { None, AllButFirst, All }
 /// reference of a term, because the result names that reference.</summary>
 public static class LevelOrder
 {
-    private const string Declare = "You can also give the column that order: with the levels of a factor in R, with "
-        + "the categories of an ordered Categorical in pandas, or as values in the dictionary, without order = "
-        + "guessed.";
+    private const string Declare = "You can also set that order on the column: as factor levels in R, as the "
+        + "categories of an ordered Categorical in pandas, or as values in the dictionary, without order = guessed.";
 
     /// <summary>Checks the outcome of an ordinal model.</summary>
     /// <exception cref="Protocol.Faults.FaultException">FA-1070: only the alphabet has ordered its levels.</exception>
@@ -22,7 +21,7 @@ public static class LevelOrder
             return;
         var levels = string.Join(", ", outcome.Levels.Select(Syntax.QuoteText));
         throw formula.Refuse($"An ordinal outcome needs the order of its values. {DescribeGuess(outcome)}",
-            "Sort the values from the lowest to the highest in: "
+            "Sort the values from lowest to highest in: "
             + $"factor({ExpressionText.Unwrap(outcome.Name)}, levels = c({levels})). {Declare}");
     }
 
@@ -40,14 +39,14 @@ public static class LevelOrder
     {
         if (status.LevelsWithInferredOrder != GuessedLevels.All || HasRanks(status) && status.Levels[0] == "0")
             return;
-        throw source.Refuse(at, $"Nothing says which value of '{status.Name}' means censored. {DescribeGuess(status)}",
-            $"For one event, write {status.Name} == \"VALUE\". For competing causes, make the censored value the "
+        throw source.Refuse(at, $"It is unclear which value of '{status.Name}' means censored. {DescribeGuess(status)}",
+            $"For one event, write {status.Name} == \"VALUE\". For competing causes, put the censored value "
             + $"first: relevel({status.Name}, ref = \"VALUE\"). {Declare}");
     }
 
     internal static string DescribeGuess(Expression category)
     {
-        var sorter = HasRanks(category) ? "their codes have" : "the alphabet has";
-        return $"Only {sorter} ordered the values of '{category.Name}': {TruncatedList.Of(category.Levels)}.";
+        var sorter = HasRanks(category) ? "by their codes" : "alphabetically";
+        return $"The values of '{category.Name}' were only sorted {sorter}: {TruncatedList.Of(category.Levels)}.";
     }
 }

@@ -88,7 +88,7 @@ public sealed class Parser
         Expect(",");
         var column = Next.Kind == TokenKind.Number
             ? new Syntax(Consume())
-            : throw CreateUnexpectedTokenFault("the number of a column");
+            : throw CreateUnexpectedTokenFault("a column number");
         Expect("]");
         return Syntax.Call(bracket, primary, column);
     }
@@ -154,7 +154,7 @@ public sealed class Parser
 
     private FaultException CreateUnexpectedTokenFault(string expected)
     {
-        var instead = Next.Kind == TokenKind.End ? "ends" : $"has '{Next.Text}'";
-        return _source.Refuse(Next.At, $"The text needs {expected} here, but {instead}.");
+        var instead = Next.Kind == TokenKind.End ? "the text ends" : $"found '{Next.Text}'";
+        return _source.Refuse(Next.At, $"Expected {expected} here, but {instead}.");
     }
 }

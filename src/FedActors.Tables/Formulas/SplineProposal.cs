@@ -6,8 +6,8 @@ namespace FedActors.Tables.Formulas;
 /// <summary>Writes a natural spline with given knots for a spline whose knots would follow from the patients.</summary>
 internal static class SplineProposal
 {
-    private const string Reason = "The only spline is ns() with knots and Boundary.knots. Knots cannot follow from "
-        + "the patients, so df is not supported.";
+    private const string Reason = "The only spline is ns() with knots and Boundary.knots. Knots cannot be derived from "
+        + "the data, so df is not supported.";
 
     private const int DefaultKnots = 2;
     private const int MaxKnots = 5;

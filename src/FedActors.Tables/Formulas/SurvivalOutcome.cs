@@ -19,7 +19,7 @@ public sealed record SurvivalOutcome(Expression? Start, Expression Time, Express
             throw formula.Refuse("The outcome must be a time and an event.", "Write Surv(days, died) before the ~.");
         var arguments = call.Arguments;
         if (arguments.Any(argument => argument.Label.Length > 0))
-            throw formula.Refuse("Surv() takes only time, time2 and event, for times that are censored on the right.",
+            throw formula.Refuse("Surv() takes only time, time2 and event, for right-censored times.",
                 "Write Surv(days, died), or Surv(start, stop, died). To compare, write ==.");
         var start = arguments.Length == 3 ? MergeTies(binder.BindNumber(arguments[0])) : null;
         var status = binder.BindCategory(arguments[^1]);
@@ -27,11 +27,11 @@ public sealed record SurvivalOutcome(Expression? Start, Expression Time, Express
         var hasCodes = status.Levels.All(level => double.TryParse(level, CultureInfo.InvariantCulture, out _));
         if (status.Column is null or DerivedColumn && hasCodes && status.Levels[0] != "0")
             throw binder.Source.Refuse(arguments[^1], $"The codes of '{status.Name}' do not begin with 0 for censored.",
-                $"Say which value is the event: {ListEvents(status, quote: "")}.");
+                $"Specify which value is the event: {ListEvents(status, quote: "")}.");
         var isIndicator = status.Kind == ValueKind.Condition || hasCodes && status.Column is null or DerivedColumn
             || status.Levels is ["0", "1"];
         if (status.Levels.Length < (isIndicator ? 2 : 3))
-            throw binder.Source.Refuse(arguments[^1], $"Nothing says which value of '{status.Name}' is the event.",
+            throw binder.Source.Refuse(arguments[^1], $"It is unclear which value of '{status.Name}' is the event.",
                 $"Compare it with that value: {ListEvents(status)}.");
         LevelOrder.RequireCensored(binder.Source, arguments[^1], status);
         return new SurvivalOutcome(start, MergeTies(binder.BindNumber(arguments[^2])), status);

@@ -39,7 +39,7 @@ internal static partial class SyntaxProposals
             || highest is < 1 or > HighestPower)
             return null;
         return new Proposal(FormatPowers(input, highest),
-            "The columns of poly() follow from the patients. Plain powers give the same fit.");
+            "The columns of poly() depend on the data. Plain powers give the same fit.");
     }
 
     /// <summary>Such as <c>age + I(age^2)</c>.</summary>
@@ -55,7 +55,7 @@ internal static partial class SyntaxProposals
         if (!part.IsTerm || !part.Syntax.Calls("^") || part.Syntax.Arguments[0].Token.Kind != TokenKind.Name
             || part.Syntax.Arguments[0].Token.Text == ".")
             return null;
-        return new Proposal($"I({part.Syntax})", "Outside of I(), a power joins terms, as in (a + b + c)^2.");
+        return new Proposal($"I({part.Syntax})", "Outside I(), a power joins terms, as in (a + b + c)^2.");
     }
 
     public static Proposal? WrapComparison(FormulaPart part)
@@ -112,11 +112,11 @@ internal static partial class SyntaxProposals
         if (!part.IsTerm || group is not { IsName: true })
             return null;
         if (!NamesHospital(group))
-            return new Proposal(Proposal.NoTerm, isCluster ? "cluster() is no term." : OnlyRandomEffect, Advice);
+            return new Proposal(Proposal.NoTerm, isCluster ? "cluster() is not a term." : OnlyRandomEffect, Advice);
         if (isCluster || !HasOtherGroup(part.Whole))
             return null;
         return new Proposal(StudyPlan.HospitalColumn,
-            "Clustered errors need the hospital as a term, and not as a random intercept.");
+            "Clustered errors need the hospital as a term rather than as a random intercept.");
     }
 
     public static Proposal? UseHospitalAsRandomGroup(FormulaPart part)
@@ -161,7 +161,7 @@ internal static partial class SyntaxProposals
 
     public static Proposal? DropScale(FormulaPart part) =>
         part.Syntax is { Token.Text: "scale" or "center" or "standardize", Arguments: [var input, ..] }
-            ? new Proposal(FormatTerm(input), "A centre and a scale cannot follow from the patients.",
+            ? new Proposal(FormatTerm(input), "A centre and a scale cannot be derived from the data.",
                 "You can choose your own, as in I((age - 60)/10).")
             : null;
 
@@ -197,7 +197,7 @@ internal static partial class SyntaxProposals
 
     public static Proposal? QuoteName(FormulaPart part) =>
         part.Syntax is { Token.Text: "Q", Arguments: [{ Token: { Kind: TokenKind.Text, Text: [_, ..] name } }] }
-            ? new Proposal(Syntax.QuoteName(name), "A name needs no Q(). An unusual one stands in backticks.")
+            ? new Proposal(Syntax.QuoteName(name), "A name needs no Q(). An unusual one goes in backticks.")
             : null;
 
     private static string FormatTerm(Syntax value) =>

@@ -103,7 +103,7 @@ internal sealed class TermReader(Binder binder, Syntax response)
                 $"Write + {Formula.RandomIntercept}. For a condition, write I(a | b).");
         if (syntax.Token.Text is not ("(" or "+" or "-" or ":" or "*") || syntax is { Token.Text: "-", Arguments: [_] })
             throw binder.Source.Refuse(syntax.Token.At, $"'{syntax.Token.Text}' does not join terms.",
-                "Put a computation or a comparison into I(), as in I(age / 10) or I(age >= 80).");
+                "Put a computation or a comparison inside I(), as in I(age / 10) or I(age >= 80).");
         var left = Expand(syntax.Arguments[0]);
         if (syntax.Arguments.Length == 1)
             return left;

@@ -21,8 +21,8 @@ public sealed class TimeGrid
                 InputFaults.MissingKey, "times", "The job needs times.", "Write times = [30, 90, 180].");
         if (times.Length > MaxTimes || !times.SequenceEqual(times.Distinct().Order()))
             throw SettingFault.Refuse(InputFaults.ValueOutOfRange, "times",
-                "The times do not rise from 0 on, or are too many.",
-                $"List up to {MaxTimes} different times, the smallest first.");
+                "The times are negative or not increasing, or there are too many.",
+                $"List up to {MaxTimes} different times in ascending order.");
         foreach (var column in binder.ListDeclared(time).Where(column => column.Type == ColumnType.Number))
             RequireMultiples(times, column);
         Times = times;

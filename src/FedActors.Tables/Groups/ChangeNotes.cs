@@ -24,5 +24,5 @@ internal static class ChangeNotes
         return $"Fewer than {minimum} patients have {groups}.";
     }
 
-    public static string DescribeLeftOut(string place, string term) => $"So '{term}' is left out of {place}.";
+    public static string DescribeLeftOut(string place, string term) => $"As a result, '{term}' is left out of {place}.";
 }

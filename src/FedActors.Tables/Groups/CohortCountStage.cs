@@ -125,7 +125,7 @@ public sealed class CohortCountStage : IAnalysis
         result = result with { Patients = PublishPatients(counts, result.SmallCounts) };
         var hospitals = counts.HospitalsWithPatients == 1 ? "hospital" : "hospitals";
         result = result.Explain(Invariant(
-            $"We analysed {counts.Used:#,0} patients of {counts.HospitalsWithPatients:#,0} {hospitals}. ")
+            $"We analysed {counts.Used:#,0} patients from {counts.HospitalsWithPatients:#,0} {hospitals}. ")
             + "Each hospital sent sums over its patients, and only their totals were used.");
         if (_job.MinimumCount > 1)
             result = result.Explain($"{result.SmallCounts.Explanation} Estimates and tests use the exact counts.");
@@ -133,7 +133,7 @@ public sealed class CohortCountStage : IAnalysis
         var expected = RowFilter.Parse(_job).SelectHospitals(result.Hospitals)?.Length ?? counts.Hospitals;
         if (state.Find<RemainingHospitals>() is { } remaining && remaining.Hospitals < expected)
             result = result.Warn(AnalysisFaults.HospitalWithoutPatients, $"Only {remaining.Hospitals} of "
-                + $"{counts.Hospitals} hospitals gave a used patient, so the result does not describe the others. "
+                + $"{counts.Hospitals} hospitals contributed patients, so the result does not describe the others. "
                 + remaining.Causes);
         if (!ImputesValues && counts.Losses.Any(loss => loss.Patients + loss.LostRows > 0))
             result = result.Explain("Rows without a usable value in every variable were left out (complete cases).");
@@ -232,16 +232,17 @@ public sealed class CohortCountStage : IAnalysis
         {
             var rows = smallCounts.WriteRounded(smallCounts.Round(loss.LostRows));
             var patients = smallCounts.WriteRounded(smallCounts.Round(loss.PatientsWithLostRows));
-            Warn(loss.Rule.Keeps, $"The job left out {rows} rows of {patients} patients: {Shorten(loss.Rule.Reason)}. "
-                + "Their other rows count, but an event in a lost row does not. This can bias the result. "
+            Warn(loss.Rule.Keeps, $"The job left out {rows} rows from {patients} patients: "
+                + $"{Shorten(loss.Rule.Reason)}. Their other rows count, but an event in a lost row does not. This can "
+                + "bias the result. "
                 + loss.Rule.Advice);
         }
         foreach (var rule in counts.Losses.Where(loss => loss.Rule.Warns && loss.Patients > 0)
             .Select(ruleLoss => ruleLoss.Rule))
-            Warn(rule.Keeps, $"Some patients are left out, because {rule.Reason}. {rule.Advice}");
+            Warn(rule.Keeps, $"Some patients were left out because {rule.Reason}. {rule.Advice}");
         foreach (var (value, _) in Selection.Required.Zip(counts.Uncomputable).Where(item => item.Second > 0))
             Warn(value, $"'{Shorten(value.Name)}' has no value for some patients who have all its columns, as with "
-                + "the logarithm of 0, or a category that a model does not know. These rows are left out.");
+                + "the logarithm of 0, or a category that a model does not know. These rows were left out.");
         return result;
 
         void Warn(Expression value, string text) =>

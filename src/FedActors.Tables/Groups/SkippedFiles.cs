@@ -43,9 +43,9 @@ public static class SkippedFiles
         var reasons = string.Join(", or ", broken.Select(rule => rule.Reason));
         var remedies = broken.Select(rule => rule.Advice).Where(advice => advice.Length > 0).Distinct()
             .Append("Each hospital's log describes the problem. Once the files are corrected, or job.where "
-                + "excludes their rows, submit the job under another name.");
+                + "excludes their rows, submit the job under a different name.");
         return new FaultException(new Fault(AnalysisFaults.TooManyLost,
-            $"The job would skip {rows}, because {reasons}. It has stopped, since it may lose at most a fifth.",
+            $"The job would skip {rows}, because {reasons}. It was stopped because it may lose at most a fifth.",
             "job.inputs", string.Join(' ', remedies)));
     }
 

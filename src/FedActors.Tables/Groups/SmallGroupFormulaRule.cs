@@ -63,7 +63,7 @@ internal sealed class SmallGroupFormulaRule(CohortCounts counts, int minimum)
         var names = category.Value.Levels;
         var present = counts.ListLevels(category);
         var kept = present.RemoveRange(small);
-        var note = $"{finding} So these patients are left out.";
+        var note = $"{finding} These patients are therefore left out.";
         if (kept.Length >= 2 && kept[0] != present[0])
             note += $" The reference is now '{names[kept[0]]}'.";
         var levels = new LeftOutLevels(

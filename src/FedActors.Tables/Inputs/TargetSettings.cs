@@ -12,25 +12,25 @@ public sealed record TargetSettings
     /// <summary>Marks the keys of a time until an event.</summary>
     public const string OfSurvival = "cox";
 
-    [Setting("The column of a label, a class or a number.", Example = "stage")]
+    [Setting("The outcome column: a label, a class or a number.", Example = "stage")]
     [Caption("Outcome", SettingText.Column)]
     public string Column { get; init; } = "";
 
-    [Setting("cox: the column of the time until the event, or until the end of observation.",
+    [Setting("cox: the column with the time to the event or to the end of follow-up.",
         Example = "days", OnlyFor = OfSurvival)]
     [Caption("Follow-up time", SettingText.Column)]
     public string Time { get; init; } = "";
 
-    [Setting("cox: the column that tells whether the event happened.", Example = "died", OnlyFor = OfSurvival)]
+    [Setting("cox: the column that indicates whether the event occurred.", Example = "died", OnlyFor = OfSurvival)]
     [Caption("Event", SettingText.Column)]
     public string Event { get; init; } = "";
 
-    [Setting("cox: the column of the time after which a row is at risk, for late entry or for several periods of one "
-        + "patient. Left out: all rows are at risk from the beginning.", Example = "entry", OnlyFor = OfSurvival)]
+    [Setting("cox: the column with the time after which a row is at risk, for late entry or for several periods per "
+        + "patient. If omitted, all rows are at risk from the start.", Example = "entry", OnlyFor = OfSurvival)]
     [Caption("Follow-up start", SettingText.Column)]
     public string? Start { get; init; }
 
-    [Setting("Names of the classes, in the order of their numbers.", Example = "[early, late]")]
+    [Setting("The class names, in the order of their numbers.", Example = "[early, late]")]
     [Caption("Outcome classes")]
     public ImmutableArray<string> Classes { get; init; } = [];
 
@@ -38,7 +38,7 @@ public sealed record TargetSettings
     [Caption("Outcome centre")]
     public double? Centre { get; init; }
 
-    [Setting("For a number: the distance from centre that becomes 1. Left out: statistics decide.",
+    [Setting("For a number: the distance from centre that becomes 1. If omitted, it is derived from statistics.",
         Example = "20", Minimum = 1e-300)]
     [Caption("Outcome scale")]
     public double? Scale { get; init; }
@@ -67,13 +67,14 @@ public sealed record TargetSettings
     }
 
     private static FaultException RefuseMixture() => SettingFault.Refuse(InputFaults.NotAllowedTogether, "target",
-        "The target has keys of different kinds of target.", "Give a column, or a time and an event, or labels.");
+        "The target mixes keys for different kinds of target.", "Specify a column, or a time and an event, or labels.");
 
     private static void RequireName(string column, string key)
     {
         if (column.Length == 0)
             throw SettingFault.Refuse(
-                InputFaults.MissingKey, $"target.{key}", $"The key '{key}' is missing.", "Name a column of the query.");
+                InputFaults.MissingKey, $"target.{key}", $"The key '{key}' is missing.", "Specify a column from the "
+                    + "query.");
     }
 
     private TargetPlan PlanLabels()
@@ -99,7 +100,7 @@ public sealed record TargetSettings
         RequireName(Column, "column");
         if (Classes.Distinct().Count() < Classes.Length)
             throw SettingFault.Refuse(
-                InputFaults.DuplicateName, "target.classes", "A class appears twice.", "Name each class once.");
+                InputFaults.DuplicateName, "target.classes", "A class appears twice.", "List each class once.");
 
         var target = new TargetPlan { Column = Column, Classes = Classes, Centre = Centre, Scale = Scale };
         if (!Classes.IsEmpty)

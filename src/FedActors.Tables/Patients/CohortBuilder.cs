@@ -54,15 +54,15 @@ internal sealed class CohortBuilder(
     {
         if (_roles.HospitalColumn is not { } column)
             throw new FaultException(new Fault(AnalysisFaults.MissingColumn,
-                "The query has no column 'hospital', which says whose patient each row is.", where,
-                "Name the hospital of each row: SELECT *, ward AS hospital. To try a table without hospitals, "
-                + "deal the rows to three: SELECT *, 'h' || (row_number() OVER () % 3 + 1) AS hospital."));
+                "The query has no column 'hospital', which says which hospital each row belongs to.", where,
+                "Specify the hospital for each row: SELECT *, ward AS hospital. To try a table without hospitals, "
+                + "split the rows among three: SELECT *, 'h' || (row_number() OVER () % 3 + 1) AS hospital."));
         if (!column.DistinctValues.All(HospitalId.IsValid))
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"A name in the column hospital has a line break, a tab, "
                     + $"or more than {HospitalId.MaxLength} characters.",
                 where,
-                "Check that the column holds the names of hospitals. Correct the name in the file or the query."));
+                "Check that the column holds hospital names. Correct the name in the file or the query."));
         _notes.CheckHospitals(column);
         return [.. column.DistinctValues.Select(word => new HospitalId(word))];
     }
@@ -152,9 +152,9 @@ internal sealed class CohortBuilder(
         var training = records.Where(IsRetained).OrderBy(hospitalRecords => hospitalRecords.Hospital)
             .ToImmutableArray();
         if (training.IsEmpty)
-            throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "No patient is left to train on.", where,
-                "Check the columns hospital and held_out: a patient trains if the hospital is not NULL and held_out is "
-                    + "false."));
+            throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "No patients are left to train on.", where,
+                "Check the columns hospital and held_out: a patient is used for training if the hospital is not NULL "
+                    + "and held_out is false."));
         var externalTestRows = rowSets[0, 1] ?? [];
         externalTestRows.AddRange(
             records.Where(hospitalRecords => !IsRetained(hospitalRecords)).SelectMany(empty => empty.Test.Rows));

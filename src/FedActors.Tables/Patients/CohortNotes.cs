@@ -68,8 +68,8 @@ internal sealed class CohortNotes(Table table)
         var both = Enumerable.Range(0, hasHeldOutRow.Length)
             .Count(patient => hasHeldOutRow[patient] && hasTrainingRow[patient]);
         if (both > 0)
-            _notes.Add(Invariant($"{both:#,0} patients have records for training and records for testing. ")
-                + "All of their records only test, so that no patient is on both sides.");
+            _notes.Add(Invariant($"{both:#,0} patients have both training and test records. ")
+                + "All of their records go to the test set, so that no patient is on both sides.");
     }
 
     /// <param name="getHospitalIndex">A row's index in <paramref name="hospitals"/>; -1 if it has no hospital.</param>
@@ -79,12 +79,13 @@ internal sealed class CohortNotes(Table table)
         var isShared = FindPatientsAtSeveralHospitals(patientOf, patients, getHospitalIndex);
         var shared = isShared.AsSpan().Count(true);
         if (shared > patients / 2)
-            _notes.Add("Most patients have records at several hospitals. If each hospital counts its own patients, "
-                + "different people share an id. Then write in the query: hospital || '-' || patient AS patient.");
+            _notes.Add("Most patients have records at several hospitals. If each hospital numbers its own patients, "
+                + "different people share an id. In that case, write in the query: hospital || '-' || patient AS "
+                + "patient.");
         else if (shared > 0)
             _notes.Add(Invariant(
-                $"Patients with records at several hospitals: {shared:#,0}. Each counts once, and either trains ")
-                + $"or tests everywhere. {string.Join(' ', DescribeSharedPatients().Take(MaxNamed))}");
+                $"Patients with records at several hospitals: {shared:#,0}. Each counts once, and is in the same set ")
+                + $"(training or test) everywhere. {string.Join(' ', DescribeSharedPatients().Take(MaxNamed))}");
 
         // Names rows instead of patients, because the report repeats the notes.
         IEnumerable<string> DescribeSharedPatients() => Enumerable.Range(0, table.Rows)
@@ -104,9 +105,10 @@ internal sealed class CohortNotes(Table table)
         var nearDuplicates = words.Length - people;
         if (nearDuplicates > 0)
             _notes.Add(
-                Invariant($"{nearDuplicates:#,0} ids in the column patient differ from another one only in upper and ")
-                + "lower case, or in zeros at the front. "
-                + "If they mean the same person, write for example: ltrim(lower(id), '0') AS patient.");
+                Invariant($"{nearDuplicates:#,0} ids in the column patient differ from another one only in ")
+                + "capitalisation "
+                + "or leading zeros. "
+                + "If they mean the same person, write, for example, ltrim(lower(id), '0') AS patient.");
     }
 
     public void CheckTraining(IEnumerable<HospitalRecords> records)

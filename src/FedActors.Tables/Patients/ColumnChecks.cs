@@ -64,7 +64,7 @@ public static partial class ColumnChecks
     private const string PatientIdWarning =
         "has a different whole number for almost every patient, so it looks like a patient id";
 
-    private const string PersonNamesWarning = "looks like the names of people";
+    private const string PersonNamesWarning = "looks like people's names";
 
     /// <summary>Whether a string is a common marker for a missing value.</summary>
     public static bool IsMissingMark(string word) =>
@@ -114,7 +114,7 @@ public static partial class ColumnChecks
         // Most columns end above, so that the words of all other columns are rarely read.
         return hasThreeDigits && hasValues && texts.Exists(other =>
             other.DistinctValues.Any(word => word.Contains(',', StringComparison.Ordinal)) && !other.IsCategorical)
-            ? "Other columns have decimal commas, so points in this column probably separate thousands. Then write: "
+            ? "Other columns have decimal commas, so points in this column probably separate thousands. If so, write: "
                 + "read_csv('FILE', thousands = '.', decimal_separator = ',')."
             : null;
     }
@@ -123,8 +123,8 @@ public static partial class ColumnChecks
     public static Fault? FindDateFault(IEnumerable<Column> columns, string where) =>
         columns.FirstOrDefault(column => column.HoldsDates) is { } dates
             ? new Fault(AnalysisFaults.ValueNotAllowed,
-                $"'{dates.Name}' is neither a number nor a word, but a {GetDateKind(dates)}.",
-                where, $"{GetDateAdvice(dates)} Or leave the column out.")
+                $"'{dates.Name}' is a {GetDateKind(dates)} rather than a number or text.",
+                where, $"{GetDateAdvice(dates)} Alternatively, leave the column out.")
             : null;
 
     /// <summary>Whether a column holds dates, also as text among years or other words.</summary>
@@ -167,7 +167,7 @@ public static partial class ColumnChecks
             column = "";
         return target.Event.Length > 0 && SuggestsInvertedEvent(column)
             ? $"The job takes 1 in '{column}' as the event. If 1 means censored, all results are wrong. "
-                + $"Then write in the query: {Sql.Name(column)} = 0 AS {Sql.Name(target.Event)}."
+                + $"In that case, write in the query: {Sql.Name(column)} = 0 AS {Sql.Name(target.Event)}."
                 + (column == target.Event ? " After a *, put this into REPLACE (...)." : "")
             : null;
     }
@@ -191,7 +191,7 @@ public static partial class ColumnChecks
         words.GroupBy(word => word, StringComparer.OrdinalIgnoreCase)
             .FirstOrDefault(group => group.Count() > 1)?.Take(2).ToList()
             is [var one, var other]
-            ? $"'{one}' and '{other}' are different values. To make them one, write: "
+            ? $"'{one}' and '{other}' are different values. To merge them, write: "
                 + $"{Sql.Replacing(column, $"lower({Sql.Name(column)})")}."
             : null;
 
@@ -243,7 +243,7 @@ public static partial class ColumnChecks
             || (column.IsCategorical
                 ? LevelsPredictTarget(column, labelled, rows.Length) : ThresholdsSeparateLabels(column, labelled));
         return predictsTarget
-            ? $"alone tells '{labels.Name}' without an error, so it probably repeats the target"
+            ? $"alone predicts '{labels.Name}' perfectly, so it probably repeats the target"
             : null;
     }
 
@@ -272,7 +272,7 @@ public static partial class ColumnChecks
         }
         var rarer = Math.Min(positive, equal + unequal - positive);
         return rarer >= MinRecords && Math.Min(equal, unequal) <= rarer / 50
-            ? $"tells '{labels.Name}' for almost every patient of this hospital, so it may repeat the target"
+            ? $"predicts '{labels.Name}' for almost every patient at this hospital, so it may repeat the target"
             : null;
     }
 
@@ -309,7 +309,7 @@ public static partial class ColumnChecks
                 _ when HoldsNames(column) => PersonNamesWarning,
                 _ when column.IsCategorical && !column.HoldsDates
                     && column.DistinctValues.Length > Math.Max(MinRecords / 2, records.Count / 2) =>
-                    "has another word for most patients, so it looks like a name or an id",
+                    "has a different word for most patients, so it looks like a name or an id",
                 _ => FindPatientIdWarning(column, firstRows),
             };
             if (reason is not null)

@@ -87,8 +87,8 @@ public static partial class HospitalChecks
             Array.TrueForAll(group, row => IsSame(other, row, group[0]))) > 0.95 * repeatedGroups.Count);
         var mostColumnsAgree = agreeingColumns > 1 && agreeingColumns > 0.6 * others.Count;
         return mostColumnsAgree || agreeingColumns > 0 && IsPatientIdName(column.Name)
-            ? "seems to tell which rows are of one patient. Without this knowledge, a patient can train and test. "
-                + $"Write in the query: {Sql.Name(column.Name)} AS patient"
+            ? "seems to identify which rows belong to one patient. Without this information, a patient can be in both "
+                + $"the training set and the test set. Write in the query: {Sql.Name(column.Name)} AS patient"
             : null;
     }
 
@@ -178,7 +178,7 @@ public static partial class HospitalChecks
     {
         var names = TruncatedList.Of([.. hospitals.Select(hospital => $"{hospital}")]);
         var consequence = hospitals.Count == 1 ? $"{names} does not train" : "these hospitals do not train";
-        return $"All patients of {names} are {fate}, so {consequence}.";
+        return $"All patients at {names} are {fate}, so {consequence}.";
     }
 
     // Few different numbers are codes, such as 1 and 2 for sex. They are compared like words.
@@ -201,6 +201,6 @@ public static partial class HospitalChecks
     }
 
     private static string FormatRecodingAdvice(Column column) =>
-        "If they mean the same, give them one form in the query: "
+        "If they are equivalent, recode them to one form in the query: "
         + $"{Sql.Replacing(column.Name, $"CASE {Sql.Name(column.Name)} WHEN ... THEN ... END")}.";
 }

@@ -48,9 +48,9 @@ public static class InputValues
                     + "If the words are classes, choose the model softmax."),
         OutcomeKind.Class => new Fault(AnalysisFaults.ValueNotAllowed,
             $"The target '{column}' has a value that is not one of the job's classes.", where,
-            "Let the classes be the declared values of the column."),
+            "Use the column's declared values as the classes."),
         OutcomeKind.Binary or OutcomeKind.Survival => new Fault(AnalysisFaults.ValueNotAllowed,
-            $"The target '{column}' has other values than true and false, or 1 and 0.", where,
+            $"The target '{column}' has values other than true and false, or 1 and 0.", where,
             $"Write a condition in the query: {Sql.Replacing(column, $"{Sql.Name(column)} = VALUE")}."),
         _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "A model cannot learn this kind of target."),
     };

@@ -57,9 +57,9 @@ public static partial class NumberChecks
         HasLoneNegative(sorted) || HasHighOutliers([.. sorted.Select(value => -value).Reverse()]);
 
     private static string FormatOutlierAdvice(string column, string end) =>
-        $"In '{column}', a group of values lies far from the rest: the {end} ones. They count as they are. If they "
-            + "mean unknown, declare them in the dictionary: missing = [CODE]. If they are wrong, or have another "
-            + "unit, correct them in the query.";
+        $"In '{column}', the {end} values form a group far from the rest, but are used unchanged. If they mean "
+            + "unknown, declare them in the dictionary: missing = [CODE]. If they are wrong or in a different unit, "
+            + "correct them in the query.";
 
     // Compares each gap above the median with the range of all values below the gap. A long tail, or a short scale
     // such as doses, has wide gaps too, and so has a small sample. So a gap must be wider there.
@@ -122,7 +122,7 @@ public static partial class NumberChecks
     }
 
     private static string FormatTwoScalesAdvice(string column) =>
-        $"The values of '{column}' fall into two groups that lie far apart. Check whether they have different units, "
+        $"The values of '{column}' fall into two groups that are far apart. Check whether they have different units, "
         + "or whether one group stands for missing values.";
 
     // Whether a value is a date of the form yyyymmdd.

@@ -84,7 +84,7 @@ public sealed class Outcomes
             ? new Outcomes(
                 OutcomeKind.Survival, classes: 1, unit: 1, RequireBinary(events, nameof(events)), times,
                 strata ?? new int[times.Length], entries)
-            : throw new ArgumentException("A time is not a finite number from 0 on.", nameof(times));
+            : throw new ArgumentException("A time is not a finite number of 0 or more.", nameof(times));
     }
 
     public OutcomeKind Kind { get; }

@@ -58,9 +58,9 @@ public sealed partial class PatientRoles
         {
             if (PatientColumn.IsMissing(row))
                 throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
-                    $"Row {row + 1} does not say whose it is: its column patient is empty. "
-                    + "The rows of all files count together.", where,
-                    "Look for empty lines, and for a line with units below the names of the columns. Fill in the "
+                    $"Row {row + 1} has no patient id: its column patient is empty. "
+                    + "Rows are numbered across all files.", where,
+                    "Look for empty lines, and for a line of units below the header. Fill in the "
                     + "patient, or leave the row out: WHERE patient IS NOT NULL."));
         }
     }

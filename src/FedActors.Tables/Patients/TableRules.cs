@@ -40,19 +40,19 @@ public static class TableRules
 
     private static Fault? CheckKind(DeclaredColumn input, Column column)
     {
-        const string SameKind = "Let the query of every hospital return the same kind of value.";
+        const string SameKind = "Make every hospital's query return the same kind of value.";
         if (input.Type is ColumnType.Number or ColumnType.Boolean && HasOnlyWords(column))
-            return Refuse($"'{input.Name}' is a number in the job and a word here.", SameKind);
+            return Refuse($"'{input.Name}' is a number in the job and text here.", SameKind);
         if (input.Type != ColumnType.Category || column.IsText)
             return null;
 
         var asText = $"read_csv('FILE', types = {{'{input.Name}': 'VARCHAR'}})";
         var numbers = input.Values.Select(Column.ParseNumber).Where(number => !double.IsNaN(number)).ToList();
         if (numbers.Distinct().Count() < numbers.Count)
-            return Refuse($"'{input.Name}' is read as numbers here, so two of the job's values would be one.",
+            return Refuse($"'{input.Name}' is read as numbers here, so two of the job's values would be merged.",
                 $"Read it as text: {asText}.");
         if (numbers.Count == 0)
-            return Refuse($"'{input.Name}' is a word in the job and a number here.",
+            return Refuse($"'{input.Name}' is text in the job and a number here.",
                 $"{SameKind} Words such as F can be read as false: {asText}.");
         return null;
     }

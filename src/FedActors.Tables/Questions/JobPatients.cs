@@ -104,11 +104,11 @@ public record JobPatients(PatientRecords Train, PatientRecords Test) : IJobData,
     {
         if (table.HasExtraRows)
             OnFinding(new LocalFinding(
-                $"Some patients have more than {maxRows} row{(maxRows == 1 ? "" : "s")}, so they add nothing.",
-                "The researcher can select one row of each patient with job.where, or raise "
+                $"Some patients have more than {maxRows} row{(maxRows == 1 ? "" : "s")}, so they contribute nothing.",
+                "The researcher can select one row per patient with job.where, or raise "
                 + "job.privacy.rows-per-patient."));
         if (table.BrokenRules.Find(rule => rule is { Warns: false, Advice.Length: > 0 }) is { } broken)
-            OnFinding(new LocalFinding($"{broken.Reason} These rows add nothing.", broken.Advice));
+            OnFinding(new LocalFinding($"{broken.Reason} These rows contribute nothing.", broken.Advice));
     }
 }
 

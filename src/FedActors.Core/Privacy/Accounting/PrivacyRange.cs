@@ -44,32 +44,32 @@ public static class PrivacyRange
     /// <summary>The error for <paramref name="rate"/>, or nothing if it is in range.</summary>
     public static IEnumerable<Fault> CheckSamplingRate(double rate) => Check(
         rate is >= MinSamplingRate and <= 1, PrivacyFaults.SamplingRateOutOfRange, "sampling-rate", rate,
-        $"Give the share of the patients that each step uses, from {Text(MinSamplingRate)} to 1.");
+        $"Specify the share of the patients that each step uses, from {Text(MinSamplingRate)} to 1.");
 
     /// <summary>The error for <paramref name="noise"/>, or nothing if it is in range.</summary>
     public static IEnumerable<Fault> CheckNoiseMultiplier(double noise) => Check(
         noise is >= MinNoiseMultiplier and <= MaxNoiseMultiplier, PrivacyFaults.NoiseMultiplierOutOfRange,
         "noise-multiplier", noise,
-        $"Give the standard deviation of the noise divided by the clipping norm, from {Text(MinNoiseMultiplier)} "
+        $"Specify the standard deviation of the noise divided by the clipping norm, from {Text(MinNoiseMultiplier)} "
             + $"to {Text(MaxNoiseMultiplier)}.");
 
     /// <summary>The error for <paramref name="steps"/>, or nothing if it is in range.</summary>
     public static IEnumerable<Fault> CheckSteps(double steps) => Check(
         steps is >= 1 and <= MaxSteps && steps == Math.Floor(steps), PrivacyFaults.StepsOutOfRange, "steps", steps,
-        $"Give a whole number of steps from 1 to {Text(MaxSteps)}.");
+        $"Specify a whole number of steps from 1 to {Text(MaxSteps)}.");
 
     /// <summary>The error for <paramref name="clip"/>, the largest norm of one patient's gradient, or
     /// nothing.</summary>
     public static IEnumerable<Fault> CheckClip(double clip) => Check(
         clip is >= 1e-9 and <= 1e9, PrivacyFaults.ClipOutOfRange, "clip", clip,
-        "Give the largest norm that one patient can add to a step, from 1e-9 to 1e9.");
+        "Specify the largest norm that one patient can add to a step, from 1e-9 to 1e9.");
 
     internal static IEnumerable<Fault> CheckCount(int count, string name) => Check(
-        count >= 1, InputFaults.ValueOutOfRange, name, count, "Give a whole number of at least 1.");
+        count >= 1, InputFaults.ValueOutOfRange, name, count, "Specify a whole number of at least 1.");
 
     internal static IEnumerable<Fault> CheckNorms(double l1, double l2) => Check(
         l2 > 0 && double.IsFinite(l1) && l1 >= l2, InputFaults.ValueOutOfRange, "l1", l1,
-        $"Give norms above 0. The sum of absolute coordinates must be at least the Euclidean norm {Text(l2)}.");
+        $"Specify norms above 0. The sum of absolute coordinates must be at least the Euclidean norm {Text(l2)}.");
 
     /// <exception cref="FaultException">At least one number is out of range.</exception>
     internal static void Require(IEnumerable<Fault> faults)

@@ -36,11 +36,11 @@ internal static class EvaluatedWeights
             return null;
         var tensor = layout.Tensors.Last(modelTensor => modelTensor.Offset <= index);
         return new Fault(DataFaults.TrainerTestsAnotherModel,
-            $"The script changed '{tensor.Name}' in a task that only tests. So its "
-                + "predictions and metrics may belong to another model than the job's.",
+            $"The script changed '{tensor.Name}' in an evaluation-only task, so its predictions and metrics may not "
+                + "belong to the job's model.",
             ScriptFaults.Where,
-            "Let the script train only if task.round > 0. In round 0, load task.weights, call model.eval(), test, and "
-                + "send the weights back.");
+            "Train only if task.round > 0. In round 0, load task.weights, call model.eval(), evaluate, and send the "
+                + "weights back.");
     }
 
     /// <summary>Null if two tests of the same weights agree. The order of the predictions may differ.</summary>
@@ -54,10 +54,10 @@ internal static class EvaluatedWeights
             && test.CustomMetricSums.Zip(control.CustomMetricSums).All(pair => pair.First.IsNear(pair.Second, Slack)))
             return null;
         return new Fault(DataFaults.TrainerTestsAnotherModel,
-            "The script tested the same weights twice, with different results. So its "
+            "The script evaluated the same weights twice with different results, so its "
                 + "predictions and metrics depend on an earlier task, on the training outcomes, or on chance.",
             ScriptFaults.Where,
-            "Let the script load task.weights before it tests. In round 0, call model.eval(), fit nothing, and draw "
+            "Load task.weights before evaluating. In round 0, call model.eval(), fit nothing, and draw "
                 + "no random numbers.");
     }
 

@@ -107,7 +107,8 @@ internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
         var predicted = pairs.GetValueOrDefault("predictions") ?? [];
         var outcomes = pairs.GetValueOrDefault("outcomes") ?? [];
         if (Outcome == OutcomeKind.Nothing && predicted.Length > 0)
-            throw new FormatException("There are predictions, but the job has no target. Name one, or send metrics.");
+            throw new FormatException("There are predictions, but the job has no target. Specify one, or send "
+                + "metrics.");
         try
         {
             var truth = CreateOutcomes(outcomes);
@@ -175,8 +176,8 @@ internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
         if (AreEqual(expected, reported))
             return OutcomeMatch.SameRows;
         if (heldOut.HasSeveralRows)
-            throw new FormatException("The outcomes are not those of the held-out rows, in the order of patients.csv. "
-                + "Patients with several rows need this order. Do not shuffle the held-out rows.");
+            throw new FormatException("The outcomes do not match the held-out rows in the order of patients.csv. "
+                + "Patients with several rows need this order, so do not shuffle the held-out rows.");
         return AreEqual(expected.Order(), reported.Order()) ? OutcomeMatch.OtherOrder : OutcomeMatch.OtherValues;
     }
 

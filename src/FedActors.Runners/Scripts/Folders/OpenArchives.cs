@@ -14,7 +14,7 @@ internal sealed class OpenArchives : IDisposable
         if (_open.TryGetValue(archive, out var known))
             return known;
         var zip = ZippedFiles.Open(archive)
-            ?? throw new IOException($"The archive '{archive}' cannot be read any more.");
+            ?? throw new IOException($"The archive '{archive}' can no longer be read.");
         return _open[archive] = zip;
     }
 

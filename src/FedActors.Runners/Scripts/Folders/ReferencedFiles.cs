@@ -43,10 +43,10 @@ public sealed class ReferencedFiles
         if (ListMissing().Length == 0)
             return null;
         // The hub reads a node's fault, so that fault must not have a count.
-        var message = _source.MayQuote ? DescribeMissing()! : "Some files that the table names do not exist.";
+        var message = _source.MayQuote ? DescribeMissing()! : "Some files listed in the table do not exist.";
         return new Fault(InputFaults.DataFileMissing, message, _source.Where,
-            "A script gets the files and folders that columns of the type file name. Correct the names, or leave these "
-                + "patients out. A name that two zip archives hold counts as missing.");
+            "A script receives the files and folders listed in columns of type file. Correct the names, or leave these "
+                + "patients out. A name that appears in two zip archives counts as missing.");
     }
 
     /// <summary>A sentence that counts the missing files; null if there is none.</summary>
@@ -145,8 +145,8 @@ public sealed class ReferencedFiles
             return;
         var file = _source.MayQuote ? $"The file '{name}'" : "A file";
         throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
-            $"{file} in the table has a name that leaves the folder.", _source.Where,
-            "Use names relative to the folder of the data, without '..'."));
+            $"{file} in the table has a path that points outside the folder.", _source.Where,
+            "Use paths relative to the data folder, without '..'."));
     }
 
     /// <param name="Path">The file itself, or its archive. Null if the file is missing.</param>

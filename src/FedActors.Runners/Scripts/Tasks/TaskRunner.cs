@@ -109,7 +109,7 @@ internal sealed class TaskRunner : IAsyncDisposable
         using var lease = await SemaphoreLease.TakeAsync(_taskLock, CancellationToken.None);
         await _idleTimer.DisposeAsync();
         await _retentionTimer.DisposeAsync();
-        await _host.CloseAsync("The node stops.");
+        await _host.CloseAsync("The node is stopping.");
     }
 
     private async Task<T> TryTwiceAsync<T>(ScriptTask task, Func<Task<T>> attempt)

@@ -126,8 +126,8 @@ public sealed class SubgroupEvaluationStage : IAnalysis
     {
         foreach (var note in subgroupSums.Notes)
             result = result.Warn(EvaluationFaults.SubgroupsChanged, note.Text, note.Variables);
-        result = result.Explain("Each subgroup was tested like all patients, with the same model and threshold. "
-            + "The intervals have no correction for the number of subgroups.");
+        result = result.Explain("Each subgroup was evaluated like the whole set, with the same model and threshold. "
+            + "The intervals are not adjusted for the number of subgroups.");
         return subgroupSums.Own is null || result.Metrics!.ByClass is not null
             ? result
             : result.Explain("The subgroups take the values of the script's metrics in the order of patients.csv.");
@@ -193,7 +193,7 @@ public sealed class SubgroupEvaluationStage : IAnalysis
             index += patients.Length;
             if (totals[UnorderedOffset] > 0 && !variable.IsHospitalLevel)
                 planned = planned.Add([], [], new ChangeNote(
-                    $"The test leaves out the subgroup '{variable.Name}', because a script "
+                    $"The evaluation leaves out the subgroup '{variable.Name}', because a script "
                     + "did not send its predictions and outcomes in the order of patients.csv. Do not shuffle these "
                     + "rows.", [variable.Name]));
             else
@@ -212,7 +212,7 @@ public sealed class SubgroupEvaluationStage : IAnalysis
         if (smallLevels.Count == 0)
             return planned.Add([.. largeLevels], [], note: null);
         var text = $"These levels of the subgroup '{variable.Name}' have fewer than "
-            + $"{minimum} tested patients, and no estimates: {TruncatedList.Quote(smallLevels)}. "
+            + $"{minimum} evaluated patients and therefore no estimates: {TruncatedList.Quote(smallLevels)}. "
             + SmallCounts.Remedies;
         return planned.Add([.. largeLevels], [.. smallLevels], new ChangeNote(text, [variable.Name]));
     }

@@ -101,7 +101,7 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
         var binning = RatioSums.Read(vector, BinningOffset).Value;
         if (Math.Abs(binning) > VisibleError)
             result = result.Warn(AnalysisFaults.AssumptionDoubtful, "Many predictions are so close that they count as "
-                + $"tied. This has changed the AUROC by about {NumberText.RoundUp(Math.Abs(binning), 2)}.");
+                + $"tied. This changed the AUROC by about {NumberText.RoundUp(Math.Abs(binning), 2)}.");
         var calibration = ReadCalibration(vector, CalibrationOffset, result.SmallCounts)
             .Select(group => group.ToPoint(group.Observed.GetWilsonInterval()));
         result = AddThresholds(result.WithMetrics(metrics), histogram, vector)
@@ -109,7 +109,7 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
             .Add(CalibrationPoint.Curve.Write(calibration));
         return AddNetBenefit(result, vector)
             .Explain("The AUROC compares patients of all hospitals, from counts in 1,024 ranges of risk. Its interval "
-                + "comes from the infinitesimal jackknife over patients. Shares have Wilson's intervals.");
+                + "comes from the infinitesimal jackknife over patients. Proportions have Wilson intervals.");
     }
 
     protected override double Standardize(double probability) => (Logit(probability) - Logits.Mean) / Scale;

@@ -45,7 +45,7 @@ internal sealed class LabelEvaluator(ImmutableArray<string> names) : RiskEvaluat
         return result.WithMetrics(ReadMetrics(vector, ranks))
             .Add(LabelRow.Table.Write(rows))
             .Explain($"The macro AUROC is the mean over the {ranked.Count} of {_labels} labels that some test patients "
-                + "have and others lack. Accuracy and log loss are means over all labels. The threshold is one half.");
+                + "have and others lack. Accuracy and log loss are means over all labels. The threshold is 0.5.");
     }
 
     protected override double Standardize(double probability) => Logit(probability);

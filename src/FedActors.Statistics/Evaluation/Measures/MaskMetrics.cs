@@ -69,7 +69,7 @@ public static class MaskMetrics
             ? "The result therefore has no overall Dice."
             : "The overall Dice is the mean over the remaining classes only.";
         return result.Warn(EvaluationFaults.ClassWithoutDice,
-            $"The hospitals' test has no Dice for {NameClasses(missing)}. {shortage} {consequence}");
+            $"The hospitals' evaluation has no Dice for {NameClasses(missing)}. {shortage} {consequence}");
     }
 
     /// <summary>Such as "class 4" or "classes 1, 4".</summary>

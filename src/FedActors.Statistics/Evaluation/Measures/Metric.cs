@@ -85,7 +85,7 @@ public sealed record Metric(
     public string? CheckDeclaration()
     {
         if (!IsValidName(Name))
-            return "A metric's name has 1 to 32 small letters, digits, '-' or '_', and begins with a letter.";
+            return "A metric's name has 1 to 32 lower-case letters, digits, '-' or '_', and begins with a letter.";
         if (ReservedNames.Contains(Name))
             return $"Results use the name '{Name}' for something else.";
         var isRange = -MaxAbsoluteBound <= Minimum && Minimum < Maximum && Maximum <= MaxAbsoluteBound;

@@ -10,29 +10,29 @@ public sealed record MetricInfo(string Name, string Meaning, bool IsPercent = fa
     {
         [Metric.Auroc] = new("AUROC",
             "The chance that the model ranks a case with the finding above a case without it: 1 is perfect, "
-                + "0.5 is a coin toss."),
-        [Metric.Accuracy] = new("Accuracy", "The share of the held-out cases that the model answered correctly.",
+                + "0.5 is chance."),
+        [Metric.Accuracy] = new("Accuracy", "The proportion of held-out cases that the model classified correctly.",
             IsPercent: true),
         [Metric.LogLoss] = new("Log loss",
             "How far the probabilities are from the truth, in nats per case. Lower is better."),
-        [Metric.Sensitivity] = new("Sensitivity", "The share of the cases with the finding that the model found.",
+        [Metric.Sensitivity] = new("Sensitivity", "The proportion of cases with the finding that the model detects.",
             IsPercent: true),
         [Metric.Specificity] =
-            new("Specificity", "The share of the cases without the finding that the model calls negative.",
+            new("Specificity", "The proportion of cases without the finding that the model calls negative.",
             IsPercent: true),
         [Metric.MacroAuroc] = new("Macro AUROC",
-            "The AUROC of each class against the others, averaged over the classes: 1 is perfect, 0.5 is a coin toss."),
+            "The AUROC of each class against the others, averaged over the classes: 1 is perfect, 0.5 is chance."),
         [Metric.Rmse] = new("RMSE",
-            "The root of the mean squared error, in the units of the predicted number. Lower is better."),
+            "The root mean squared error, in the units of the predicted number. Lower is better."),
         [Metric.RSquared] = new("R²",
-            "The share of the variance that the model explains: 1 is all of it, 0 is no better than the mean."),
+            "The proportion of variance that the model explains: 1 is all of it, 0 is no better than the mean."),
         [Metric.CIndex] = new("C-index",
             "Take two cases, one of which is known to have had the event earlier. The C-index is how often the model "
-                + "gave that case the higher hazard: 1 is perfect, 0.5 is a coin toss."),
+                + "gave that case the higher hazard: 1 is perfect, 0.5 is chance."),
         [Metric.Dice] = new("Dice",
-            "The overlap of the predicted and the true mask: 1 is perfect, 0 is none."),
+            "The overlap of the predicted and true masks: 1 is perfect, 0 is none."),
         [Metric.PartialLogLoss] = new("Partial log loss",
-            "Minus the log partial likelihood, in nats per case. Lower is better."),
+            "The negative log partial likelihood, in nats per case. Lower is better."),
     };
 
     public static MetricInfo Of(Metric metric) => BuiltIn.GetValueOrDefault(metric) ?? DescribeDeclared(metric);

@@ -13,7 +13,7 @@ public static class MetricWarnings
         if ((aurocInterval ?? metrics?.CIndexInterval) is not { High: < 0.5 })
             return result;
         var name = aurocInterval is null ? "C-index" : "AUROC";
-        return result.Warn(AnalysisFaults.ModelDoubtful, $"The whole interval of the {name} lies below 0.5, so the "
+        return result.Warn(AnalysisFaults.ModelDoubtful, $"The whole interval of the {name} is below 0.5, so the "
             + "predictions rank the patients worse than chance. Check which value of the outcome is the event, the "
             + "sign of the prediction, and the coding of the inputs.");
     }
@@ -34,7 +34,7 @@ public static class MetricWarnings
             return result;
         var remedy = noise > 0 ? "Include more patients, or raise privacy.epsilon." : "Train more rounds.";
         return result.Warn(AnalysisFaults.ModelDoubtful,
-            Invariant($"The mean predicted risk{ofClass} is {100 * predicted:0.0} %, but the observed risk is ")
-            + Invariant($"{100 * observed:0.0} %. Do not use the probabilities. {remedy}"));
+            Invariant($"The mean predicted risk{ofClass} is {100 * predicted:0.0}%, but the observed risk is ")
+            + Invariant($"{100 * observed:0.0}%. Do not use the probabilities. {remedy}"));
     }
 }

@@ -80,9 +80,9 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
         if (macro.ExceedsNoise)
             metrics = metrics with { MacroAuroc = macro.Value, MacroAurocInterval = macro.Interval };
         result = result.WithMetrics(metrics).Explain(
-            "The accuracy comes from a table of true and predicted classes with noise. The AUROC of each class comes "
-            + "from a histogram with noise. Patients in one of its ranges count as tied, which lowers the AUROC. The "
-            + "intervals include the noise.");
+            "The accuracy comes from a noisy table of true and predicted classes, and each class's AUROC from a noisy "
+            + "histogram. Patients in the same bin count as tied, which lowers the AUROC. The intervals include the "
+            + "noise.");
         if (!macro.ExceedsNoise)
             result = result.Explain("There is no macro AUROC, because a class has too few patients for the noise.");
 
@@ -94,7 +94,8 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
         if (!ranksWell && !(Interval.Wald(table.Accuracy - chanceAccuracy, gainStandardError).Low > 0))
             result =
                 WarnOfChance(result,
-                    Invariant($"its accuracy is {metrics.Accuracy:P0}, and guessing has {chanceAccuracy:P0}"));
+                    Invariant($"its accuracy is {metrics.Accuracy:0%}, compared with {chanceAccuracy:0%} for ")
+                        + "guessing");
         result = WarnOfOneClass(
             result, (1 - table.Predicted.Max()) * table.Patients, table.Noise * Math.Sqrt(ErrorsOffset - Classes));
         return WarnOfBias(result, totals, noise, table);

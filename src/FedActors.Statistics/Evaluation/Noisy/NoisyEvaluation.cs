@@ -78,17 +78,18 @@ public abstract class NoisyEvaluation
         new(ClampProportion(interval.Low), ClampProportion(interval.High));
 
     protected static JobResult WarnOfChance(JobResult result, string evidence) => WarnOfUselessModel(result,
-        $"As far as the test with differential privacy can tell, the model may be no better than chance: {evidence}.");
+        "As far as the evaluation with differential privacy can tell, the model may be no better than chance: "
+            + $"{evidence}.");
 
     /// <param name="others">The test patients who get another answer than the usual one.</param>
     /// <param name="noise">The standard deviation of that count.</param>
     protected static JobResult WarnOfOneClass(JobResult result, double others, double noise) => others > 2 * noise
         ? result
         : WarnOfUselessModel(
-            result, "The model predicts only one class, as far as the test with differential privacy can tell.");
+            result, "The model predicts only one class, as far as the evaluation with differential privacy can tell.");
 
     private static JobResult WarnOfUselessModel(JobResult result, string what) => result.Warn(
         EvaluationFaults.ModelUseless,
-        $"{what} Do not use this model without a better test. Include more patients, choose fewer inputs, or raise "
-            + "privacy.epsilon.");
+        $"{what} Do not use this model without a better evaluation. Include more patients, choose fewer inputs, or "
+            + "raise privacy.epsilon.");
 }

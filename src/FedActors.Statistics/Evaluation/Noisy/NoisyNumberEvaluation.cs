@@ -53,19 +53,20 @@ public sealed class NoisyNumberEvaluation(double heldOut, double centre, double 
             Rmse = ToRmse(modelMse),
             RmseInterval = new Interval(ToRmse(squares.Low), ToRmse(squares.High)),
         }).Explain(
-            $"The RMSE comes from a sum with noise. An error counts up to {largest}, so the true RMSE can be "
+            $"The RMSE comes from a noisy sum. Each error is capped at {largest}, so the true RMSE can be "
             + "larger. Its interval includes the noise.");
         if (totals[ClippedCountOffset] > CriticalValue * noise)
             result =
                 result.Warn(AnalysisFaults.NoiseCaveat,
                     Invariant($"About {totals[ClippedCountOffset] / CountWeight:#,0} errors ")
-                + $"exceed {largest}, and were cut there. So the RMSE and its interval are only lower bounds.");
+                + $"exceed {largest} and were capped, so the RMSE and its interval are only lower bounds.");
 
         var gain = baselineMse - modelMse;
         var errorOfGain = Math.Sqrt(2 * meanNoise * meanNoise + Math.Abs(gain) / patients);
         return Interval.Wald(gain, errorOfGain).Low > 0
             ? result
-            : WarnOfChance(result, $"the mean of all patients has an RMSE of {NumberText.Of(ToRmse(baselineMse), 3)}");
+            : WarnOfChance(result, "predicting the mean for all patients gives an RMSE of "
+                + $"{NumberText.Of(ToRmse(baselineMse), 3)}");
     }
 
     public override IEnumerable<PerformanceRow> Summarise(PerformanceRow group, double[] totals, double noise)

@@ -80,7 +80,7 @@ internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, d
         };
         result = NoisyEstimate.AddNoiseTable(result, [new NamedEstimate("AUROC", auroc.Estimate)])
             .WithMetrics(metrics)
-            .Explain($"The metrics come from one histogram with noise, in {Bins} ranges of risk. Patients in one range "
+            .Explain($"The metrics come from one noisy histogram, in {Bins} ranges of risk. Patients in one range "
                 + "count as tied, which lowers the AUROC. Its interval includes the noise, and reaches up to the best "
                 + "order of the ties.")
             .Add(RocCurvePoint.Curve.Write(TraceRoc(cells, ranks)))
@@ -88,13 +88,13 @@ internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, d
 
         if (!(auroc.Interval.Low > 0.5))
             result =
-                WarnOfChance(result, Invariant($"the interval of its AUROC reaches down to {auroc.Interval.Low:0.00}"));
+                WarnOfChance(result, Invariant($"the interval of its AUROC extends down to {auroc.Interval.Low:0.00}"));
         var flagged = alarms + found;
         result = flagged < patients / 2
             ? WarnOfOneClass(result, flagged, cellNoise * Math.Sqrt(2 * (Bins - cut)))
             : WarnOfOneClass(result, patients - flagged, cellNoise * Math.Sqrt(2 * cut));
         var noiseOfRisk = noise / ErrorWeight / patients;
-        result = result.Explain("The noise of the test can move its mean predicted risk by about "
+        result = result.Explain("The evaluation noise can move its mean predicted risk by about "
             + Invariant($"{Math.Ceiling(100 * Interval.Z975 * noiseOfRisk):0} in 100 patients."));
         return MetricWarnings.WarnOfBias(result, metrics, patients, noiseOfRisk);
     }

@@ -15,9 +15,9 @@ namespace FedActors.Statistics.Evaluation.Noisy;
 public sealed class PrivateEvaluation
 {
     private const string PooledAurocCaveat =
-        "The AUROC also compares patients of different hospitals. So it can reward "
-        + "differences between hospitals, such as their case mix or their scanners, and can be lower at each single "
-        + "one. A test by hospital shows this.";
+        "The AUROC also compares patients from different hospitals, so it can reward differences between hospitals, "
+        + "such as their case mix or scanners, and can be lower at each individual hospital. An evaluation by hospital "
+        + "shows this.";
 
     private readonly EvaluationSubgroups _subgroups;
     private readonly NoisyEvaluation _overall;
@@ -87,7 +87,7 @@ public sealed class PrivateEvaluation
                 rows.AddRange(found);
         }
         if (rows.Exists(row => double.IsNaN(row.Patients)))
-            result = result.Explain("A class or subgroup has no figures if its patients are too few for the noise.");
+            result = result.Explain("A class or subgroup has no figures if it has too few patients for the noise.");
         if (result.Metrics is { Rmse: null, Own.IsEmpty: true })
             result = result.Explain(PooledAurocCaveat);
         return result.Add(PerformanceRow.Table.Write(rows));
