@@ -225,7 +225,7 @@ class SimulationTests(unittest.TestCase):
 
     def test_an_ordinal_outcome_needs_an_order_that_a_person_gave(self) -> None:
         pain = pd.Categorical(np.array(["mild", "none", "severe"])[np.arange(80) // 3 % 3])
-        with self.assertRaisesRegex(fa.JobError, "Only the alphabet"):
+        with self.assertRaisesRegex(fa.JobError, "only sorted alphabetically"):
             fa.simulation(self.frame.assign(pain=pain), "centre", out=self.folder).glm("pain ~ arm", "ordinal")
 
         study = fa.simulation(self.frame.assign(pain=pain.as_ordered()), "centre", out=self.folder)

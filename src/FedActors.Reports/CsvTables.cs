@@ -30,7 +30,11 @@ public static partial class CsvTables
 
         // A manuscript needs these two as they are printed. The other printed tables only round those above.
         foreach (var table in PaperTables.CreateAll(result).Where(table => table.Name is "table-1" or "estimates"))
-            yield return table.ToResultTable();
+        {
+            // Scripts read the columns by name, so the file keeps its spelling of the interval.
+            var head = table.Head.Select(name => name.Replace("(95% CI)", "(95 % CI)", StringComparison.Ordinal));
+            yield return (table with { Head = [.. head] }).ToResultTable();
+        }
     }
 
     /// <summary>The name of a table's file. The name comes from a hub, so it may not lead to another folder.</summary>

@@ -51,7 +51,7 @@ public sealed class AdaptTests
         Assert.That(risks.Average(risk => (double)risk!), Is.EqualTo(observed).Within(0.01));
         foreach (var file in (string[])["model.json", "own/model.json", "adaptation.json", "model-card.html"])
             Assert.That(File.ReadAllText(clinic.In($"ours/{file}")),
-                Does.Contain("patients without differential privacy"), file);
+                Does.Contain("patient data without differential privacy"), file);
     }
 
     // With 30 inputs and 30 patients, a model that had seen another row of a patient would know her outcome.

@@ -21,7 +21,7 @@ public sealed class JobDraftTests
     [TearDown]
     public void RemoveFolder() => Directory.Delete(_folder, recursive: true);
 
-    [TestCase(Died, "", "Give --target COLUMN")]
+    [TestCase(Died, "", "Pass --target COLUMN")]
     [TestCase("1 + range % 2 AS status", "--target status", "--target status=VALUE")]
     [TestCase("range % 5 // 2 AS status", "--target status --time age", "The values are: 0, 1, 2")]
     [TestCase("range % 2 AS CNSR", "--target CNSR --time age", "means the event?")]
@@ -52,7 +52,7 @@ public sealed class JobDraftTests
         var said = Draft($"{Default}, {Died}, 50 + range * 37 % 211 AS dtime, range % 5 < 2 AS {outcome}, "
             + $"if({outcome}, 1 + range % 40, dtime) AS {time}", "--target died --time dtime").Error;
 
-        Assert.That(said, Does.Contain($"'{time}' may be a time").And.Contain($"'{outcome}' may be another outcome"));
+        Assert.That(said, Does.Contain($"'{time}' may be a follow-up time").And.Contain($"'{outcome}' may be another outcome"));
         Assert.That(Load().Plan.Model.Features, Is.EqualTo(["age"]));
     }
 

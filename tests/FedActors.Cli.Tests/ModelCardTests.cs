@@ -25,7 +25,7 @@ public sealed partial class ModelCardTests
 
         var card = Simulate("fit.conf", "model-card.html", "--leave-one-hospital-out");
 
-        Assert.That(card, Does.Contain("a hospital that took no part").And.Contain("on average"));
+        Assert.That(card, Does.Contain("a hospital that did not take part").And.Contain("on average"));
         Assert.That(card, Does.Not.Contain("Left out"), "the rows of single hospitals hide no small count");
         var blanks = Blank().Matches(card).Select(blank => blank.Groups[1].Value);
         Assert.That(blanks, Is.EqualTo(["4", "3", "5", "8", "9", "10", "17", "18", "19", "25", "26", "27"]));
@@ -64,10 +64,10 @@ public sealed partial class ModelCardTests
         var card = Simulate("study.conf", "fit.model-card.html");
 
         var auroc = (double)ReadJson("external/result.json")["metrics"]!["auroc"]!;
-        Assert.That(card, Does.Contain("the later test “external”").And.Contain("Find the ill."));
+        Assert.That(card, Does.Contain("the later evaluation “external”").And.Contain("Find the ill."));
         Assert.That(card, Does.Contain(FormattableString.Invariant($"AUROC {auroc:0.000}")));
-        Assert.That(File.ReadAllText(In("out/other.model-card.html")), Does.Not.Contain("the later test"));
-        const string External = "This is an external validation: no patient of h0 has trained the model.";
+        Assert.That(File.ReadAllText(In("out/other.model-card.html")), Does.Not.Contain("the later evaluation"));
+        const string External = "This is an external validation: no patient from h0 was used to train the model.";
         Assert.That(card, Does.Contain(External));
         Assert.That(File.ReadAllText(In("out/study.html")), Does.Contain("href=\"fit.model-card.html\""));
     }

@@ -37,7 +37,7 @@ public sealed class PrivacyRunTests
         Assert.That(privacy.GetProperty("neighbours").GetString(),
             Is.EqualTo("all records of one patient, added or removed"));
         Assert.That(privacy.GetProperty("notCovered").EnumerateArray().Select(one => one.GetString()),
-            Has.Some.Contains("several hospitals").And.Some.Contains("made without any privacy"));
+            Has.Some.Contains("several hospitals").And.Some.Contains("computed without any privacy"));
         var rounds = File.ReadLines(Path.Combine(Out, "rounds.jsonl"))
             .Select(line => JsonDocument.Parse(line).RootElement).ToArray();
         Assert.That(rounds.Select(round => round.GetProperty("epsilon").GetDouble()),

@@ -102,7 +102,7 @@ public sealed class SimulateTests
 
         Assert.That(exit, Is.Zero, error);
         Assert.That(error, Does.Contain(note).And.Not.Contain("akka://"));
-        Assert.That(File.ReadAllText(Path.Combine(Out(), "report.html")), Does.Contain("left out the masks"));
+        Assert.That(File.ReadAllText(Path.Combine(Out(), "report.html")), Does.Contain("skipped masking"));
         using var result = JsonDocument.Parse(File.ReadAllText(Path.Combine(Out(), "result.json")));
         foreach (var document in (JsonElement[])[Summary(), result.RootElement])
             Assert.That(document.GetProperty("secureAggregation").GetProperty("enabled").GetBoolean(), Is.False);

@@ -191,7 +191,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
             // The job begins when the last hospital is there.
             if (said.Count == 0)
                 said.Add(
-                    LogLine.Of(node.System, "Patients who are left out: 1. The reason: no value in the target 'y'."));
+                    LogLine.Of(node.System, "Patients left out: 1. Reason: no value in the target 'y'."));
         }
 
         var ended = await EndOf(hub);
@@ -199,7 +199,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         await Task.WhenAll(said);
         Assert.That(_federation.ReadResult("small")!.Warnings.Select(warning => warning.Text),
-            Does.Contain("The training left out some patients: no value in the target 'y'."));
+            Does.Contain("Training left out some patients: no value in the target 'y'."));
     }
 
     [Test]

@@ -213,7 +213,7 @@ public sealed class FederationTests : IAsyncDisposable
         await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(60));
 
         Assert.That((await _federation.Study.ShowAsync("further")).Reason,
-            Does.Contain(JobFaults.NoModelToStartFrom.Code()).And.Contain("other layers"));
+            Does.Contain(JobFaults.NoModelToStartFrom.Code()).And.Contain("different layers"));
     }
 
     [Test]

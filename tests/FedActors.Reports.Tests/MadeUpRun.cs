@@ -103,7 +103,7 @@ public static class MadeUpRun
             Model = Model.Metadata with { Outcome = summary.Federated.Outcome },
             IsSimulation = true,
             Comparison = simulation,
-            Notes = ["'file' has a value of its own for each patient. It is not an input."],
+            Notes = ["'file' has a value of its own for each patient, so it is not used as an input."],
         };
     }
 

@@ -44,7 +44,7 @@ public sealed class PatientsPageTests
 
     [Test]
     public void The_first_sentence_says_who_the_patients_are() => Assert.That(PageText.Read(Page),
-        Does.Contain("200 biopsies of 5 hospitals: about 90 malignant cases (45.0 %) and about 110 others."));
+        Does.Contain("200 biopsies from 5 hospitals: about 90 malignant cases (45.0%) and about 110 others."));
 
     [Test]
     public void Each_column_has_a_line_and_its_counts_are_rounded() =>

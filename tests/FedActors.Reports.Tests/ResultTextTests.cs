@@ -75,8 +75,8 @@ public sealed class ResultTextTests
     }
 
     [TestCase(double.NaN, "–")]
-    [TestCase(0.98765, "98.8 %")]
-    [TestCase(1, "100.0 %")]
+    [TestCase(0.98765, "98.8%")]
+    [TestCase(1, "100.0%")]
     public void A_share_is_shown_in_percent(double share, string expected) =>
         Assert.That(ResultText.Percent(share), Is.EqualTo(expected));
 

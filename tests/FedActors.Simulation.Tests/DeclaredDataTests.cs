@@ -32,7 +32,7 @@ public sealed class DeclaredDataTests : IDisposable
     [TestCase("'ward ' || range AS x", "inputs = [treated, x]", "FA-2075", "different words")]
     [TestCase("1 AS x", "inputs { treated {}, old { missing = drop } }", "FA-1003", "missing")]
     [TestCase("if(range = 7, '<5', (5 + range % 97)::text) AS x", "", "FA-2070", "To take the limit as the value")]
-    [TestCase("'3,' || (100 + range % 97) AS x", "", "FA-2070", "Say what a comma means")]
+    [TestCase("'3,' || (100 + range % 97) AS x", "", "FA-2070", "Specify what a comma means")]
     [TestCase("range AS x", "where = \"x < 4\"", "FA-2076", "selects fewer than 5")]
     public void Nothing_is_dropped_silently(string column, string keys, string code, string cause) => Assert.That(
         () => SimulatedJob.Load(Write($"{Trial}, {column}", keys), default),
@@ -71,7 +71,7 @@ public sealed class DeclaredDataTests : IDisposable
         const string Ages = $"{Trial}, if(range % 79 > 71, 300 + range % 4, 18 + range % 79) AS age";
 
         Assert.That(
-            SimulatedJob.Load(Write(Ages, ""), default).Notes, Has.One.StartsWith("In 'age', a group of values"));
+            SimulatedJob.Load(Write(Ages, ""), default).Notes, Has.One.StartsWith("In 'age', the largest values"));
         Assert.That(
             () => SimulatedJob.Load(
                 Write(Ages, "dictionary { y.type = boolean, age { type = number, maximum = 110 } }"), default),

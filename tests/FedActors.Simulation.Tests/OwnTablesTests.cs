@@ -42,7 +42,7 @@ public sealed class OwnTablesTests
             Overrides = [new("job.dictionary", "{ died.type = boolean, CRP { type = number, missing = [999999] } }")],
         }, default);
 
-        Assert.That(drafted.Notes, Has.Some.StartsWith("In 'CRP', a group of values lies far from the rest"));
+        Assert.That(drafted.Notes, Has.Some.Match("^In 'CRP', the .* values form a group far from the rest"));
         Assert.That(drafted.Plan.Model.Design.Features[^1].Scale, Is.GreaterThan(1000));
         Assert.That(declared.Plan.Model.Design.Features.Single().Scale, Is.InRange(1, 100));
     }
@@ -91,7 +91,7 @@ public sealed class OwnTablesTests
             "(row_number() OVER () + 1) // 2 AS patient, 1 + (row_number() OVER () + 1) // 2 % 3 AS stage");
         var described = Describe(Options);
         var shown = PublishedStatistics.Read(described.Result);
-        Assert.That(described.Notes, Has.Some.Contain("In 'CRP', a group of values"));
+        Assert.That(described.Notes, Has.Some.Match("In 'CRP', the .* values form a group"));
         Assert.That(shown.Patients, Is.EqualTo(120));
         Assert.That(shown.Columns.Single(column => column.Column == "stage").Quantiles,
             Is.EqualTo(new[] { 1, 1, 2, 3, 3 }));
@@ -210,7 +210,7 @@ public sealed class OwnTablesTests
         await SimulationRun.RunAsync(
             options with { Overrides = [new("job.training.algorithm", algorithm), new("job.training.rounds", "10")] },
             new Silence(), default);
-        Assert.That(File.ReadAllText(Path.Combine(_folder, "out", "report.html")).Contains("has not converged"),
+        Assert.That(File.ReadAllText(Path.Combine(_folder, "out", "report.html")).Contains("did not converge"),
             Is.EqualTo(warns));
     }
 
@@ -243,7 +243,7 @@ public sealed class OwnTablesTests
     }
 
     [TestCase("5000 + range % 300 AS insured", "'insured' has a different whole number for almost every patient")]
-    [TestCase("'Family ' || range % 15 AS surname", "'surname' looks like the names of people")]
+    [TestCase("'Family ' || range % 15 AS surname", "'surname' looks like people's names")]
     public void A_column_that_identifies_patients_with_several_records_is_not_an_input(string column, string note)
     {
         var job = SimulatedJob.Load(

@@ -80,7 +80,7 @@ public sealed class ScriptMetricsTests
         Assert.That(rows.Select(row => row.Patients.Value), Is.EqualTo([30, 10, 10, 10, 25, double.NaN]));
         Assert.That(rows.Select(row => row.Own[0].Value),
             Is.EqualTo([0.745, 0.735, 0.745, 0.755, 0.75, 0.725]).Within(1e-6));
-        Assert.That(Report, Does.Contain("Each subgroup").And.Contain("0.725"));
+        Assert.That(Report, Does.Contain("Performance by subgroup").And.Contain("0.725"));
     }
 
     [Test]
@@ -160,7 +160,7 @@ public sealed class ScriptMetricsTests
 
         Assert.That((Result.KeptRound, Result.Metrics), Is.EqualTo(((int?)null, (object?)null)));
         var warnings = string.Join('\n', outcome.Summary.Warnings);
-        Assert.That(warnings, Does.Contain("keeps the last model").And.Contain("has no 'dice'").And.Contain(": dsc."));
+        Assert.That(warnings, Does.Contain("and kept the last model").And.Contain("has no 'dice'").And.Contain(": dsc."));
         Assert.That(warnings, Does.Not.Contain("chose"));
     }
 
@@ -204,7 +204,7 @@ public sealed class ScriptMetricsTests
 
         Assert.That(Result.Metrics!.Brier, Is.EqualTo(0.01).Within(1e-4));
         Assert.That(Result.Metrics!.Own[0].Mean, Is.EqualTo(0.75).Within(1e-6));
-        Assert.That(Result.Warnings.Select(one => one.Text), Has.Some.Contain("The test lacks some patients"));
+        Assert.That(Result.Warnings.Select(one => one.Text), Has.Some.Contain("The evaluation is missing some patients"));
     }
 
     [Test]
@@ -232,7 +232,7 @@ public sealed class ScriptMetricsTests
     [TestCase(Dice + "evaluation.keep = best, participation.fraction = 0.9", "on the same patients")]
     [TestCase("evaluation.metrics.dice { minimum = 1, maximum = 1, better = higher }", "below its maximum")]
     [TestCase("evaluation.metrics.dice { minimum = 0, maximum = 1 }", "'better' is missing")]
-    [TestCase("target = [tumour, volume]", "other values than true and false")]
+    [TestCase("target = [tumour, volume]", "values other than true and false")]
     public void A_job_whose_evaluation_cannot_work_is_refused_before_it_trains(string settings, string reason)
     {
         var refusal = Assert.ThrowsAsync<FaultException>(() => RunAsync(settings, ""));

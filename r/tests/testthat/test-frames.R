@@ -30,7 +30,7 @@ test_that("declared missing values, labels and decimals survive, and an unused c
 })
 
 test_that("an ordinal outcome refuses texts, and takes a factor", {
-  expect_error(fa_glm(pain ~ bmi, "ordinal", simulate(plain)), "Only the alphabet")
+  expect_error(fa_glm(pain ~ bmi, "ordinal", simulate(plain)), "only sorted alphabetically")
 
   expect_warning(fa_glm(pain ~ bmi, "ordinal", simulate(transform(plain, pain = factor(pain)))), "alphabetical order")
 

@@ -93,8 +93,7 @@ public sealed record PrivacyPlan(
 
     [Setting("Share of epsilon's budget that the held-out patients spend on evaluating the final model. They are never "
         + "used for training, so this takes nothing from the training budget. 0: no evaluation. auto: 1 for a training "
-        + "job that sets epsilon, "
-        + "else 0.", IsAutomatic = true, Maximum = 1)]
+        + "job that sets epsilon, and 0 otherwise.", IsAutomatic = true, Maximum = 1)]
     [Caption("Evaluation budget share")]
     public double EvaluationShare { get; init; }
 

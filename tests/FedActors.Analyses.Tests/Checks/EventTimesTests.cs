@@ -8,7 +8,7 @@ public sealed class EventTimesTests
 {
     private const string Curve = "analysis = survival, formula = \"Surv(days, died) ~ drug\"";
     private const string Regression = "analysis = regression, family =";
-    private const string Swap = "has its events at other times";
+    private const string Swap = "has different event times";
 
     private static readonly string[] OfOneEvent =
     [
@@ -115,7 +115,7 @@ public sealed class EventTimesTests
         var clinics = Follow(shape: 1, (_, probability) => 900 + 500 * probability);
         clinics.Spoil("days", 1, (value, _) => Math.Ceiling(value / daysOfUnit));
 
-        Assert.That(ListFindings(await clinics.RunAsync(Curve)).Single(), Does.Contain("'days' lies far"));
+        Assert.That(ListFindings(await clinics.RunAsync(Curve)).Single(), Does.Contain("'days' is far"));
     }
 
     [Test]
@@ -150,7 +150,7 @@ public sealed class EventTimesTests
         var clinics = Follow(shape: 1, (clinic, probability) => clinic == 0 ? 1095 : 900 + 500 * probability);
         clinics.Spoil("days", 1, (value, _) => Math.Ceiling(value / 30));
 
-        Assert.That(ListFindings(await clinics.RunAsync(Curve)), Has.One.Contain("'days' lies far"));
+        Assert.That(ListFindings(await clinics.RunAsync(Curve)), Has.One.Contain("'days' is far"));
     }
 
     // Weibull times with a median of about 1,100 days. The end of follow-up follows from the clinic and a chance.

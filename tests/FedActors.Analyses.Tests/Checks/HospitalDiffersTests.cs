@@ -25,23 +25,23 @@ public sealed class HospitalDiffersTests
 
     private static IEnumerable<TestCaseData> Faults =>
     [
-        Case("crp", 1, (value, _) => value / 10, "lies far"),
-        Case("crp", 2, (value, _) => value * 10, "lies far"),
-        Case("weight", 1, (value, _) => value * 2.2, "lies far"),
-        Case("weight", 2, (value, _) => value * 1000, "lies far"),
-        Case("excess", 1, (value, _) => value * 10, "lies far"),
-        Case("visits", 1, (value, _) => value * 7, "lies far"),
-        Case("age", 1, (value, _) => 2026 - value, "lies far"),
+        Case("crp", 1, (value, _) => value / 10, "is far"),
+        Case("crp", 2, (value, _) => value * 10, "is far"),
+        Case("weight", 1, (value, _) => value * 2.2, "is far"),
+        Case("weight", 2, (value, _) => value * 1000, "is far"),
+        Case("excess", 1, (value, _) => value * 10, "is far"),
+        Case("visits", 1, (value, _) => value * 7, "is far"),
+        Case("age", 1, (value, _) => 2026 - value, "is far"),
         Case("weight", 1, (_, _) => 0, "is constant"),
         Case("smoker", 2, (_, _) => 0, "is constant"),
         Case("stage", 1, (_, _) => 1, "is constant"),
-        Case("weight", 1, (value, row) => row % 20 == 0 ? 0 : value, "has a heap"),
-        Case("age", 2, (value, row) => row / 4 % 3 == 0 ? 65 : value, "has a heap"),
-        Case("smoker", 1, (value, _) => 1 - value, "differs from the other hospitals in the shares"),
-        Case("stage", 1, (value, _) => 2 - value, "differs from the other hospitals in the shares"),
-        Case("treated", 1, (value, _) => 1 - value, "does not go with the outcome"),
-        Case("weight", 1, (value, row) => row % 100 == 0 ? value : double.NaN, "is empty, or nearly empty"),
-        Case("age", 1, (value, row) => row < 8 ? 999 : value, "has values that lie far from the rest"),
+        Case("weight", 1, (value, row) => row % 20 == 0 ? 0 : value, "has a spike"),
+        Case("age", 2, (value, row) => row / 4 % 3 == 0 ? 65 : value, "has a spike"),
+        Case("smoker", 1, (value, _) => 1 - value, "differs from the other hospitals in the distribution"),
+        Case("stage", 1, (value, _) => 2 - value, "differs from the other hospitals in the distribution"),
+        Case("treated", 1, (value, _) => 1 - value, "does not relate to the outcome"),
+        Case("weight", 1, (value, row) => row % 100 == 0 ? value : double.NaN, "is empty or nearly empty"),
+        Case("age", 1, (value, row) => row < 8 ? 999 : value, "has values that are far from the rest"),
     ];
 
     [TestCaseSource(nameof(Analyses))]
@@ -65,7 +65,7 @@ public sealed class HospitalDiffersTests
 
         var result = await clinics.RunAsync(job);
 
-        Assert.That(ListFindings(result).Single(), Does.StartWith("FA-4108: At one hospital, 'crp' lies far"));
+        Assert.That(ListFindings(result).Single(), Does.StartWith("FA-4108: At one hospital, 'crp' is far"));
         var (hospital, finding) = clinics.Dealt.Findings.Single();
         Assert.That((hospital, finding.Text.Any(char.IsDigit)), Is.EqualTo((0, false)));
         Assert.That(finding.Details, Does.Match(@"The mean is \d\.?\d? here, and \d\d at the other hospitals"));
@@ -124,8 +124,8 @@ public sealed class HospitalDiffersTests
 
         var result = await clinics.RunAsync($"{Logistic}, formula = \"died ~ age + crp + treated\", {option}");
 
-        Assert.That(ListFindings(result), Has.One.Contains("'weight' lies far"));
-        Assert.That(ListFindings(result), Has.One.Contains("'treated' does not go with the outcome"));
+        Assert.That(ListFindings(result), Has.One.Contains("'weight' is far"));
+        Assert.That(ListFindings(result), Has.One.Contains("'treated' does not relate to the outcome"));
     }
 
     [Test]
@@ -197,10 +197,10 @@ public sealed class HospitalDiffersTests
         var clinics = new MadeUpClinics();
         clinics.Spoil(column, 1, (value, _) => value * 30);
 
-        Assert.That(ListFindings(await clinics.RunAsync(job)), Has.One.Contains($"one hospital, '{column}' lies far"));
+        Assert.That(ListFindings(await clinics.RunAsync(job)), Has.One.Contains($"one hospital, '{column}' is far"));
     }
 
-    [TestCase(1, "'visits' has a heap")]
+    [TestCase(1, "'visits' has a spike")]
     [TestCase(2, "'visits' has values that are frequent at some hospitals")]
     public async Task Zeros_for_an_unmeasured_score_are_noticed(int hospitals, string says)
     {
@@ -219,7 +219,7 @@ public sealed class HospitalDiffersTests
 
         var result = await clinics.RunAsync("analysis = survival, formula = \"Surv(days, died) ~ drug\"");
 
-        Assert.That(ListFindings(result), Has.One.Contains("'days' lies far"));
+        Assert.That(ListFindings(result), Has.One.Contains("'days' is far"));
     }
 
     [Test]

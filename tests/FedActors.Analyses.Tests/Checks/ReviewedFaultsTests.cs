@@ -9,12 +9,12 @@ namespace FedActors.Analyses.Tests.Checks;
 [Category(Needs.SharedData)]
 public sealed class ReviewedFaultsTests
 {
-    [TestCase("troubles/cases/one-hospital-other-unit/job.conf", "FA-4108: At one hospital, 'crp' lies far")]
+    [TestCase("troubles/cases/one-hospital-other-unit/job.conf", "FA-4108: At one hospital, 'crp' is far")]
     [TestCase("troubles/cases/propensity-ignores-hospital/job.conf", "FA-4120: After weighting, the arms still differ")]
     [TestCase("field/cases/site-faults/job.conf", "FA-4108: At one hospital, 'chol' is constant")]
-    [TestCase("field/cases/site-faults/job.conf", "FA-4108: At one hospital, 'chol' has a heap")]
+    [TestCase("field/cases/site-faults/job.conf", "FA-4108: At one hospital, 'chol' has a spike")]
     [TestCase("field/cases/site-faults/swapped.conf", "FA-4112: At one hospital, the outcome 'disease' contradicts")]
-    [TestCase("study/cases/unit-error/job.conf", "FA-4108: At one hospital, 'weight' lies far")]
+    [TestCase("study/cases/unit-error/job.conf", "FA-4108: At one hospital, 'weight' is far")]
     [TestCase("study/cases/hospital-without-column/job.conf", "FA-4116: Only 3 of 4 hospitals")]
     public async Task The_result_warns_of_the_true_cause(string job, string warning) =>
         Assert.That((await RunAsync(job)).Warnings.Select(one => $"{one}"), Has.One.StartsWith(warning));
@@ -62,7 +62,7 @@ public sealed class ReviewedFaultsTests
         var curves = result.Curves.Where(curve => curve.Name == "survival");
         Assert.That(curves.Select(curve => (curve.Group, curve.Points[^1][0])),
             Is.EqualTo([("implant=old", 60.0), ("implant=new", 24.0)]));
-        Assert.That(result.Warnings.Select(one => $"{one}"), Has.One.Contain("implant=new has no point from time 60"));
+        Assert.That(result.Warnings.Select(one => $"{one}"), Has.One.Contain("implant=new has no point at or after time 60"));
     }
 
     [Test]

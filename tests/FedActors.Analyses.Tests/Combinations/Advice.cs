@@ -29,13 +29,13 @@ public sealed record Advice(string Text, string Job, string Followed, Planted Pl
     [
         new("Set family = cox", Fit("ordinal", Death), Fit("cox", Death)),
         new("or piecewise-exponential", Fit("binomial", Death), Fit("piecewise-exponential", Death, Grid)),
-        new("Or set family = fine-gray", Fit("cox", "Surv(days, cause) ~ drug"),
+        new("or set family = fine-gray", Fit("cox", "Surv(days, cause) ~ drug"),
             Fit("fine-gray", "Surv(days, cause) ~ drug", "etype = relapse")),
         new("== VALUE in Surv()", Fit("cox", "Surv(days, cause) ~ drug"), Fit("cox",
             "Surv(days, cause == 'death') ~ drug")),
         new("Write Surv(days, status)", Fit("fine-gray", "Surv(entry, days, cause) ~ drug", "etype = relapse"),
             Fit("fine-gray", "Surv(days, cause) ~ drug", "etype = relapse")),
-        new("Say which value is the event", Fit("cox", "Surv(days, died + 1) ~ drug"),
+        new("Specify which value is the event", Fit("cox", "Surv(days, died + 1) ~ drug"),
             Fit("cox", "Surv(days, died == 1) ~ drug")),
         new("Write etype with one of", Fit("fine-gray", "Surv(days, cause) ~ drug"),
             Fit("fine-gray", "Surv(days, cause) ~ drug", "etype = death")),
@@ -74,12 +74,12 @@ public sealed record Advice(string Text, string Job, string Followed, Planted Pl
         new("Set errors = hc0", Fit("binomial", "sick ~ drug",
             "weights = share, weights-are = precision, errors = model"),
             Fit("binomial", "sick ~ drug", "weights = share, weights-are = precision, errors = hc0")),
-        new("Or set firth = on (and remove job.effects)",
+        new("Alternatively, set firth = on (and remove job.effects)",
             Fit("binomial", "I(age > 70) ~ drug + I(age > 80)", "effects = drug"),
             Fit("binomial", "I(age > 70) ~ drug + I(age > 80)", "firth = on")),
         new("To turn the penalty off, set", Fit("binomial", "sick ~ drug", "l2 = 1"), Fit("binomial", "sick ~ drug",
             "l2 = 0")),
-        new("Join levels in the formula", Fit("binomial", "sick ~ cut(age, c(0, 40, 70, 999))", "minimum-count = 100"),
+        new("Merge levels in the formula", Fit("binomial", "sick ~ cut(age, c(0, 40, 70, 999))", "minimum-count = 100"),
             Fit("binomial", "sick ~ cut(age, c(0, 70, 999))", "minimum-count = 100")),
         new("ask for minimum-count = 1", Fit("binomial", "sick ~ cut(age, c(0, 40, 70, 999))", "minimum-count = 100"),
             Fit("binomial", "sick ~ cut(age, c(0, 40, 70, 999))", "minimum-count = 1")),
@@ -87,7 +87,7 @@ public sealed record Advice(string Text, string Job, string Followed, Planted Pl
 
     private static Advice[] ListOfNoise() =>
     [
-        new("Or remove the privacy settings", Fit("cox", Death, Noise), Fit("cox", Death)),
+        new("Alternatively, remove the privacy settings", Fit("cox", Death, Noise), Fit("cox", Death)),
         new($"write family = piecewise-exponential, {Grid}", Fit("cox", Death, Noise),
             Fit("piecewise-exponential", Death, $"{Grid}, {Noise}")),
         new("Write family = poisson", Fit("negative-binomial", "visits ~ drug", Noise), Fit("poisson", "visits ~ drug",
@@ -157,7 +157,7 @@ public sealed record Advice(string Text, string Job, string Followed, Planted Pl
             Trace("Surv(days, died) ~ 1")),
         new("Write prediction = ", "analysis = validate, target = sick", Test("plogis(-5 + 0.04 * age)")),
         new("Write plogis(...) around a linear predictor", Test("-5 + 0.04 * age"), Test("plogis(-5 + 0.04 * age)")),
-        new("Say which value is predicted", Test("plogis(age / 99)", "target = cause"),
+        new("Specify which value is predicted", Test("plogis(age / 99)", "target = cause"),
             Test("plogis(age / 99)", "target = \"cause == 'death'\"")),
     ];
 }

@@ -113,7 +113,7 @@ public sealed class CombinationTests
         var result = await clinics.RunAsync($"{job}");
         List<string> problems = [.. ListProblems(result, planted)];
         var isRobust = result.Methods.Any(method => method.Contains("are robust", StringComparison.Ordinal));
-        if (job.Family == "poisson" && !isRobust && !Warns(result, "FA-", "as much as Poisson's"))
+        if (job.Family == "poisson" && !isRobust && !Warns(result, "FA-", "as much as Poisson counts"))
             problems.Add("no warning of the overdispersion that all these counts have");
         // Advice depends on the job, and not on which column is spoilt.
         foreach (var warning in (planted & OfDesign) == 0 ? [] : result.Warnings)
@@ -138,10 +138,10 @@ public sealed class CombinationTests
         var result = await clinics.RunAsync($"{changed}");
         if (result.Converged != true)
             return "the fit does not converge";
-        var isAboutFit = warning.Text.Contains("own intercept", StringComparison.Ordinal);
+        var isAboutFit = warning.Text.Contains("separate intercept", StringComparison.Ordinal);
         if (isAboutFit && HasEffect(result, "drug"))
             return "the drug still has an effect";
-        var isSilent = HasEffect(result, "bundle") && !Warns(result, "FA-", "as much as Poisson's");
+        var isSilent = HasEffect(result, "bundle") && !Warns(result, "FA-", "as much as Poisson counts");
         return warning.Code == "FA-4130" && isSilent ? "the bundle still has an effect" : null;
     }
 

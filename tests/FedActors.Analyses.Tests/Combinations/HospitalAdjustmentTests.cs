@@ -115,7 +115,7 @@ public sealed class HospitalAdjustmentTests
         var result = await new PlantedClinics(Planted.Confounding).RunAsync("analysis = regression, family = binomial, "
             + "formula = \"sick ~ drug\", privacy { mode = patient-distributed, epsilon = 8 }");
 
-        Assert.That(result.Methods, Has.One.Contains("nothing has checked whether the hospital is a confounder"));
+        Assert.That(result.Methods, Has.One.Contains("the job did not check whether the hospital is a confounder"));
     }
 
     private static JobResult.Term Find(JobResult result, string name) => result.Terms.Single(term => term.Name == name);

@@ -168,7 +168,7 @@ public sealed class DpAutoTests
 
         var trained = await federation.TrainAsync(seed: 6);
 
-        Assert.That(trained.Result.Warnings.Single(one => one.Code == NotEvaluated).Text, Does.Contain("not tested"));
+        Assert.That(trained.Result.Warnings.Single(one => one.Code == NotEvaluated).Text, Does.Contain("not evaluated"));
         Assert.That(trained.Result.Metrics, Is.Null);
         Assert.That(trained.Rounds.Select(round => round.Step), Has.None.EqualTo("evaluate"));
         Assert.That(trained.Result.Patients!.Used, Is.EqualTo(holdsOut ? 4800 : 6000).Within(550));
@@ -234,7 +234,7 @@ public sealed class DpAutoTests
 
         Assert.That(trained.Result.Metrics is not null, Is.EqualTo(isTested));
         Assert.That(
-            trained.Result.Warnings.Any(warning => warning.Text.Contains("very few for")), Is.EqualTo(!isTested));
+            trained.Result.Warnings.Any(warning => warning.Text.Contains("very few patients for")), Is.EqualTo(!isTested));
     }
 
     [TestCase("logistic-regression")]
@@ -305,7 +305,7 @@ public sealed class DpAutoTests
 
         Assert.That(trained.Codes, Does.Contain(EndedEarly).And.Contain(NotEvaluated));
         Assert.That(trained.Result.Methods, Has.Some.Contains("5 of 5 training steps and 0 of")
-            .And.None.Contains("has recalibrated").And.None.Contains("moved the intercept"));
+            .And.None.Contains("were recalibrated").And.None.Contains("moved the intercept"));
         Assert.That(trained.Result.Steps.Select(step => step.Name), Has.None.AnyOf("calibrate", "evaluate", "end"));
     }
 

@@ -93,7 +93,7 @@ public sealed partial class MiceTests
 
     [TestCase($"{Trial}, mice.complete = [week12]", "no value in 'week12'")]
     [TestCase("family = binomial, formula = \"died ~ sbp + start\", mice.complete = [start]", "no value in 'start'")]
-    [TestCase("family = cox, formula = \"Surv(days, relapse) ~ sbp\"", "imputes no time and no event")]
+    [TestCase("family = cox, formula = \"Surv(days, relapse) ~ sbp\"", "does not impute times or events")]
     public async Task Patients_whose_value_is_not_imputed_are_left_out_with_a_warning(string keys, string cause)
     {
         var result = await RunAsync($"{keys}, mice.m = 2, mice.auxiliary = [week4]");

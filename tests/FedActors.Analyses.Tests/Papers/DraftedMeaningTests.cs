@@ -23,7 +23,7 @@ public sealed class DraftedMeaningTests
     [TestCase("same", "variables.same.is = pain")]
     public void An_ordinal_outcome_refuses_the_order_of_the_alphabet(string outcome, string keys = "") =>
         Assert.That(Refuse($"{Regression} = ordinal, formula = \"{outcome} ~ age\"\n{keys}"),
-            Does.Contain("Only the alphabet").And.Contain("levels = c(").And.Not.Contain("factor(factor("));
+            Does.Contain("only sorted alphabetically").And.Contain("levels = c(").And.Not.Contain("factor(factor("));
 
     [TestCase($"factor(pain, levels = c({Ranks}))")]
     [TestCase("pain", "data.draft.pain.values = [none, mild, moderate, severe]")]
@@ -67,7 +67,7 @@ public sealed class DraftedMeaningTests
     [Test]
     public void A_comparison_says_that_its_order_is_guessed() =>
         Assert.That(Refuse($"{Regression} = binomial, formula = \"sick ~ age\", where = \"pain >= 'moderate'\""),
-            Does.Contain("Only the alphabet").And.Contain("pain == \"moderate\" | pain == \"none\""));
+            Does.Contain("only sorted alphabetically").And.Contain("pain == \"moderate\" | pain == \"none\""));
 
     [TestCase(new[] { 15.2, 18, 44.9 }, 0.1)]
     [TestCase(new[] { 0.25, 1999.5 }, 0.01)]
@@ -111,7 +111,7 @@ public sealed class DraftedMeaningTests
 
         var tables = PaperTables.CreateAll(result).ToDictionary(table => table.Name);
         Assert.That(tables["test-table"].Rows.Select(row => row[0]), Has.One.EqualTo("eGFR"));
-        Assert.That(tables["effects-table"].Note, Does.Contain("her own log(days)").And.Contain("no rate"));
+        Assert.That(tables["effects-table"].Note, Does.Contain("their own log(days)").And.Contain("not a rate"));
         Assert.That(Headline.Create(result), Does.Contain("own offset"));
     }
 

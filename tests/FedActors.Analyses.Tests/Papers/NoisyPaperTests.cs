@@ -45,7 +45,7 @@ public sealed class NoisyPaperTests
 
         Assert.That(result.Effects!.Value[^1], Has.Property("Low").Null.And.Property("High").Null);
         Assert.That(result.Terms.Select(term => term.Estimate), Is.All.Null);
-        Assert.That(PageRenderer.Render(result), Does.Contain("0 to ∞").And.Contain("lacks an end"));
+        Assert.That(PageRenderer.Render(result), Does.Contain("0 to ∞").And.Contain("is unbounded"));
     }
 
     // Each case compares 50 draws of the noise with the exact figures of the same patients.
@@ -298,7 +298,7 @@ public sealed class NoisyPaperTests
         Assert.That(run.Run.ComputeRequiredSampleSize(5, run.Hospitals)!.IsMet, Is.True);
         Assert.That(result.Warnings, Is.Empty);
         Assert.That(result.Patients, Has.Property("Hospitals").Null.And.Property("Noise").Positive);
-        Assert.That(PageRenderer.Render(JobResult.Parse(result.ToBytes())), Does.Contain("Whom it trusts")
+        Assert.That(PageRenderer.Render(JobResult.Parse(result.ToBytes())), Does.Contain("Who must be trusted")
             .And.Contain("Noise in its interval").And.Contain("differentially private, with epsilon = 2"));
     }
 
@@ -332,10 +332,10 @@ public sealed class NoisyPaperTests
 
     [TestCase("analysis = regression, family = cox, formula = \"Surv(days, died) ~ age\"", "piecewise-exponential")]
     [TestCase($"{Logistic}, formula = \"died ~ age + strata(hospital)\"", "hospital as a term")]
-    [TestCase($"{Logistic}, formula = \"died ~ age\", firth = on", "join rare values")]
+    [TestCase($"{Logistic}, formula = \"died ~ age\", firth = on", "merge rare values")]
     [TestCase($"{Logistic}, formula = \"died ~ age\", by-hospital = on", "interaction with")]
     [TestCase($"{Logistic}, formula = \"died ~ aspirin + age\", effects = aspirin", "only the arm")]
-    [TestCase($"{Logistic}, formula = \"visits ~ age\"", "other values than 0 and 1")]
+    [TestCase($"{Logistic}, formula = \"visits ~ age\"", "values other than 0 and 1")]
     [TestCase($"{Logistic}, formula = \"died ~ log(visits)\"", "no range of 'log(visits)'")]
     [TestCase("analysis = regression, family = poisson, formula = \"crp ~ age\"", "pmin(")]
     [TestCase("analysis = regression, family = gaussian, formula = \"I(1 / (visits - 3)) ~ age\"", "no range")]

@@ -41,13 +41,13 @@ public sealed class PaperRulesTests
     {
         var result = await Paper.RunAsync($"analysis = validate, target = sick, prediction = \"{prediction}\"");
 
-        Assert.That(result.Warnings.Select(one => $"{one}"), Has.Exactly(warnings).Contain("AUROC lies below 0.5"));
+        Assert.That(result.Warnings.Select(one => $"{one}"), Has.Exactly(warnings).Contain("AUROC is below 0.5"));
     }
 
     [TestCase($"{Logistic}, formula = \"sick ~ age\", times = [7]", "only family = cox or piecewise-exponential")]
     [TestCase(
         $"{Logistic}, formula = \"sick ~ age\", patients-per-coefficient = 301", "fewer than 301 patients for each")]
-    [TestCase($"{Logistic}, formula = \"grade ~ age\"", "other values than 0 and 1")]
+    [TestCase($"{Logistic}, formula = \"grade ~ age\"", "values other than 0 and 1")]
     [TestCase("analysis = regression, family = poisson, formula = \"crp ~ age\"", "not a count")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", weights = \"age - 70\", weights-are = sampling", "below 0")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", weights = w", "what its weights mean")]
@@ -68,7 +68,7 @@ public sealed class PaperRulesTests
     [TestCase($"{Cox}, formula = \"Surv(days, cause) ~ age\"", "several causes")]
     [TestCase($"{Cox}, formula = \"Surv(days, died) ~ 1\"", "no coefficient")]
     [TestCase("analysis = survival, formula = \"Surv(days, died) ~ sex\", times = [30.5]", "not a multiple of 1")]
-    [TestCase("analysis = survival, formula = \"Surv(days, died) ~ sex\", times = [90, 30]", "smallest first")]
+    [TestCase("analysis = survival, formula = \"Surv(days, died) ~ sex\", times = [90, 30]", "ascending order")]
     [TestCase("analysis = survival, formula = \"Surv(days, died) ~ sbp\"", "a category is needed")]
     [TestCase("analysis = validate, target = sick, prediction = age", "not between 0 and 1")]
     [TestCase("analysis = validate, model.from = nowhere", "holds no result")]
@@ -111,7 +111,7 @@ public sealed class PaperRulesTests
 
     [TestCase($"{Logistic}, formula = \"sick ~ age\"", "Set errors = cluster")]
     [TestCase($"{Cox}, formula = \"Surv(days, died) ~ age\", errors = cluster", "Surv(start, stop, event)")]
-    [TestCase("analysis = regression, family = poisson, formula = \"visits ~ age\"", "times as much as Poisson's")]
+    [TestCase("analysis = regression, family = poisson, formula = \"visits ~ age\"", "times as much as Poisson counts")]
     [TestCase("analysis = regression, family = negative-binomial, formula = \"sick ~ age\"", "theta is infinite")]
     [TestCase($"{Logistic}, formula = \"sick ~ log(visits)\"", "logarithm of 0")]
     [TestCase($"{Logistic}, formula = \"sick ~ age + sex\", where = \"sex == 'F'\"", "'sex' has no coefficient")]

@@ -61,7 +61,7 @@ public sealed class SmallInputTests
     {
         var result = await RunAsync(keys);
 
-        Assert.That(string.Concat(result.Warnings), Does.Contain("No input is left"));
+        Assert.That(string.Concat(result.Warnings), Does.Contain("No inputs are left"));
         Assert.That(TrainedModel.ReadPlan(result).Features, Has.No.Member("flag"));
     }
 

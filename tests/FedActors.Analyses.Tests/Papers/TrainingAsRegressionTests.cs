@@ -172,7 +172,7 @@ public sealed class TrainingAsRegressionTests
     // The advice at the end of a warning names the keys of each analysis.
     private static IEnumerable<string> ListFindings(JobResult result)
     {
-        string[] advice = [" To compare", " Join rare", " Leave the input", " The model's files"];
+        string[] advice = [" To compare", " Merge rare", " Leave the input", " The model's files"];
 
         // Only a training evaluates its model, here on the patients of its fit.
         string[] ofEvaluation = [$"{AnalysisFaults.MetricsTooGood}", $"{EvaluationFaults.AurocRewardsHospitals}"];

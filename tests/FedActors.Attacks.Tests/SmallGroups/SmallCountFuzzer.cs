@@ -81,7 +81,7 @@ internal static partial class SmallCountFuzzer
     private static ExactJob Imitate(ExactJob job, PlantedTable table, JobResult result)
     {
         var text = string.Join('\n', result.Warnings);
-        foreach (Match level in Regex.Matches(text, @"the value '(\w+)' of '(\w+)'. So these patients are left out"))
+        foreach (Match level in Regex.Matches(text, @"the value '(\w+)' of '(\w+)'. These patients are therefore left out"))
             table.Remove(level.Groups[2].Value, level.Groups[1].Value);
         if (text.Contains("their hospital has fewer", StringComparison.Ordinal))
             table.Remove("hospital", "yard");
@@ -91,7 +91,7 @@ internal static partial class SmallCountFuzzer
         var keys = job.Keys;
         if (job.Analysis == "regression")
             keys = Regex.Replace(keys, " formula = \"[^\"]*\"", $" formula = \"{result.Formula}\"");
-        foreach (Match term in Regex.Matches(text, @"So '([\w:]+)' is left out|neither imputes '(?<1>\w+)'"))
+        foreach (Match term in Regex.Matches(text, @"As a result, '([\w:]+)' is left out|neither imputes '(?<1>\w+)'"))
         {
             keys = Regex.Replace(keys, @", contrasts\.\w+ = ""[^""]*""", "");
             keys = Regex.Replace(keys, $@"( \+ |, )?{term.Groups[1]}(?=[\]""])", "");

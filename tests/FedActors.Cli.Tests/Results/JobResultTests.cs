@@ -86,8 +86,8 @@ public sealed class JobResultTests
 
     [TestCase("if(i = 7, NULL, i % 47)", "", "FA-4094: Missing values of 'x' were replaced by the mean")]
     [TestCase("if(i < 4, NULL, if(i % 7 < 5, 'a', 'b'))", "", "FA-4094: Missing values of 'x' count as the reference")]
-    [TestCase("if(i < 6, 999, i % 47)", "", "FA-4086: At 3 hospitals, 'x' has values that lie far from the rest")]
-    [TestCase("(30 + i % 47) * if(i % 3 = 0, 12, 1)", "", "FA-4108: At one hospital, 'x' lies far")]
+    [TestCase("if(i < 6, 999, i % 47)", "", "FA-4086: At 3 hospitals, 'x' has values that are far from the rest")]
+    [TestCase("(30 + i % 47) * if(i % 3 = 0, 12, 1)", "", "FA-4108: At one hospital, 'x' is far")]
     [TestCase("300 + i % 47", "", null)]
     public void Filled_in_and_doubtful_values_reach_the_result(string column, string settings, string? says)
     {
@@ -131,7 +131,7 @@ public sealed class JobResultTests
             + "FROM range(300) t(i)", outcome: "formula = \"sick ~ age\"");
 
         Assert.That(Simulate(job).Warnings.Single(one => one.Code == "FA-4034").Text,
-            Is.EqualTo("The training left out some patients: no value in 'age'."));
+            Is.EqualTo("Training left out some patients: no value in 'age'."));
     }
 
     [TestCase(0.5, true)]
@@ -192,7 +192,7 @@ public sealed class JobResultTests
     {
         using var job = Write(Large, "training { algorithm = fedavg, rounds = 1, learning-rate = 0.001 }");
 
-        Assert.That(string.Concat(Simulate(job).Warnings), Does.Match("FA-4083.*observed risk is 35.0 %"));
+        Assert.That(string.Concat(Simulate(job).Warnings), Does.Match("FA-4083.*observed risk is 35.0%"));
         Assert.That(ReadReport(job), Does.Contain("FA-4083"));
     }
 
@@ -238,7 +238,7 @@ public sealed class JobResultTests
 
         Assert.That(Simulate(job).AllHaveTrained);
 
-        Assert.That(ReadReport(job), Does.Not.Contain("which no hospital had trained on").And.Contain("too good"));
+        Assert.That(ReadReport(job), Does.Not.Contain("which no hospital had trained on").And.Contain("optimistic"));
         var later = job.PathOf("later.conf");
         File.WriteAllText(later, "job { name = later, start-from = out, target = sick\n"
             + $"training {{ algorithm = fedavg, rounds = 1 }}, data.query = \"{Few}\" }}");
@@ -295,7 +295,7 @@ public sealed class JobResultTests
         var (exit, output, error) = Fedactors.RunHere("simulate", job.JobFile, "--no-comparison", "--out", job.Out);
 
         Assert.That(exit, Is.Zero, error);
-        Assert.That(output + error, Does.Not.Contain("lies far from"));
+        Assert.That(output + error, Does.Not.Contain("is far from"));
     }
 
     [Test]

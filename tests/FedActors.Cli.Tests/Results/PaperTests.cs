@@ -22,7 +22,7 @@ public sealed class PaperTests
         var report = PageText.Read(File.ReadAllText(job.PathOf("out", "report.html")));
         Assert.That(result.Methods, Is.Not.Empty);
         Assert.That(report, Does.Contain(string.Join(' ', result.Methods)));
-        Assert.That(report, Does.Contain("The hospitals that took part were berlin, milan, paris."));
+        Assert.That(report, Does.Contain("The participating hospitals were berlin, milan, paris."));
         Assert.That(report, Does.Contain($"version {SoftwareVersion.Text} "));
     }
 

@@ -592,7 +592,7 @@ public sealed class QueryFilesTests
         });
         Assert.That((known.Number, known.Fix),
             Is.EqualTo((DataFaults.DataNotGiven,
-                "Get the file from https://example.org. Then name its folder: --data DIR.")));
+                "Get the file from https://example.org, then pass its folder with --data DIR.")));
     }
 
     [Test]
@@ -661,13 +661,13 @@ public sealed class QueryFilesTests
     [TestCase("(range % 9)::TINYINT AS x")]
     public void A_result_that_needs_too_much_memory_is_refused(string columns) => Assert.That(
         FaultOf(_files.Query($"SELECT {columns} FROM range(100000000)") with { MemoryMegabytes = 100 }).What,
-        Does.Contain("They need more than 100 MB"));
+        Does.Contain("which need more than 100 MB"));
 
     [Test]
     public void A_query_that_needs_too_much_memory_is_stopped() =>
         Assert.That(FaultOf(
             _files.Query("SELECT list(range) AS l, 1 AS a FROM range(100000000)") with { MemoryMegabytes = 64 }).Fix,
-            Does.Contain("raise memory"));
+            Does.Contain("raise the memory setting"));
 
     [TestCase("FROM 'none.csv'", "The file none.csv is empty.")]
     [TestCase("FROM '*.csv'", "The file none.csv is empty.")]
@@ -679,7 +679,7 @@ public sealed class QueryFilesTests
         Assert.That(FaultOf(query).What, Does.Contain(cause));
     }
 
-    [TestCase("a.xlsx", "a.xlsx is a workbook")]
+    [TestCase("a.xlsx", "a.xlsx is a spreadsheet workbook")]
     [TestCase("a.csv", "Line 52 of a.csv has 5 cells")]
     public void A_file_that_is_no_plain_table_is_named(string file, string cause)
     {
@@ -706,7 +706,7 @@ public sealed class QueryFilesTests
     {
         _files.Write("h1.csv", "age,crp\n51,1.5\n");
         _files.Write("h2.csv", "62,2.5\n");
-        Assert.That(FaultOf("FROM 'h?.csv'").What, Does.StartWith("h2.csv has no line with the names of the columns"));
+        Assert.That(FaultOf("FROM 'h?.csv'").What, Does.StartWith("h2.csv has no header line"));
         _files.Write("h2.csv", "AGE,Crp\n62,2.5\n");
         Assert.That(
             _files.Read("FROM 'h?.csv'").Find("age")!.Number(1), Is.EqualTo(62), "letters can be small or large");

@@ -132,7 +132,7 @@ public sealed class QueryRulesTests
     [TestCase("SELECT * FROM 'p.csv' POSITIONAL JOIN 'q.csv'", "a positional join")]
     [TestCase("SELECT * FROM read_csv('p.csv') WITH ORDINALITY", "row numbers")]
     [TestCase("SELECT * FROM read_parquet('p.parquet', file_row_number = true)", "row numbers")]
-    [TestCase("FROM query('FROM person LIMIT 100')", "a query inside a text")]
+    [TestCase("FROM query('FROM person LIMIT 100')", "a query inside a string")]
     [TestCase("SELECT * FROM 'p.parquet', parquet_metadata('p.parquet')", "a whole file")]
     [TestCase("SELECT * FROM 'p.csv' WHERE random() < 0.5", "a sample")]
     [TestCase("SELECT id AS patient, max(crp) FROM labs GROUP BY substr(id, 1, 2)", "max")]
@@ -215,7 +215,7 @@ public sealed class QueryRulesTests
         "SELECT p.id AS patient, a FROM p JOIN (SELECT k, avg(x) a FROM q GROUP BY k) m ON m.k = rtrim(p.id, "
             + "'0123456789')", "avg")]
     [TestCase(
-        "SELECT * FROM crosstab('SELECT id, t, v FROM labs LIMIT 5') AS t(patient, crp)", "a query inside a text")]
+        "SELECT * FROM crosstab('SELECT id, t, v FROM labs LIMIT 5') AS t(patient, crp)", "a query inside a string")]
     [TestCase("SELECT jsonb_agg_strict(age) FROM p", "jsonb_agg_strict")]
     [TestCase("SELECT *, (SELECT (SELECT avg(age) FROM p)) FROM p", "a subquery")]
     [TestCase("PIVOT labs ON test USING max(v) GROUP BY patient", "cannot check")]

@@ -86,7 +86,7 @@ public sealed class PaperTests
         Succeed("rehearse", SharedFolder.Path("reviews/1.0/field/cases/site-faults/job.conf"), "--out", job.Out);
 
         var result = Read(job.Out);
-        Assert.That(result.Warnings.Select(one => one.Text), Has.One.Contains("'chol' has a heap"));
+        Assert.That(result.Warnings.Select(one => one.Text), Has.One.Contains("'chol' has a spike"));
         Assert.That(File.ReadAllText(job.PathOf("out", "report.html")),
             Does.Contain(result.Warnings[0].Code).And.Contain("patients of 4 hospitals"));
     }

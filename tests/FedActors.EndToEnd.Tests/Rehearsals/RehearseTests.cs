@@ -164,7 +164,7 @@ public sealed class RehearseTests
         using var job = WithProgram("crashes");
 
         Assert.That(Rehearse(job, exitCode: 1),
-            Does.Contain("ended with code 3").And.Match("FA-4052  .*since .* failed.*failed in round 1"));
+            Does.Contain("exited with code 3").And.Match("FA-4052  .*since .* failed.*failed in round 1"));
         Assert.That(job.PathOf("out", "model.json"), Does.Not.Exist);
     }
 
@@ -258,7 +258,7 @@ public sealed class RehearseTests
         Assert.That(File.ReadAllText(job.PathOf("out", "result.json")),
             Is.EqualTo(File.ReadAllText(job.PathOf("simulated", "result.json"))));
         Assert.That(File.ReadAllText(job.PathOf("out", "report.html")),
-            Does.Contain("that trained the model").And.Not.Contain("This was a simulation"));
+            Does.Contain("used to train the model").And.Not.Contain("This was a simulation"));
         foreach (var model in models.Concat(Directory.GetFiles(job.PathOf("simulated"), "*.csv")))
         {
             var exported = job.PathOf("out", Path.GetFileName(model));

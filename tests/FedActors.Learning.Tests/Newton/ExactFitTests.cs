@@ -111,7 +111,7 @@ public sealed class ExactFitTests
 
         Assert.That(result.Converged, Is.True);
         Assert.That(result.Terms.Select(term => term.P), Is.All.Null);
-        Assert.That(result.Warnings.Single().Text, Does.StartWith("The penalty decides the size of 'extra'."));
+        Assert.That(result.Warnings.Single().Text, Does.StartWith("The penalty determines the size of 'extra'."));
         Assert.That(result.Methods, Has.Some.Contains("training.l2 = 0").And.Some.Contains("evaluation.held-out = 0"));
     }
 

@@ -91,8 +91,8 @@ public sealed class DatasetTests : IDisposable
 
     [TestCase("31337,F,1,x", "'age' is outside its range of 0 to 110")]
     [TestCase("31337 y,F,1,x", "'age' is not a number")]
-    [TestCase("50,31337,1,x", "'sex' has other values than M, F")]
-    [TestCase("50,F,31337,x", "'died' has other values than true and false")]
+    [TestCase("50,31337,1,x", "'sex' has values other than M, F")]
+    [TestCase("50,F,31337,x", "'died' has values other than true and false")]
     public async Task A_row_that_breaks_the_dictionary_stops_only_its_dataset_and_no_fault_holds_its_value(
         string row, string cause)
     {

@@ -107,10 +107,10 @@ public sealed class PostgresQueryTests
             .Faults.Single().Number, Is.EqualTo(PeerFaults.DatabaseUnreachable));
 
     [TestCase("SELEKT 1", "syntax error")]
-    [TestCase("SET TRANSACTION READ WRITE; DELETE FROM person; SELECT 1", "one SELECT")]
-    [TestCase("SELECT 1 AS x; SELECT 2 AS x", "one SELECT")]
+    [TestCase("SET TRANSACTION READ WRITE; DELETE FROM person; SELECT 1", "a single SELECT")]
+    [TestCase("SELECT 1 AS x; SELECT 2 AS x", "a single SELECT")]
     [TestCase("SELECT * FROM person WHERE year_of_birth > $1", "operator does not exist")]
-    [TestCase("COPY person TO STDOUT", "one SELECT")]
+    [TestCase("COPY person TO STDOUT", "a single SELECT")]
     [TestCase("SELECT strict_parse('Ann' || 400 + 71)", "error P0001")]
     [TestCase("WITH gone AS (DELETE FROM person RETURNING *) SELECT * FROM gone", "read-only transaction")]
     [TestCase("SELECT 'Ann 471'::int AS x", "error 22P02")]
@@ -148,7 +148,7 @@ public sealed class PostgresQueryTests
     {
         var source = SourceOf(Query) with { Connection = _server.ConnectionString("omop") + ";Username=reader:secret" };
         Assert.That(() => PatientSqlQuery.Read(source, PatientRoles.IsName),
-            Throws.TypeOf<FaultException>().With.Message.Contain("refuses the user").And.Message.Not.Contain("secret"));
+            Throws.TypeOf<FaultException>().With.Message.Contain("rejected the user").And.Message.Not.Contain("secret"));
     }
 
     [Test]

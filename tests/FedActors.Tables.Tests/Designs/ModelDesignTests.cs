@@ -128,7 +128,7 @@ public class ModelDesignTests
     {
         yield return Case("a column that is missing", PlainInput.Number("aeg"), "Did you mean 'Age'?");
         yield return Case("a word in place of a number", PlainInput.Number("sex"),
-            "a number in the job and a word here");
+            "a number in the job and text here");
         yield return Case("a number in place of a word", PlainInput.Category("age", "F", "M"), "'VARCHAR'");
 
         static TestCaseData Case(string name, PlainInput input, string says) =>

@@ -57,7 +57,7 @@ public sealed class FormulaTests
     [TestCase("y ~ age + (age | sex)", 16, "only random effect")]
     [TestCase("y ~ age + patient", 11, "special meaning")]
     [TestCase("y ~ I(age > 82)", 13, "not a multiple of 5")]
-    [TestCase("y ~ I(age + 3 > 85)", 7, "needs a column")]
+    [TestCase("y ~ I(age + 3 > 85)", 7, "Expected a column")]
     [TestCase("y ~ ns(age, knots = c(60, 72), Boundary.knots = c(40, 90))", 27, "not a multiple of 5")]
     [TestCase("y ~ ns(age, df = 3)", 5, "df is not supported")]
     [TestCase("y ~ ns(age, knots = 95, Boundary.knots = c(40, 90))", 5, "between")]
@@ -67,7 +67,7 @@ public sealed class FormulaTests
     [TestCase("y ~ system('ls')", 5, "cannot be used")]
     [TestCase("y ~ age + y", 11, "is the outcome")]
     [TestCase("y ~ .", 5, "cannot have a dot")]
-    [TestCase("y ~ age +", 10, "but ends")]
+    [TestCase("y ~ age +", 10, "but the text ends")]
     [TestCase("y + age", 1, "no ~")]
     public void A_refusal_points_at_its_place(string formula, int character, string cause)
     {

@@ -51,14 +51,14 @@ public sealed class RowFilterTests
     [TestCase("sex < 'M'", 5, "must name its values")]
     [TestCase("sex < 'F'", 7, "no order")]
     [TestCase("name == 'Anna'", 1, "declares no")]
-    [TestCase("age + 1 > 80", 1, "needs a column")]
+    [TestCase("age + 1 > 80", 1, "Expected a column")]
     [TestCase("age > 80 -1", 7, "has '80 - 1'")]
     [TestCase("age > weight", 7, "a number")]
     [TestCase("age = 80", 5, "needs ==")]
     [TestCase("died AND age > 80", 6, "needs an operator")]
     [TestCase("age", 1, "not true or false")]
-    [TestCase("is.na(sqrt(age - 80.5))", 7, "needs a column")]
-    [TestCase("(died", 6, "but ends")]
+    [TestCase("is.na(sqrt(age - 80.5))", 7, "Expected a column")]
+    [TestCase("(died", 6, "but the text ends")]
     public void A_refusal_points_at_its_place(string filter, int character, string cause)
     {
         var fault = Assert.Throws<FaultException>(() => Apply(filter))!.Faults.Single();

@@ -88,7 +88,7 @@ public class CohortTests
         Assert.That(cohort.Hospitals.Select(one => ($"{one.Hospital}", one.Train.Count, one.Test.Count)),
             Is.EqualTo(new[] { ("berlin", 1, 1), ("paris", 1, 1) }));
         Assert.That(cohort.Notes, Has.Length.EqualTo(2)
-            .And.Some.StartsWith("1 patients have records for training and records for testing.")
+            .And.Some.StartsWith("1 patients have both training and test records.")
             .And.Some.StartsWith("Patients with records at several hospitals: "));
     }
 
@@ -189,9 +189,9 @@ public class CohortTests
         AssertFault(new Table([hospital, MadeUpColumns.Words("held_out", "train", "test")], 2),
             AnalysisFaults.ValueNotAllowed, "held_out must be true or false");
         AssertFault(new Table([hospital, MadeUpColumns.Words("patient", "ann", null)], 2),
-            AnalysisFaults.ValueNotAllowed, "Row 2 does not say whose it is");
+            AnalysisFaults.ValueNotAllowed, "Row 2 has no patient id");
         AssertFault(new Table([hospital, new Column("held_out", [1, 1])], 2),
-            AnalysisFaults.EmptyHospital, "No patient is left to train on.");
+            AnalysisFaults.EmptyHospital, "No patients are left to train on.");
     }
 
     [Test]

@@ -121,7 +121,7 @@ public class ColumnChecksTests
     [TestCase("2023-12-24 10:30,2024-02-01 08:00", "'%Y-%m-%d %H:%M'")]
     [TestCase("24.12.2023,2024-02-01,01.03.2024", "['%d.%m.%Y', '%Y-%m-%d']")]
     [TestCase("12/24/2023,02/01/2024", "'%m/%d/%Y'")]
-    [TestCase("12/24/2023,24/12/2023", "hospital by hospital")]
+    [TestCase("12/24/2023,24/12/2023", "separately for each hospital")]
     public void Dates_as_text_get_advice_on_how_to_convert_them(string dates, string says) =>
         Assert.That(ColumnProfile.Of(MadeUpColumns.Words("born", dates.Split(',')), dates.Split(',').Length, null)
             .Remark, Does.Contain(says));

@@ -37,10 +37,10 @@ public sealed class DataCommandsTests
         Assert.That(double.Parse(answers[2][2], CultureInfo.InvariantCulture), Is.InRange(0.8, 1));
     }
 
-    [TestCase("0", "yes", "75 % yes")]
-    [TestCase("no", "yes", "75 % yes")]
-    [TestCase("1", "no", "25 % yes")]
-    [TestCase("x", "no", "25 % yes")]
+    [TestCase("0", "yes", "75% yes")]
+    [TestCase("no", "yes", "75% yes")]
+    [TestCase("1", "no", "25% yes")]
+    [TestCase("x", "no", "25% yes")]
     public void The_advice_for_one_value_among_empty_cells_keeps_its_meaning(string value, string empty, string share)
     {
         File.WriteAllText(In("forms.csv"), $"age,complete\n50,{value}\n61,\n72,\n43,\n");
@@ -82,7 +82,7 @@ public sealed class DataCommandsTests
             Run("predict", In("out"), "--json", "--query", $"SELECT {age} AS age, 'F' AS sex");
 
         Assert.That(Predict("999"), Is.EqualTo(Predict("NULL::int")));
-        Assert.That(Predict("888"), Does.Contain("They count as they are"));
+        Assert.That(Predict("888"), Does.Contain("are used unchanged"));
     }
 
     [Test]
@@ -144,8 +144,8 @@ public sealed class DataCommandsTests
             "--query", $"SELECT age, sex = 'M' AS male, died FROM '{In("patients.csv")}'");
         Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "3", "--no-comparison");
         Assert.That(Run("predict", In("out"), "--query", "FROM (VALUES (50, 1), (50, 2), (5000, 0)) t(age, male)"),
-            Does.Contain("'male' that lie far from those of the training: 1.")
-                .And.Contain("'age' that lie far from those of the training: 1."));
+            Does.Contain("'male' that are far from the training data: 1.")
+                .And.Contain("'age' that are far from the training data: 1."));
         Assert.That(Run("predict", In("out"), "--query", "FROM (VALUES (50, 1), (50, NULL)) t(age, male)"),
             Does.Contain("Empty cells in 'male': 1.").And.Contain("If empty means no"));
     }
@@ -172,7 +172,7 @@ public sealed class DataCommandsTests
             """);
         string Simulate(int horizon) => Fedactors.RunHere(
             "simulate", In("job.conf"), "--out", In("out"), "--no-comparison", "--set", $"job.times=[{horizon}]").Error;
-        Assert.That(Simulate(1825), Does.Contain("no risk from time 1825 on"));
+        Assert.That(Simulate(1825), Does.Contain("no risk at or after time 1825"));
         Assert.That(Simulate(28), Does.Not.Contain("no risk"));
         Assert.That(Run("predict", In("out"), "--query", "SELECT 1 AS x"), Does.Contain("until 'days' is 28."));
     }
@@ -243,7 +243,7 @@ public sealed class DataCommandsTests
         WritePatients("patients.csv");
         Run("data", "describe", In("patients.csv"), "--write", In("job.conf"), "--target", "died");
         Assert.That(Fedactors.RunHere("simulate", In("job.conf"), "--out", In("out"), "--set", "job.times=[5]").Error,
-            Does.Contain("Only cox predicts a risk until a time"));
+            Does.Contain("Only cox predicts a risk by a given time"));
     }
 
     private string In(string name) => Path.Combine(_folder, name);
