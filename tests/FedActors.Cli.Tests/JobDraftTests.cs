@@ -52,7 +52,8 @@ public sealed class JobDraftTests
         var said = Draft($"{Default}, {Died}, 50 + range * 37 % 211 AS dtime, range % 5 < 2 AS {outcome}, "
             + $"if({outcome}, 1 + range % 40, dtime) AS {time}", "--target died --time dtime").Error;
 
-        Assert.That(said, Does.Contain($"'{time}' may be a follow-up time").And.Contain($"'{outcome}' may be another outcome"));
+        Assert.That(said,
+            Does.Contain($"'{time}' may be a follow-up time").And.Contain($"'{outcome}' may be another outcome"));
         Assert.That(Load().Plan.Model.Features, Is.EqualTo(["age"]));
     }
 

@@ -160,7 +160,8 @@ public sealed class ScriptMetricsTests
 
         Assert.That((Result.KeptRound, Result.Metrics), Is.EqualTo(((int?)null, (object?)null)));
         var warnings = string.Join('\n', outcome.Summary.Warnings);
-        Assert.That(warnings, Does.Contain("and kept the last model").And.Contain("has no 'dice'").And.Contain(": dsc."));
+        Assert.That(warnings,
+            Does.Contain("and kept the last model").And.Contain("has no 'dice'").And.Contain(": dsc."));
         Assert.That(warnings, Does.Not.Contain("chose"));
     }
 
@@ -204,7 +205,8 @@ public sealed class ScriptMetricsTests
 
         Assert.That(Result.Metrics!.Brier, Is.EqualTo(0.01).Within(1e-4));
         Assert.That(Result.Metrics!.Own[0].Mean, Is.EqualTo(0.75).Within(1e-6));
-        Assert.That(Result.Warnings.Select(one => one.Text), Has.Some.Contain("The evaluation is missing some patients"));
+        Assert.That(Result.Warnings.Select(one => one.Text),
+            Has.Some.Contain("The evaluation is missing some patients"));
     }
 
     [Test]

@@ -62,7 +62,8 @@ public sealed class ReviewedFaultsTests
         var curves = result.Curves.Where(curve => curve.Name == "survival");
         Assert.That(curves.Select(curve => (curve.Group, curve.Points[^1][0])),
             Is.EqualTo([("implant=old", 60.0), ("implant=new", 24.0)]));
-        Assert.That(result.Warnings.Select(one => $"{one}"), Has.One.Contain("implant=new has no point at or after time 60"));
+        Assert.That(result.Warnings.Select(one => $"{one}"),
+            Has.One.Contain("implant=new has no point at or after time 60"));
     }
 
     [Test]

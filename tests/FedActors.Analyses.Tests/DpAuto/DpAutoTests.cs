@@ -168,7 +168,8 @@ public sealed class DpAutoTests
 
         var trained = await federation.TrainAsync(seed: 6);
 
-        Assert.That(trained.Result.Warnings.Single(one => one.Code == NotEvaluated).Text, Does.Contain("not evaluated"));
+        Assert.That(trained.Result.Warnings.Single(one => one.Code == NotEvaluated).Text,
+            Does.Contain("not evaluated"));
         Assert.That(trained.Result.Metrics, Is.Null);
         Assert.That(trained.Rounds.Select(round => round.Step), Has.None.EqualTo("evaluate"));
         Assert.That(trained.Result.Patients!.Used, Is.EqualTo(holdsOut ? 4800 : 6000).Within(550));
@@ -234,7 +235,8 @@ public sealed class DpAutoTests
 
         Assert.That(trained.Result.Metrics is not null, Is.EqualTo(isTested));
         Assert.That(
-            trained.Result.Warnings.Any(warning => warning.Text.Contains("very few patients for")), Is.EqualTo(!isTested));
+            trained.Result.Warnings.Any(warning => warning.Text.Contains("very few patients for")),
+            Is.EqualTo(!isTested));
     }
 
     [TestCase("logistic-regression")]

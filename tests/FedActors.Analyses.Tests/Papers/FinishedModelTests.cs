@@ -139,7 +139,8 @@ public sealed class FinishedModelTests : IDisposable
 
         Assert.That(fitted.Score!.Baseline!.Times, Is.EqualTo([100, 300]));
         Assert.That(fitted.Score!.Baseline!.CumulativeHazard, Is.Ordered.And.Unique);
-        Assert.That(string.Concat(fitted.Warnings), Does.Contain("before time 300").And.Contain("at or after time 90000"));
+        Assert.That(string.Concat(fitted.Warnings),
+            Does.Contain("before time 300").And.Contain("at or after time 90000"));
     }
 
     [Test]

@@ -168,7 +168,8 @@ public sealed class SmallGroupTests
     [TestCase($"{Logistic}, formula = \"sick ~ factor(rare)\", effects = \"factor(rare)\", subgroups = [sex]", "left")]
     [TestCase($"{Regression} = cox, formula = \"Surv(days, died) ~ factor(rare)\"", "patients are therefore left out")]
     [TestCase($"{Logistic}, formula = \"sick ~ x\", mice {{ m = 5, auxiliary = [kind, rare] }}", "job.mice")]
-    [TestCase($"{Logistic}, formula = \"sick ~ kind\", contrasts.two = \"kindx - kindy\"", "patients are therefore left out")]
+    [TestCase($"{Logistic}, formula = \"sick ~ kind\", contrasts.two = \"kindx - kindy\"",
+        "patients are therefore left out")]
     [TestCase($"{Regression} = cox, formula = \"Surv(days, died) ~ rare\"", "left out")]
     [TestCase(
         $"{Regression} = piecewise-exponential, formula = \"Surv(n, died) ~ age\", times = [100, 597, 600]", "last")]

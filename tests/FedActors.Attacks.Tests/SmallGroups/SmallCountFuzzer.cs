@@ -81,7 +81,8 @@ internal static partial class SmallCountFuzzer
     private static ExactJob Imitate(ExactJob job, PlantedTable table, JobResult result)
     {
         var text = string.Join('\n', result.Warnings);
-        foreach (Match level in Regex.Matches(text, @"the value '(\w+)' of '(\w+)'. These patients are therefore left out"))
+        foreach (Match level in Regex.Matches(text,
+            @"the value '(\w+)' of '(\w+)'. These patients are therefore left out"))
             table.Remove(level.Groups[2].Value, level.Groups[1].Value);
         if (text.Contains("their hospital has fewer", StringComparison.Ordinal))
             table.Remove("hospital", "yard");

@@ -93,7 +93,8 @@ public class FeatureMomentsTests
         Complete([constant, "ill"], notes, hospitals);
 
         Assert.That(fault.Faults.Single().Number, Is.EqualTo(DescribeFaults.ConstantColumn));
-        Assert.That(notes.Single().Text, Is.EqualTo("'x' has the same value for all patients, so it is not used as an input."));
+        Assert.That(notes.Single().Text,
+            Is.EqualTo("'x' has the same value for all patients, so it is not used as an input."));
     }
 
     [Test]

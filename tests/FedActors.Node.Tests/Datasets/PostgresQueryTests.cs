@@ -148,7 +148,8 @@ public sealed class PostgresQueryTests
     {
         var source = SourceOf(Query) with { Connection = _server.ConnectionString("omop") + ";Username=reader:secret" };
         Assert.That(() => PatientSqlQuery.Read(source, PatientRoles.IsName),
-            Throws.TypeOf<FaultException>().With.Message.Contain("rejected the user").And.Message.Not.Contain("secret"));
+            Throws.TypeOf<FaultException>().With.Message.Contain("rejected the user")
+                .And.Message.Not.Contain("secret"));
     }
 
     [Test]
