@@ -45,8 +45,8 @@ public sealed record JobSettings
 
     [Setting("Training patients at all hospitals together; in a job without differential privacy, their records. "
         + "The hospitals agree to share this number. It scales the l2 penalty of a local step. "
-        + "0: not specified; a secure sum counts them. "
-        + "With differential privacy, a hub adds the nominal-patients of the hospitals' policies.", Maximum = 1L << 40)]
+        + "0: not specified; a secure sum counts them. With differential privacy, a hub adds the nominal-patients of "
+        + "the hospitals' policies.", Maximum = 1L << 40)]
     [Caption("Stated patient count")]
     public long Patients { get; init; }
 

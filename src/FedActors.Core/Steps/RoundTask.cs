@@ -121,8 +121,7 @@ public sealed record RoundTask(
             return null;
         return new Fault(JobFaults.TooFewHospitals,
             Invariant($"The survivors of aggregation {State.Sums + 1} hold {(double)sum.TotalWeight / full:0.0%} of ")
-                + "the "
-                + Invariant($"patients, but the job requires {min:0.0%}."),
+                + Invariant($"the patients, but the job requires {min:0.0%}."),
             "job.participation.minimum-sample-share",
             "Continue in a new job with start-from. List the large hospitals in job.participation.require, so that "
                 + "aggregations wait for them.");

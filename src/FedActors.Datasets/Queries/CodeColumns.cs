@@ -213,7 +213,6 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
                 + "7, would become one.", where,
             $"Specify the type for each file with these codes: read_csv('FILE', types = {{{Sql.Text(name)}: "
                 + $"'VARCHAR'}}). Where you mean the number, write {Sql.Name(name)}::DOUBLE. If the column holds no "
-                + "codes, specify the "
-                + "type 'DOUBLE' instead."));
+                + "codes, specify the type 'DOUBLE' instead."));
     }
 }

@@ -55,8 +55,7 @@ public sealed record EvaluationPlan
 
     [Setting("Probability at or above which a case counts as positive. auto: the share of positive training patients. "
         + "A simulation uses it for all models that it compares, and model.json contains it. With differential "
-        + "privacy, "
-        + "model.json has no automatic threshold. "
+        + "privacy, model.json has no automatic threshold. "
         + "Evaluation during training always uses 0.5.",
         Maximum = 1, Word = "auto")]
     [Caption("Decision threshold", IsTechnical = true)]

@@ -109,8 +109,7 @@ internal sealed class FeatureMoments(ModelDesign draft)
         if (missing >= rows)
             return $"'{input}' has no value in the rows that have a target, so it is not used as an input. If the "
                 + "values of a patient are in several rows, combine them into one row in the query: SELECT id AS "
-                + "patient, max(age) AS "
-                + "age, max(died) AS died FROM ... GROUP BY id.";
+                + "patient, max(age) AS age, max(died) AS died FROM ... GROUP BY id.";
         if (missing >= MinMissingForIndicator)
             return $"'{input}' has one value for some patients and is empty for the others, so it is not used as an "
                 + "input."

@@ -96,8 +96,7 @@ public sealed record PrivacyForecast(
     /// <summary>One sentence for an ethics board.</summary>
     public string DescribeProtection =>
         "An attacker who sees all releases, and wrongly suspects 1 in 100 of those who did not take part, finds at "
-        + "most "
-        + Invariant($"{TruePositiveRate * 100:0.0} in 100 of the ")
+        + Invariant($"most {TruePositiveRate * 100:0.0} in 100 of the ")
         + "patients who did; blind guessing finds 1.";
 
     // Each point includes the job's other sums. The last one includes the reserve.

@@ -81,8 +81,7 @@ internal sealed class NoisyValidation : IAnalysis
         if (RepeatedSum.Read(state) is { } totals)
             return test.Publish(totals.Values, totals.Noise, result);
         return result.Warn(AnalysisFaults.NotEvaluated, "The prediction was not evaluated. With this noise, an "
-            + "evaluation needs "
-            + Invariant($"about {test.RequiredPatients:#,0} {test.PatientsLabel}, ")
+            + Invariant($"evaluation needs about {test.RequiredPatients:#,0} {test.PatientsLabel}, ")
             + Invariant($"but the noisy count is {Math.Max(0, test.Patients):#,0}. Include more patients, or raise ")
             + "privacy.epsilon.");
     }

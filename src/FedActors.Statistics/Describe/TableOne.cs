@@ -85,9 +85,8 @@ public sealed class TableOne(
             .Explain("Means were compared by Welch's test, and ranks by the Kruskal-Wallis test, in which values "
                 + "within a narrow range (a tenth of a standard deviation near the mean) count as tied. Proportions "
                 + "were compared by the chi-square test; two-by-two tables with Yates's correction, and also by "
-                + "Fisher's exact "
-                + "test. Standardised differences (SMD) are absolute, and averaged over the pairs of groups. "
-                + "No p-value is adjusted for multiple testing.");
+                + "Fisher's exact test. Standardised differences (SMD) are absolute, and averaged over the pairs of "
+                + "groups. No p-value is adjusted for multiple testing.");
     }
 
     private JobResult WarnOfSparseTables(JobResult result)

@@ -130,8 +130,7 @@ internal sealed class NoisyCurves
             if (curve.Count < _grid.Intervals)
                 result = result.Warn(NoiseFaults.HiddenByNoise, $"The noise hides the curve of {name} at and after "
                     + $"time {FormatTime(curve.Count)}, because too few of its patients were observed for that long. "
-                    + "List fewer or "
-                    + "earlier times, include more patients, or raise privacy.epsilon.");
+                    + "List fewer or earlier times, include more patients, or raise privacy.epsilon.");
         }
         result = result.Add(MedianRow.Table.Write(medians));
         return WarnOfRounding(NoisyEstimate.AddNoiseTable(result, estimates), bias).Explain(

@@ -106,8 +106,7 @@ internal sealed class CohortNotes(Table table)
         if (nearDuplicates > 0)
             _notes.Add(
                 Invariant($"{nearDuplicates:#,0} ids in the column patient differ from another one only in ")
-                + "capitalisation "
-                + "or leading zeros. "
+                + "capitalisation or leading zeros. "
                 + "If they mean the same person, write, for example, ltrim(lower(id), '0') AS patient.");
     }
 
