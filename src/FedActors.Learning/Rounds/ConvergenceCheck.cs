@@ -165,8 +165,8 @@ internal static class ConvergenceCheck
             ? new Fault(TrainingFaults.WeightCapped,
                 Invariant($"No round counted all of the job's {plan.Patients:#,0} patients. Probably a ")
                     + Invariant(
-                        $"hospital has more than {cap:#,0} patients and is weighted as if it had only that many. The "
-                    + "model then ")
+                        $"hospital has more than {cap:#,0} patients and is weighted as if it had only that many. The ")
+                    + "model then "
                     + "differs from one trained on pooled data.", "job.secure-aggregation.weight-cap",
                 "Submit the job under a different name, with ring-bits = 64 and a weight-cap above the largest "
                     + "hospital.")

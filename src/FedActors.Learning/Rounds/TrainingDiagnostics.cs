@@ -49,8 +49,8 @@ internal static class TrainingDiagnostics
             return result;
         return result.Warn(AnalysisFaults.NoiseCaveat, "The hospitals did not evaluate the model, and there were "
             + Invariant(
-                $"very few patients for {sampleSize.Weights:#,0} weights with this noise. Evaluate the model before "
-                    + "any use."));
+                $"very few patients for {sampleSize.Weights:#,0} weights with this noise. Evaluate the model before ")
+                    + "any use.");
     }
 
     // Says whether a network was trained as a linear probe. A network without frozen weights needs no such sentence.

@@ -27,8 +27,8 @@ public sealed class InputNotes(ModelDesign design, PatientRecords records)
             if (Matrix.CreateMissingIndicator(input).Evaluate(records).Sum() - empty is > 0 and var unknown)
                 yield return
                     Invariant(
-                        $"Words in '{name}' that the model does not know: {unknown:#,0}. They are treated as "
-                            + $"{substitute}.");
+                        $"Words in '{name}' that the model does not know: {unknown:#,0}. They are treated as ")
+                            + Invariant($"{substitute}.");
         }
     }
 
