@@ -23,7 +23,7 @@ public sealed class PaperTests
         Assert.That(result.Methods, Is.Not.Empty);
         Assert.That(report, Does.Contain(string.Join(' ', result.Methods)));
         Assert.That(report, Does.Contain("The participating hospitals were berlin, milan, paris."));
-        Assert.That(report, Does.Contain($"version {SoftwareVersion.Text} "));
+        Assert.That(report, Does.Contain($"version {SoftwareVersion.Text}."));
     }
 
     [TestCase(Regression)]

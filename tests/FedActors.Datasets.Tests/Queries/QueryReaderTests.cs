@@ -116,7 +116,7 @@ public sealed class QueryReaderTests
         Assert.That(
             TableRules.FindMissing(["born"], _files.Read(query))?.Fix, Does.Contain("date_diff('day', \"born\""));
         Assert.That(() => PatientFiles.Read(_files.Query(query) with { KeepsPatientsApart = true }),
-            Throws.TypeOf<FaultException>().With.Message.Contains("but a date"));
+            Throws.TypeOf<FaultException>().With.Message.Contains("is a date rather than"));
     }
 
     [TestCase("SELECT [1, 2] AS list", "EXCLUDE (\"list\")")]

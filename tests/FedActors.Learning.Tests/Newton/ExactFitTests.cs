@@ -134,7 +134,7 @@ public sealed class ExactFitTests
         var hospitals = AddInput(ReferencePatients.Hospitals(OutcomeKind.Survival), (table, _) => table.Rows / 7.0);
         var warnings = (await FitAsync(hospitals, l2)).Warnings;
         Assert.That(warnings.Select(warning => warning.Code), Is.EqualTo(["FA-4061", "FA-4130"]));
-        Assert.That(warnings.Select(warning => warning.Text), Is.All.Contains("'extra'."));
+        Assert.That(warnings.Select(warning => warning.Text), Is.All.Match("'extra'[.,]"));
     }
 
     [Test]
