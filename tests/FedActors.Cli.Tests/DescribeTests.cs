@@ -21,7 +21,7 @@ public sealed class DescribeTests
         var (exit, output, error) = Describe(Job);
         var page = Path.Combine(_folder, "report.html");
         Assert.That(exit, Is.Zero, error);
-        Assert.That(output, Does.Contain("200 patients of 5 hospitals").And.Contain($"Report: {page}"));
+        Assert.That(output, Does.Contain("200 patients from 5 hospitals").And.Contain($"Report: {page}"));
         Assert.That(File.ReadAllText(page), Does.Contain("200 biopsies").And.Contain("worst concavity"));
     }
 

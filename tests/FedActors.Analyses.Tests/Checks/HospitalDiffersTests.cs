@@ -54,7 +54,7 @@ public sealed class HospitalDiffersTests
         Assert.That(ListFindings(result), Is.Empty);
         Assert.That(clinics.Dealt.Findings, Is.Empty);
         Assert.That(result.Patients!.Hospitals, Is.EqualTo(4));
-        Assert.That(result.Methods, Has.One.StartsWith("We analysed 2,000 patients of 4 hospitals."));
+        Assert.That(result.Methods, Has.One.StartsWith("We analysed 2,000 patients from 4 hospitals."));
     }
 
     [TestCaseSource(nameof(Analyses))]
@@ -68,7 +68,7 @@ public sealed class HospitalDiffersTests
         Assert.That(ListFindings(result).Single(), Does.StartWith("FA-4108: At one hospital, 'crp' is far"));
         var (hospital, finding) = clinics.Dealt.Findings.Single();
         Assert.That((hospital, finding.Text.Any(char.IsDigit)), Is.EqualTo((0, false)));
-        Assert.That(finding.Details, Does.Match(@"The mean is \d\.?\d? here, and \d\d at the other hospitals"));
+        Assert.That(finding.Details, Does.Match(@"The mean is \d\.?\d? here, compared with \d\d at the other hospitals"));
     }
 
     [TestCaseSource(nameof(Analyses))]
@@ -264,7 +264,7 @@ public sealed class HospitalDiffersTests
         var result = await clinics.RunAsync($"{Logistic}, formula = \"died ~ age + smoker\"");
 
         Assert.That(result.Patients!.Hospitals, Is.EqualTo(3));
-        Assert.That(result.Methods[0], Does.StartWith("We analysed 1,500 patients of 3 hospitals."));
+        Assert.That(result.Methods[0], Does.StartWith("We analysed 1,500 patients from 3 hospitals."));
         Assert.That(
             $"{result.Warnings[0]}", Does.StartWith("FA-4116: Only 3 of 4").And.Contain("no value in 'smoker'"));
         Assert.That(clinics.Dealt.Findings.Single().Finding.Text, Does.StartWith("'smoker' is empty"));

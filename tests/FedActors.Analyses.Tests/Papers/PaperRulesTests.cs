@@ -238,7 +238,7 @@ public sealed class PaperRulesTests
         Assert.That(files.Select(file => $"{file.Root!.Name}"),
             Has.Exactly(figures).EqualTo("{http://www.w3.org/2000/svg}svg"));
         Assert.That(string.Concat(files), Does.Not.Contain("NaN"));
-        Assert.That(PageRenderer.Render(result), Does.Contain("We analysed 600 patients of 4 hospitals."));
+        Assert.That(PageRenderer.Render(result), Does.Contain("We analysed 600 patients from 4 hospitals."));
     }
 
     private static string GiveDrug(int sick, int well) => "SELECT *, row_number() OVER (PARTITION BY hospital, sick) "
