@@ -68,7 +68,8 @@ public sealed class HospitalDiffersTests
         Assert.That(ListFindings(result).Single(), Does.StartWith("FA-4108: At one hospital, 'crp' is far"));
         var (hospital, finding) = clinics.Dealt.Findings.Single();
         Assert.That((hospital, finding.Text.Any(char.IsDigit)), Is.EqualTo((0, false)));
-        Assert.That(finding.Details, Does.Match(@"The mean is \d\.?\d? here, compared with \d\d at the other hospitals"));
+        Assert.That(finding.Details,
+            Does.Match(@"The mean is \d\.?\d? here, compared with \d\d at the other hospitals"));
     }
 
     [TestCaseSource(nameof(Analyses))]
