@@ -204,7 +204,7 @@ public sealed class DisclosureTests : IDisposable
         var end = Fail("analysis = regression, family = binomial, formula = \"died ~ age\", where = \"x >= 1\"\n"
             + $"participation.minimum = {min}");
 
-        Assert.That(end.Message, Does.StartWith("FA-6016").And.Contain("but only 3 gave").And.Contain(says));
+        Assert.That(end.Message, Does.StartWith("FA-6016").And.Contain("but only 3 contributed").And.Contain(says));
         Assert.That((end.ExitCode, _hospitals.Answers.Count), Is.EqualTo((ExitCode.Refused, 4)));
     }
 

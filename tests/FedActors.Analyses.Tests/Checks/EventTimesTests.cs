@@ -132,7 +132,7 @@ public sealed class EventTimesTests
     {
         var clinics = Follow(shape: 1, (clinic, probability) => clinic == 0 ? 730 : 600 + 800 * probability, hazard);
 
-        Assert.That(ListFindings(await clinics.RunAsync(Curve)), Has.None.Contain("heap"));
+        Assert.That(ListFindings(await clinics.RunAsync(Curve)), Has.None.Contain("spike"));
     }
 
     [Test]
@@ -141,7 +141,7 @@ public sealed class EventTimesTests
         var clinics = Follow(shape: 1, (clinic, probability) => clinic == 0 ? 730 : 600 + 800 * probability);
         clinics.Spoil("days", 1, (value, _) => value == 730 ? 1999 : value);
 
-        Assert.That(ListFindings(await clinics.RunAsync(Curve)), Has.Some.Contain("heap"));
+        Assert.That(ListFindings(await clinics.RunAsync(Curve)), Has.Some.Contain("spike"));
     }
 
     [Test]

@@ -282,7 +282,7 @@ public sealed class HospitalDiffersTests
 
         var end = Assert.ThrowsAsync<FaultException>(() => clinics.RunAsync(job))!;
 
-        Assert.That(end.Message, Does.StartWith("FA-6016").And.Contain("only 1 gave").And.Contain("'crp'"));
+        Assert.That(end.Message, Does.StartWith("FA-6016").And.Contain("only 1 contributed").And.Contain("'crp'"));
         Assert.That(end.Message, Does.Not.Contain("'age'"));
         Assert.That(end.ExitCode, Is.EqualTo(ExitCode.Refused));
     }
